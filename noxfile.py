@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import shutil
+
 import nox
 
 nox.needs_version = ">=2024.10.9"
@@ -13,11 +16,11 @@ nox.options.reuse_existing_virtualenvs = True
 _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
 
 
-def _install(session: nox.Session) -> None:
+def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> None:
     # Some containers' environment forbids to keep bytecode: then each of the hundreds of sim commands that tests start
     # would compile sim anew.
     session.env["PYTHONDONTWRITEBYTECODE"] = ""
-    session.install("-q", "-e", ".[tests,lint,services]")
+    session.install("-q", "-e", package)
 
 
 def _provision(session: nox.Session) -> None:
@@ -26,13 +29,23 @@ def _provision(session: nox.Session) -> None:
     session.run("sim", "images", "ensure")
 
 
+def _install_browser(session: nox.Session) -> None:
+    """For the tests of the live page. Where it cannot be installed, they are skipped with the reason."""
+    if shutil.which("chromedriver") or not shutil.which("apt-get") or os.geteuid() != 0:
+        return
+    session.run("apt-get", "-qq", "update", external=True)
+    install = ("apt-get", "-qq", "install", "--yes", "--no-install-recommends", "chromium", "chromium-driver")
+    # Ubuntu has these only as snaps.
+    session.run(*install, external=True, silent=True, success_codes=(0, 100))
+
+
 @nox.session
 def verify(session: nox.Session) -> None:
     """The main job: engine, images, stack, scenarios, report, teardown. ``-- --full`` runs every scenario.
 
     ``--jobs 2`` behind it rehearses on two stacks at once.
     """
-    _install(session)
+    _install(session, ".")
     _provision(session)
     arguments = list(session.posargs)
     essential = [] if "--full" in arguments else ["--essential"]
@@ -51,6 +64,7 @@ def tests(session: nox.Session) -> None:
     session.run("lint-imports")
     session.run("pytest", *_SIDE_BY_SIDE, "tests/unit", "tests/fake")
     _provision(session)
+    _install_browser(session)
     session.run("pytest", *_SIDE_BY_SIDE, "-m", "not alone", "tests/docker")
     session.run("pytest", "-m", "alone", "tests/docker")
 

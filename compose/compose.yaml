@@ -872,7 +872,7 @@ services:
     - |
       mkdir -p /run/fail2ban /var/lib/fail2ban
       touch /var/log/traefik/refused.log && chmod 666 /var/log/traefik/refused.log
-      exec fail2ban-server -f -x start
+      exec python3 /etc/fail2ban/start.py
     network_mode: service:traefik
     security_opt:
     - no-new-privileges:true
@@ -886,6 +886,12 @@ services:
       target: /etc/fail2ban/filter.d/traefik-access.conf
       mode: 420
     - source: fail2ban-2
+      target: /etc/fail2ban/action.d/iptables.local
+      mode: 420
+    - source: fail2ban-3
+      target: /etc/fail2ban/start.py
+      mode: 420
+    - source: fail2ban-4
       target: /etc/fail2ban/jail.local
       mode: 420
     volumes:
@@ -2443,7 +2449,7 @@ services:
     entrypoint:
     - python3
     - -m
-    - sim.services.chassis.bucket_setup
+    - sim.services.framework.bucket_setup
     - /etc/sim/buckets.json
     networks:
     - pods
@@ -3830,6 +3836,14 @@ configs:
           annotations:
             summary: A certificate has run out, and clients refuse it
             runbook_url: scenarios/alerts/README.md#certificateexpired
+        - alert: CertificateRevoked
+          expr: certificate_renewal_window_end_timestamp_seconds < time()
+          for: 0s
+          labels:
+            severity: critical
+          annotations:
+            summary: A certificate in use was revoked, or its authority wants it replaced at once
+            runbook_url: scenarios/alerts/README.md#certificaterevoked
   prometheus-1-0:
     content: |
       global:
@@ -4026,6 +4040,14 @@ configs:
           annotations:
             summary: A certificate has run out, and clients refuse it
             runbook_url: scenarios/alerts/README.md#certificateexpired
+        - alert: CertificateRevoked
+          expr: certificate_renewal_window_end_timestamp_seconds < time()
+          for: 0s
+          labels:
+            severity: critical
+          annotations:
+            summary: A certificate in use was revoked, or its authority wants it replaced at once
+            runbook_url: scenarios/alerts/README.md#certificaterevoked
   fail2ban-0:
     content: |
       [Definition]
@@ -4036,6 +4058,17 @@ configs:
       failregex = ^\{"ClientAddr":"[^"]*","ClientHost":"<ADDR>",.*"DownstreamStatus":<status>,.*"RequestPath":"<path>
       datepattern = "StartUTC":"%%Y-%%m-%%dT%%H:%%M:%%S
   fail2ban-2:
+    content: |
+      [Init]
+      blocktype = REJECT -p tcp --reject-with tcp-reset
+  fail2ban-3:
+    content: |
+      from fail2ban.client.fail2banserver import exec_command_line
+      from fail2ban.server.utils import Utils
+
+      Utils.DEFAULT_SLEEP_TIME = 0.2
+      exec_command_line(["fail2ban-server", "-f", "-x", "start"])
+  fail2ban-4:
     content: |
       [DEFAULT]
       backend = polling

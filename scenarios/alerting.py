@@ -14,8 +14,7 @@ from sim.scenario import ScenarioContext
 from sim.topology.model import Topology
 from sim.waiting import poll
 
-_QUIET_S = 120.0
-_TOLD_S = 30.0
+_NOTIFICATION_DEADLINE_S = 30.0
 _POLL_S = 1.0
 
 
@@ -29,7 +28,7 @@ class Cause:
 
     ``meanwhile`` is called about once a second with the phase while the test waits for a state of the alert.
     ``clears_s`` is None for an alert whose time range is too long to wait until it is resolved. Only a rule that looks
-    at ``metric`` can see the fault.
+    at ``metric`` can see the fault. Before the fault, the drill waits up to ``inactive_s`` for the alert to end.
     """
 
     alert: str
@@ -38,6 +37,7 @@ class Cause:
     clears_s: float | None
     meanwhile: Callable[[ScenarioContext, str], None] = nothing
     metric: str = ""
+    inactive_s: float = 120.0
 
 
 def see_alerts(stage: ScenarioContext, *causes: Cause) -> None:
@@ -46,21 +46,21 @@ def see_alerts(stage: ScenarioContext, *causes: Cause) -> None:
     The faults begin in this order, last until every alert fires, and are healed in reverse.
     """
     stage.record(ops.INTENT, "", Outcome.OK, tries=[ops.NOTIFIED])
-    # In a stack that has just started, alerts may still be pending because servers were down at first.
-    _see(stage, BEFORE, INACTIVE, dict.fromkeys(causes, _QUIET_S))
+    # Alerts may still be active because servers were down when the stack started, or in an earlier drill.
+    _record_states(stage, BEFORE, INACTIVE, {cause: cause.inactive_s for cause in causes})
     # Earlier drills may have caused notifications, too.
     heard = {cause.alert: len(stage.servers.alert_sink().deliveries(cause.alert)) for cause in causes}
-    with ExitStack() as broken:
-        effective = [cause for cause in causes if broken.enter_context(cause.trouble(stage))]
-        _see(stage, DURING, FIRING, {cause: cause.fires_s for cause in effective})
+    with ExitStack() as faults:
+        effective = [cause for cause in causes if faults.enter_context(cause.trouble(stage))]
+        _record_states(stage, DURING, FIRING, {cause: cause.fires_s for cause in effective})
         for cause in effective:
-            _see_told(stage, cause, FIRING, heard[cause.alert])
+            _record_channels(stage, cause, FIRING, heard[cause.alert])
         for cause in effective:
-            _see_notified(stage, cause, heard[cause.alert])
+            _record_notifications(stage, cause, heard[cause.alert])
     clearing = {cause: cause.clears_s for cause in causes if cause.clears_s is not None}
-    _see(stage, AFTER, INACTIVE, clearing)
+    _record_states(stage, AFTER, INACTIVE, clearing)
     for cause in clearing:
-        _see_told(stage, cause, RESOLVED, heard[cause.alert])
+        _record_channels(stage, cause, RESOLVED, heard[cause.alert])
 
 
 def about_platform(topology: Topology, **labels: str) -> str:
@@ -70,7 +70,7 @@ def about_platform(topology: Topology, **labels: str) -> str:
     return f"ALERTS{{{','.join(matchers)}}}"
 
 
-def _see(stage: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
+def _record_states(stage: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
     """Record each alert's state on every Prometheus, as soon as it is the expected one or at its deadline."""
     began_s = stage.clock.now_s()
     waiting = {(cause, spec.name): "" for cause in deadlines_s for spec in stage.plan.of_kind("prometheus")}
@@ -86,7 +86,7 @@ def _see(stage: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[C
                 stage.record(
                     ops.ALERT,
                     prometheus,
-                    Outcome.OK if state else Outcome.UNSURE,
+                    Outcome.OK if state else Outcome.INDETERMINATE,
                     alert=cause.alert,
                     phase=phase,
                     state=state,
@@ -107,7 +107,7 @@ def _state(stage: ScenarioContext, cause: Cause, prometheus: str, before: str) -
     return (FIRING if FIRING in states else next(iter(states), INACTIVE)), ""
 
 
-def _see_told(stage: ScenarioContext, cause: Cause, status: str, before: int) -> None:
+def _record_channels(stage: ScenarioContext, cause: Cause, status: str, before: int) -> None:
     """Record the channels notified since then, once all documented ones were notified or at the deadline."""
     sink = stage.servers.alert_sink()
     severity = next(r.severity for r in stage.topology.monitoring.prometheus.rules if r.name == cause.alert)
@@ -123,23 +123,23 @@ def _see_told(stage: ScenarioContext, cause: Cause, status: str, before: int) ->
     found = poll(
         channels,
         stage.clock,
-        deadline_s=_TOLD_S,
+        deadline_s=_NOTIFICATION_DEADLINE_S,
         satisfied=lambda heard: not isinstance(heard, SimError) and wanted <= heard,
         poll_s=_POLL_S,
     )
     detail = {"alert": cause.alert, "status": status}
     if isinstance(found, SimError):
-        stage.record(ops.TOLD, sink.name, Outcome.UNSURE, channels=[], message=found.what, **detail)
+        stage.record(ops.TOLD, sink.name, Outcome.INDETERMINATE, channels=[], message=found.what, **detail)
     else:
         stage.record(ops.TOLD, sink.name, Outcome.OK, channels=sorted(found), message="", **detail)
 
 
-def _see_notified(stage: ScenarioContext, cause: Cause, before: int) -> None:
+def _record_notifications(stage: ScenarioContext, cause: Cause, before: int) -> None:
     """Record every notification so far that the alert fires."""
     sink = stage.servers.alert_sink()
     try:
         sent = [[d.channel, d.receiver, d.title] for d in sink.deliveries(cause.alert)[before:] if d.status == FIRING]
     except SimError as error:
-        stage.record(ops.NOTIFIED, sink.name, Outcome.UNSURE, alert=cause.alert, message=error.what)
+        stage.record(ops.NOTIFIED, sink.name, Outcome.INDETERMINATE, alert=cause.alert, message=error.what)
     else:
         stage.record(ops.NOTIFIED, sink.name, Outcome.OK, alert=cause.alert, sent=sent)

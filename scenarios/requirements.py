@@ -21,9 +21,11 @@ from sim.requirements import (
     disruption_budget,
     own_bucket,
     services,
+    uses_cache,
 )
 from sim.scenario import Scenario
 from sim.services.alert_sink.memory import USED
+from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.model import Topology
 
 _CHECKOUT = ("auth", "products", "baskets", "addresses", "orders", "deliveries")
@@ -54,9 +56,13 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "failover/shop-*": services(*_CHECKOUT),
     "recovery/binary-log": (binary_log(),),
     "recovery/dropped-table": (binary_log(),),
+    "recovery/bad-migration": (binary_log(),),
     "recovery/lost-volume": (binary_log(),),
     "recovery/one-instant": (binary_log(), databases(2)),
     "secrets/rotation": services(*_CHECKOUT),
+    "secrets/rotation-shared": (own_bucket("products"), uses_cache("products"), *services(*_CHECKOUT)),
+    "secrets/rotation-without-grace": (own_bucket("products"), uses_cache("products")),
+    "secrets/wide-policy": (databases(1),),
     "secrets/store-away": services(*_CHECKOUT),
     "throughput/broker-loss": (_MAJORITY, *services(*_CHECKOUT)),
     "throughput/autoscaling-live": services("auth", "products"),
@@ -64,6 +70,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "throughput/gateway": services(*_CHECKOUT),
     "throughput/knee": services(*_CHECKOUT),
     "observability/logs-request": services("products"),
+    "observability/state-crash-loop": (alert("CrashLoop", RESTARTS),),
     "observability/tracing-failure": services("questions"),
     "observability/tracing-order": services(*_CHECKOUT, "newsletters"),
     "platform/products": (own_bucket("products"),),
@@ -94,7 +101,10 @@ WITH_WHATEVER_IS_THERE = (
 
 
 def fitted(scenarios: Mapping[str, Scenario], topology: Topology) -> Mapping[str, Scenario]:
-    """For this topology: those above need each kind listed under ``servers``, and no cache, traces or logs it lacks."""
+    """Adapt the scenarios of ``WITH_WHATEVER_IS_THERE`` to a topology.
+
+    They need every kind listed under ``servers``, and no Redis, Jaeger or log agent if the topology has none.
+    """
     absent = {"jaeger", "log-agent"} - topology.servers.keys()
     if topology.cache is None:
         absent.add("redis")

@@ -4,21 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from scenarios.alerts import table as alerts
-from scenarios.conformance import table as conformance
-from scenarios.contract import table as contract
-from scenarios.edge import table as edge
-from scenarios.failover import table as failover
-from scenarios.isolation import table as isolation
-from scenarios.limits import table as limits
-from scenarios.observability import table as observability
-from scenarios.platform import table as platform
-from scenarios.recovery import table as recovery
-from scenarios.requirements import fitted, with_requirements
-from scenarios.secrets import table as secrets
-from scenarios.throughput import table as throughput
 from sim.scenario import Scenario
 from sim.topology.model import Topology
+
+from .alerts import table as alerts
+from .conformance import table as conformance
+from .contract import table as contract
+from .edge import table as edge
+from .failover import table as failover
+from .isolation import table as isolation
+from .limits import table as limits
+from .observability import table as observability
+from .platform import table as platform
+from .recovery import table as recovery
+from .requirements import fitted, with_requirements
+from .secrets import table as secrets
+from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
-TYPE_CHECKING = False  # as typing has it, whose import the services' containers would pay for
+TYPE_CHECKING = (
+    False  # Instead of typing.TYPE_CHECKING: importing typing would slow the start of every service container.
+)
 if TYPE_CHECKING:
     from sim.testing.platform import platform as platform
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import heapq
 import itertools
 import os
+import resource
+import sys
 import threading
 import time
 from typing import Protocol
@@ -46,7 +48,7 @@ class ScaledClock:
 
 
 class _Sleeper:
-    """A thread that sleeps until ``due``. Releasing its gate makes it look."""
+    """A thread that sleeps until ``due``. Releasing its gate wakes it to check the time."""
 
     __slots__ = ("due", "gate")
 
@@ -85,7 +87,7 @@ class SteppedClock:
             self._changes += 1
             self._watcher = self._watcher or sleeper
             if len(self._sleepers) >= threading.active_count():
-                self._leap()
+                self._advance()
         while not sleeper.due:
             if sleeper is self._watcher:
                 self._watch(sleeper)
@@ -101,32 +103,49 @@ class SteppedClock:
         changes = self._changes
         if sleeper.gate.acquire(timeout=self._nudge_s) or changes != self._changes:
             return
-        # Twice, because a thread that waits for the interpreter looks idle until the running one gives way.
-        if not _somebody_works() and not _somebody_works():
+        if _other_threads_are_idle():
             with self._lock:
-                if changes == self._changes:
-                    self._leap()
+                if changes == self._changes and not sleeper.due:
+                    self._advance()
 
-    def _leap(self) -> None:
+    def _advance(self) -> None:
         """Jump to the earliest wake-up and wake that thread. The caller holds the lock."""
         self._now_s, _, sleeper = heapq.heappop(self._sleepers)
         self._changes += 1
         sleeper.due = True
-        _rouse(sleeper)
+        _wake(sleeper)
         if sleeper is self._watcher:
-            # The last of the heap is woken late, so that it seldom hands over.
+            # The last sleeper in the heap is due late, so the watcher seldom changes.
             self._watcher = self._sleepers[-1][2] if self._sleepers else None
             if self._watcher is not None:
-                _rouse(self._watcher)
+                _wake(self._watcher)
 
 
-def _rouse(sleeper: _Sleeper) -> None:
-    """Make the thread look. One that was roused already and has not looked yet will see the latest state."""
+def _wake(sleeper: _Sleeper) -> None:
+    """Wake the thread to check the time. One that was woken already and has not run yet will see the latest state."""
     if sleeper.gate.locked():
         sleeper.gate.release()
 
 
-def _somebody_works() -> bool:
+def _other_threads_are_idle() -> bool:
+    """Whether all other threads are blocked, and none of them ran while they were examined.
+
+    They are examined one by one, so threads that hand work to each other can each be found blocked. In that case one of
+    them has blocked in the meantime, which the kernel counts.
+    """
+    blocks = _blocks_of_other_threads()
+    # Twice, because a thread that waits for the interpreter looks idle until the running one gives way.
+    return not _another_thread_runs() and not _another_thread_runs() and blocks == _blocks_of_other_threads()
+
+
+def _blocks_of_other_threads() -> int:
+    """The voluntary context switches of this process's other threads so far. Works only on Linux; 0 elsewhere."""
+    if sys.platform != "linux":
+        return 0
+    return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw - resource.getrusage(resource.RUSAGE_THREAD).ru_nvcsw
+
+
+def _another_thread_runs() -> bool:
     """Whether another thread of this process runs or waits for a CPU. Works only on Linux; False elsewhere.
 
     This is asked at each step of simulated time, so the files are read without pathlib, which takes several times as
@@ -141,7 +160,7 @@ def _somebody_works() -> bool:
 
 
 def _state(thread: str) -> bytes:
-    """The scheduler's letter for the thread; empty when it has ended."""
+    """The thread's state letter in ``/proc``; empty when it has ended."""
     try:
         file = os.open(f"{_THREADS}/{thread}/stat", os.O_RDONLY)
     except FileNotFoundError:

@@ -1,4 +1,4 @@
-"""``sim run --compose``: runs scenarios on a running Compose project, except those that it cannot show."""
+"""``sim run --compose``: runs scenarios on a running Compose project, except those that it does not support."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 _NO_POLICIES = "a Compose project enforces no network policies"
 _NO_FAULTS = "containers of a Compose project are not stopped or changed"
-CANNOT_SHOW: Mapping[str, str] = {
+UNSUPPORTED: Mapping[str, str] = {
     "conformance/dns-unknown-names": "Compose gives each service's short name to every namespace",
     "isolation/policy-*": _NO_POLICIES,
     "isolation/edges*": _NO_POLICIES,
@@ -52,21 +52,21 @@ def open_project(given: str, document: TopologyFile) -> ComposeStack:
 
     client = connect()
     project = find_project(client, given)
-    wanted = StackOptions(environment=project.environment)
-    plan = project.as_it_runs(planner(document, wanted, project.images())(project.subnet))
+    options = StackOptions(environment=project.environment)
+    plan = project.as_it_runs(planner(document, options, project.images())(project.subnet))
     return ComposeStack(client, project, plan, project.secrets(plan))
 
 
-def shown_by(
+def supported_scenarios(
     stack: ComposeStack, scenarios: Sequence[Scenario], document: TopologyFile
 ) -> tuple[tuple[Scenario, ...], tuple[LeftOut, ...]]:
-    """The scenarios that the project can show, and the others with the reason. Raises BadInput when none is left."""
+    """The scenarios that the project supports, and the others with the reason. Raises BadInput when none is left."""
     reasons = {scenario.name: _reason(scenario.name) for scenario in scenarios}
     unshown = tuple(LeftOut(s.name, s.claim, s.section, reasons[s.name]) for s in scenarios if reasons[s.name])
     kept = tuple(scenario for scenario in scenarios if not reasons[scenario.name])
     if not kept:
         raise BadInput(
-            "A Compose project shows none of the matching scenarios.",
+            "None of the matching scenarios can run on a Compose project.",
             evidence="; ".join(dict.fromkeys(one.reason for one in unshown)),
             next_step="leave out --compose",
         )
@@ -76,4 +76,4 @@ def shown_by(
 
 
 def _reason(name: str) -> str:
-    return next((reason for pattern, reason in CANNOT_SHOW.items() if fnmatch.fnmatchcase(name, pattern)), "")
+    return next((reason for pattern, reason in UNSUPPORTED.items() if fnmatch.fnmatchcase(name, pattern)), "")

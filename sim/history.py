@@ -1,7 +1,7 @@
 """The history of a run: every operation and its outcome, append-only, one JSON object per line.
 
-Outcomes follow Jepsen: ``OK`` happened, ``FAILED`` surely did not happen, ``UNSURE`` may have happened (a time-out, a
-connection lost before the answer).
+Outcomes follow Jepsen: ``OK`` happened, ``FAILED`` surely did not happen, ``INDETERMINATE`` may have happened (a
+time-out, a connection lost before the answer).
 """
 
 from __future__ import annotations
@@ -19,13 +19,14 @@ from pydantic_core import PydanticSerializationError, from_json, to_json
 
 from sim.errors import BadInput
 
-_HAND_OVER_S = 0.25
+_FLUSH_EVERY_S = 0.25
 
 
 class Outcome(StrEnum):
     OK = "OK"
     FAILED = "FAILED"
-    UNSURE = "UNSURE"
+    INDETERMINATE = "UNSURE"
+    UNSURE = INDETERMINATE  # the name in the first release, and still the value in history files
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +89,7 @@ class History:
             if self._file:
                 self._file.write(line)
                 now_s = time.monotonic()
-                if now_s - self._handed_over_s >= _HAND_OVER_S:
+                if now_s - self._handed_over_s >= _FLUSH_EVERY_S:
                     self._file.flush()
                     self._handed_over_s = now_s
         if self._listen is not None:

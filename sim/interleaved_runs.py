@@ -2,7 +2,7 @@
 
 Every run starts new containers: effects of a single process (memory layout, hash salts) then count as noise between
 repeats, not as a difference between the builds. Which build of a pair goes first is random, each equally often, so that
-neither always gets the warmer machine. Both runs of a pair use the same seed, and so the same load.
+neither always finds warm caches. Both runs of a pair use the same seed, and so the same load.
 
 Source: T. Kalibera and R. Jones, "Rigorous Benchmarking in Reasonable Time", ISMM 2013.
 """
@@ -31,19 +31,19 @@ class BuildUnderTest:
     put: Callable[[], None]
 
 
-def orders(repeats: int, rng: random.Random) -> tuple[bool, ...]:
+def second_goes_first(repeats: int, rng: random.Random) -> tuple[bool, ...]:
     """For each pair, whether the second build goes first: true for half of the pairs, rounded down."""
     drawn = [bool(number % 2) for number in range(repeats)]
     rng.shuffle(drawn)
     return tuple(drawn)
 
 
-def play_in_turns(
+def run_interleaved(
     run: Run, sides: tuple[BuildUnderTest, BuildUnderTest], repeats: int, tell: Callable[[int, BuildUnderTest], None]
 ) -> None:
     """Alternate the runs. Each is an ordinary run in ``<run's folder>/<side's name>/<number>``."""
     rng = random.Random(f"{run.seed}/turns")  # noqa: S311 - repeatable, not secret
-    for number, second_first in enumerate(orders(repeats, rng), start=1):
+    for number, second_first in enumerate(second_goes_first(repeats, rng), start=1):
         for side in reversed(sides) if second_first else sides:
             tell(number, side)
             side.put()

@@ -26,7 +26,7 @@ from sim.verdict import Fidelity, Status, Verdict, furthest, unknown, worst
 INTERRUPTED = "interrupted"
 """The message of a scenario that was interrupted."""
 
-INSTRUMENTS = frozenset({"alert-sink"})
+INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 """Server kinds that only sim uses, to measure. The documentation names none of them, so they have no fidelity."""
 
 _SERVICE_KINDS = frozenset({"gateway", "service"})
@@ -152,6 +152,13 @@ def judge_run(
     results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
     as_strict = record.strict if strict is None else strict
     return replace(record, scenarios=results, strict=as_strict, verdict=overall(results, strict=as_strict))
+
+
+def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
+    """Whether two results agree in everything but wording, which changes from release to release."""
+    return recorded == replace(
+        again, claim=recorded.claim, source=recorded.source, reason=recorded.reason, evidence=recorded.evidence
+    )
 
 
 def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> Verdict:

@@ -42,11 +42,11 @@ Each operation waits for an answer, so a gap between successful ones is an outag
 RIG_FAULT = "rig-fault"
 """A failure of sim itself; its ``detail`` has a ``message``."""
 RESET = "reset"
-"""A reset of the stack; also the name under which resets stand in a history, in place of a scenario's."""
+"""A reset of the stack; also the scenario name under which resets are recorded."""
 FAILED_REQUESTS, SIGNALS = "failed-requests", "signals"
 """A scenario's failed requests, and what the monitoring showed meanwhile (:mod:`sim.failed_requests`).
 
-``target`` is the scenario; both stand in a history under the first name, in place of a scenario's.
+``target`` is the scenario; both are recorded with ``FAILED_REQUESTS`` as their scenario name.
 """
 INTENT = "intent"
 """Recorded before the first attempt; ``tries`` lists everything that the run will try."""
@@ -71,7 +71,7 @@ ROLLED = "rolled"
 """
 KILL = "kill"
 REST = "rest"
-"""After a drill one thing that was inspected; in the capacity model's run the CPU time of servers without requests."""
+"""After a drill: one inspected item. In the capacity model's run: the CPU time of idle servers."""
 
 # RabbitMQ.
 LEADER, ELECTION = "leader", "election"
@@ -90,25 +90,33 @@ GAME = "game"
 STANDING, RETURNED, KEPT_SERVING = "standing", "returned", "kept-serving"
 ALERT, TOLD, ANSWER, WATCH = "alert", "told", "answer", "watch"
 NOTIFIED = "notified"
-"""``sent``: channel, receiver and title of every notification that an ``alert`` fires, while its fault lasts."""
+"""``sent``: channel, receiver and title of every notification of a firing ``alert`` during its fault."""
 MEMORY = "memory"
 """``used_bytes`` of a server's ``limit_bytes``."""
 ACTIVE_ALERTS = "active-alerts"
-"""What one Prometheus makes of every alert while nothing is wrong (``scenarios/alerts/checks/calm.py``)."""
+"""The state of every alert in one Prometheus while nothing is wrong (``scenarios/alerts/checks/calm.py``)."""
+POD_STATE = "pod-state"
+"""What the engine and kube-state-metrics report of the same pods (``scenarios/observability/checks/pod_state.py``)."""
+POD_ALERT = "pod-alert"
+"""The scrape targets by whose series an alert fires for one pod (``scenarios/observability/checks/pod_state.py``)."""
 LIMITED = "limited"
 
 # Backups.
 BACKUP = "backup"
 """One backup of a server: ``logs_only``, ``took_s``, ``size_bytes``."""
 SERVER_TIME = "server-time"
-"""The clock of a database server, which binary logs and backups go by: ``unix_s``, known to ``error_s``."""
+"""The clock of a database server, which binary logs and backups use: ``unix_s``, accurate to ``error_s``."""
 DROP = "drop"
-"""A table was dropped while others wrote to it."""
+"""A table was dropped while clients wrote to it."""
+MIGRATION = "migration"
+"""A faulty migration ran while clients wrote to the table, and left ``damaged`` entries incomplete."""
 RESTORE = "restore"
-"""A server restored into an empty one, or FAILED with the reason. Everything is as of ``before_unix_s``,
-or of the backup's own instant where that is None.
+"""A server restored into an empty one, or FAILED with the reason.
 
-``whole`` and ``broken`` are the entries that are there; ``dump_alone``: those that were there before the binary logs.
+Everything is as of ``before_unix_s``, or of the backup's own instant where that is None.
+
+``whole`` and ``broken`` are the complete and the partial entries found; ``dump_alone``: those found before the binary
+logs were replayed.
 """
 DAMAGE = "damage"
 """A restore from a backup with one ``damage``: FAILED when it was refused, with the ``message``.
@@ -116,7 +124,7 @@ DAMAGE = "damage"
 ``part`` is what was damaged; ``overwritten``: the databases that the server then had.
 """
 PANEL = "panel"
-"""One panel of a Grafana board, asked of Prometheus (``scenarios/observability/checks``)."""
+"""One panel of a Grafana board, queried from Prometheus (``scenarios/observability/checks``)."""
 
 # Isolation.
 DOCUMENTED = "documented"
@@ -181,15 +189,15 @@ LATENCIES = "latencies"
 
 # Collected logs.
 LOG_NEWEST = "log-newest"
-"""``target``: a server whose newest line was looked for; ``found``, after ``waited_s``; ``level`` as collected."""
+"""``target``: a server whose newest line was searched for; ``found``, after ``waited_s``; ``level`` as collected."""
 LOG_SEARCH = "log-search"
-"""A request's lines, looked for by its trace: ``entries`` by ``server`` and ``level``, there ``waited_s`` later."""
+"""A request's lines, searched for by trace id: ``entries`` by ``server`` and ``level``, found after ``waited_s``."""
 LOG_LINES = "log-lines"
 """Numbered lines of one server: how many were ``written``, and which ``numbers`` were collected; ``phase``."""
 LOG_TRACE = "log-trace"
 """A stack trace: its ``text``, and the ``parts`` in which it was collected."""
 LOG_SECRETS = "log-secrets"
-"""How many ``entries`` were searched for how many ``secrets``; ``found``: the names of those there, by app."""
+"""How many ``entries`` were searched for how many ``secrets``; ``found``: the names of leaked secrets, by app."""
 LOG_SIZE = "log-size"
 """After ``written_bytes`` in one server's log: how much is kept of its app, and whether others lost data."""
 
@@ -205,7 +213,10 @@ GATEWAY_LOG = "gateway-log"
 ACCESS_LOG = "access-log"
 """``lines``: what the ingress logged, as lists of path, status and client address."""
 INGRESS_LOAD = "ingress-load"
-"""Requests over old and new connections: how many were ``sent``, ``failed``, and the ``first`` failures; ``phase``."""
+"""Requests over old and new connections: how many were ``sent``, ``failed``, and the ``first`` failures; ``phase``.
+
+``lifetime_s``: of the certificates meanwhile.
+"""
 BACKENDS = "backends"
 """``up``: whether the ingress sends requests to the gateway pod ``target``; ``after_s``."""
 GATEWAY_CONNECTION = "gateway-connection"
@@ -214,6 +225,10 @@ BANNED = "banned"
 """``addresses``: whom Fail2Ban bans in the jail ``target``; ``culprit``: the address that was to be banned."""
 BAN_TIME = "ban-time"
 """How long the jail ``target`` bans: ``configured_s``, and ``shortened_s`` for as long as the scenario runs."""
+MACHINE_LOAD = "machine-load"
+"""``busy_share`` of all cores while a ban was timed; None where the engine's machine cannot be measured."""
+CERTIFICATE_STATUS = "certificate-status"
+"""The ``status`` that the ACME server reports for ``serial``; ``phase``. ``monitored``: Prometheus has its metric."""
 
 # The secrets store (:mod:`scenarios.secrets`).
 SECRETS_READ = "secrets-read"
@@ -224,7 +239,26 @@ SECRETS_READ = "secrets-read"
 AUDIT = "audit"
 """``asked`` and ``logged``: lists of who, which path, and whether it was allowed; ``exposed``: secrets in clear."""
 PASSWORDS = "passwords"
-"""How a database answers the ``old`` and the ``new`` password, as error codes; ``phase``."""
+"""How a server of ``kind`` (absent: MySQL) answers the ``old`` and the ``new`` credential, as codes; ``phase``."""
+POD_CREDENTIALS = "pod-credentials"
+"""The kinds of servers whose ``old`` and ``new`` passwords a pod has; ``down``: dependency → reason; ``phase``."""
+PASSWORDS_LOGGED = "passwords-logged"
+"""``characters`` of logs were searched for new passwords; ``found``: pairs of server and the password's kind."""
+SHOP_REQUEST = "shop-request"
+"""The HTTP ``status`` of a request other than a checkout."""
+POLICY_WIDENED = "policy-widened"
+"""The policy of ``actor`` now also allows ``path``."""
+SECRETS_STORED = "secrets-stored"
+"""The store was searched for the values of so many ``secrets``; ``missing``: the names of those not found."""
+SECRET_SYNCED = "secret-synced"  # noqa: S105 - an operation
+"""The ``secret`` of ``actor`` without its values, with ``reason`` and ``message`` of its ExternalSecret.
+
+``differing``: keys whose value is not the pod's; ``not_synced``: secrets that only the pod has.
+"""
+SECRET_REFRESH = "secret-refresh"  # noqa: S105 - an operation
+"""Whether a changed entry had ``arrived`` in the Secret ``after_s`` since the last sync."""
+SECRET_CONSUMERS = "secret-consumers"  # noqa: S105 - an operation
+"""Whether an existing Secret was ``kept``; a new one's ``reason`` and ``message``; its pod ``waiting`` or ``ready``."""
 STORE_ANSWER = "store-answer"
 """What a service got from the secrets store: ``code``, empty for its secret; ``phase``."""
 EXPOSED = "exposed"
@@ -238,7 +272,7 @@ SCRAPED = "scraped"
 """Prometheus' data about the gateway at the end, by service: ``requests``, average ``gateway_ms``."""
 STORED, ROWS, CLOCK = "stored", "rows", "clock"
 LEVEL, MACHINE, MIX, LIMITS = "level", "machine", "mix", "limits"
-"""What the capacity model is made of (:mod:`sim.capacity.demands`).
+"""The measurements for the capacity model (:mod:`sim.capacity.demands`).
 
 ``limits`` is also what the engine applied to one server, compared with the document.
 """
@@ -316,10 +350,10 @@ def alert_delivery(severity: str) -> str:
 
 
 def inventory_of(written: str) -> str:
-    """What was there in the end of one kind of writes."""
+    """The final inventory of one kind of writes."""
     return f"{written}-inventory"
 
 
 def anonymous(name: str) -> str:
-    """What a client without a key was answered by the object store."""
+    """The object store's answer to a client without a key."""
     return f"anonymous-{name}"

@@ -1,4 +1,4 @@
-"""One run, from what was asked to the report.
+"""One run, from the request to the report.
 
 topology → plan → running stack → observations → verdicts → report: :func:`run_scenarios` takes the steps in this order.
 """
@@ -14,10 +14,19 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.clock import Clock, ScaledClock, SteppedClock, SystemClock
-from sim.compose_run import open_project, shown_by
+from sim.compose_run import open_project, supported_scenarios
 from sim.plan.model import Plan, ServerKind
 from sim.policy_options import check_policies
-from sim.preparing import StackOptions, TopologyFile, check_names, complete_plan, fake_stack, prepare, read_document
+from sim.preparing import (
+    StackOptions,
+    TopologyFile,
+    available_kinds,
+    check_names,
+    complete_plan,
+    fake_stack,
+    prepare,
+    read_topology_file,
+)
 from sim.record import LeftOut, Record
 from sim.report.write import PAGE_FILE, new_run_directory
 from sim.run import Keep, Output, Run
@@ -40,7 +49,7 @@ class RunRequest:
     ``choose`` returns the requested scenarios for a topology, ``untested`` what the report lists beside them. They run
     on a stack of their own with these ``options``, or on ``jobs`` of them, whose processes run the module ``worker``;
     with ``reuse`` on the stack ``stack`` that is up, with ``project`` on that Compose project. ``watched``: a run in
-    memory takes time, so that the user can follow it.
+    memory is slowed down, so that the user can follow it. ``to_repeat``: the options that a repetition needs.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -57,6 +66,7 @@ class RunRequest:
     project: str | None = None
     watched: bool = False
     untested: Callable[[Topology, Sequence[Scenario]], tuple[LeftOut, ...]] = lambda *_: ()
+    to_repeat: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +80,7 @@ class _Selected:
 
 
 def run_scenarios(request: RunRequest, output: Output) -> Record:
-    """Run what was asked for and write the report into ``request.reports``/``run_id``.
+    """Run the requested scenarios and write the report into ``request.reports``/``run_id``.
 
     Raises BadInput before anything starts, SimError when a stack cannot be started or removed.
     """
@@ -80,30 +90,29 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
         file, running = running_topology(request.stack)
         named = running.environment
     else:
-        file = read_document(request.options.topology_path, output.say)
+        file = read_topology_file(request.options.topology_path, output.say)
     chosen = request.choose(file.topology)
     if request.project is not None:
         project = open_project(request.project, file)
-        selected = _Selected(file, project.project.environment, *shown_by(project, chosen, file))
-        with _begun(request, output, selected) as run:
+        selected = _Selected(file, project.project.environment, *supported_scenarios(project, chosen, file))
+        with _new_run(request, output, selected) as run:
             return run.on(project, {})
     environment = chosen_environment(file.topology, named)
-    complete = complete_plan(file, environment)
-    kinds = {server.kind for server in complete.servers}
+    kinds = available_kinds(file.topology, environment)
     if running is not None:
         kinds -= unrequested_kinds(running)
     platform = "stack" if running is not None else "topology"
     selected = _Selected(file, environment, *applicable(chosen, file.topology, environment, kinds, platform=platform))
     if request.reuse:
-        with _begun(request, output, selected) as run:
+        with _new_run(request, output, selected) as run:
             return _on_running_stack(run, request.stack)
     needed = needed_kinds(selected.scenarios, watched=request.watched)
     options = replace(request.options, environment=environment, kinds=needed)
     planned = check_names(file, options, fake=request.runtime == "fake")
     if options.policies is not None:
-        check_policies(options.policies, planned, complete, output.say)
+        check_policies(options.policies, planned, complete_plan(file, environment), output.say)
     stacks = stacks_for(selected.scenarios, request.jobs, request.keep, output.say)
-    with _begun(request, output, selected, stacks) as run:
+    with _new_run(request, output, selected, stacks) as run:
         if stacks > 1:
             return run_parallel(run, options, planned, Parallel(stacks, request.keep, request.worker), output)
         if request.runtime == "fake":
@@ -115,12 +124,12 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
 def running_topology(stack: str | None) -> tuple[TopologyFile, Plan]:
     """The topology and the plan of a stack that is up."""
     from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
 
     name = resolve_stack_id(stack)
-    memory = state.load(name)
-    topology = parse_topology(memory.topology, f"the topology of stack {name}")
-    return TopologyFile(memory.topology, topology), memory.plan
+    saved = state.load(name)
+    topology = parse_topology(saved.topology, f"the topology of stack {name}")
+    return TopologyFile(saved.topology, topology), saved.plan
 
 
 def unrequested_kinds(running: Plan) -> set[ServerKind]:
@@ -129,7 +138,7 @@ def unrequested_kinds(running: Plan) -> set[ServerKind]:
 
 
 @contextmanager
-def _begun(request: RunRequest, output: Output, selected: _Selected, stacks: int = 1) -> Iterator[Run]:
+def _new_run(request: RunRequest, output: Output, selected: _Selected, stacks: int = 1) -> Iterator[Run]:
     """The run with its seed, clock and folder. The folder is removed if nothing was written there."""
     untested = request.untested(selected.file.topology, selected.scenarios)
     seed = secrets.randbelow(2**32) if request.seed is None else request.seed
@@ -146,13 +155,14 @@ def _begun(request: RunRequest, output: Output, selected: _Selected, stacks: int
         announce=output.announce,
         listen=output.listen,
         left_out=(*selected.left_out, *untested),
+        options=request.to_repeat,
     )
     try:
         yield run
     except KeyboardInterrupt:
         page = run.directory / PAGE_FILE
         if page.exists():
-            output.say(f"What was seen until then: {page}")
+            output.say(f"Report of the interrupted run: {page}")
         raise
     finally:
         if not any(run.directory.iterdir()):
@@ -172,15 +182,15 @@ def _clock(request: RunRequest, stacks: int) -> Clock:
 def _on_own_stack(run: Run, options: StackOptions, planned: Plan, keep: Keep, output: Output) -> Record:
     """Start a stack for this run alone, and remove it unless it is to be kept."""
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import start_stack  # noqa: PLC0415
+    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
 
     client = connect()
     began_s = time.monotonic()
-    order = prepare(client, run.document, options, output.say, planned)
+    spec = prepare(client, run.document, options, output.say, planned)
     prepared_s = time.monotonic()
     with (
         output.startup(tuple(server.name for server in planned.servers)) as progress,
-        start_stack(client, order, progress, keep_on_failure=keep.policy != "never") as stack,
+        start_stack(client, spec, progress, keep_on_failure=keep.policy != "never") as stack,
     ):
         progress.close()
         durations = {"images_s": round(prepared_s - began_s, 3), "up_s": round(time.monotonic() - prepared_s, 3)}
@@ -195,7 +205,8 @@ def _on_running_stack(run: Run, stack: str | None) -> Record:
     """Use a stack that is up, and leave it up."""
     from sim.runtime import freshness, state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_and_heal_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_and_heal_stack  # noqa: PLC0415
     from sim.runtime.watchdog import start_watchdog  # noqa: PLC0415
 
     found = open_and_heal_stack(connect(), resolve_stack_id(stack))

@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
+
+
+def child_environment() -> dict[str, str]:
+    """The environment in which a child process imports this same package, even from a folder that is not installed."""
+    paths = (str(Path(__file__).resolve().parents[1]), os.environ.get("PYTHONPATH"))
+    return {**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, paths))}
 
 
 def close_pipes(process: subprocess.Popen[Any]) -> None:

@@ -26,7 +26,7 @@ def given_policies(
     if directory is None:
         return None
     if none:
-        raise BadInput("--policies gives policies and --no-policies takes them away.", next_step="leave one out")
+        raise BadInput("--policies and --no-policies exclude each other.", next_step="leave one out")
     from sim.policy.loading import load_manifests  # noqa: PLC0415 - most commands read no manifest
 
     manifests = load_manifests(directory)
@@ -38,7 +38,7 @@ def given_policies(
 def check_policies(
     policies: tuple[NetworkPolicy, ...], planned: Plan, complete: Plan, say: Callable[[str], None]
 ) -> None:
-    """Tell which pods the given policies do not cover. Raises BadInput when they select no pod of the platform.
+    """Report which pods the given policies do not cover. Raises BadInput when they select no pod of the platform.
 
     ``planned`` is what starts, ``complete`` the whole platform.
     """
@@ -47,7 +47,7 @@ def check_policies(
     if not _ruling(whole):
         raise BadInput(
             f"No policy selects a pod of this stack: {_why(started)}.",
-            next_step="sim render policies DIR writes some that do; --no-policies goes without",
+            next_step="sim render policies DIR writes some that do; --no-policies runs without any",
         )
     for note in _notes(started, whole):
         say(f"policies: {note}")

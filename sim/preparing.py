@@ -14,7 +14,7 @@ from sim.errors import BadInput, RigError
 from sim.plan.backing import one_node_departure, with_one_broker_node
 from sim.plan.budget import budget, does_not_fit
 from sim.plan.model import Plan, ServerKind
-from sim.plan.pods import COMPONENTS, build_plan
+from sim.plan.pods import COMPONENTS, build_plan, server_kinds
 from sim.policy.objects import NetworkPolicy
 from sim.resolved_image import ResolvedImage
 from sim.runtime.fake.images import fake_images
@@ -31,18 +31,19 @@ if TYPE_CHECKING:
     import docker
 
     from sim.runtime.fake.platform import FakePlatform
-    from sim.runtime.stack import Order
+    from sim.runtime.lifecycle import StackSpec
 
 Say = Callable[[str], None]
 _ANY_SUBNET = "192.0.2.0/24"
 """Until a stack starts, and for those in memory: the range for documentation (RFC 5737); no packet is sent there."""
 
 
-def _unresolved(component: str, reference: str = "") -> ResolvedImage:
-    return ResolvedImage(component, reference, reference, "", component, "0", Fidelity.DOCUMENTED)
-
-
-_UNRESOLVED = {component: _unresolved(component) for component in COMPONENTS}
+def _unresolved_images(real: Mapping[str, str]) -> Mapping[str, ResolvedImage]:
+    """Placeholders for every component, and for the ``real`` images of services."""
+    named = {**dict.fromkeys(COMPONENTS, ""), **real}
+    return {
+        name: ResolvedImage(name, image, image, "", name, "0", Fidelity.DOCUMENTED) for name, image in named.items()
+    }
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,10 +52,10 @@ class StackOptions:
 
     ``environment`` is one of the topology's, empty for its default. ``only`` lists services or servers; ``kinds`` are
     the server kinds that the scenarios need; ``images``: deployment → real image, instead of the stand-in or the
-    topology's image; ``policies`` replace the topology's network policies; ``audit_policies`` counts
-    what they would deny and closes nothing. ``backing`` starts what the services of
-    ``only`` use, without the services; ``one_broker_node`` starts one RabbitMQ node instead of the cluster; ``also``
-    lists servers that run on request only.
+    topology's image; ``policies`` replace the topology's network policies; ``audit_policies`` counts what they would
+    deny and drops nothing. ``backing`` starts what the services of ``only`` use, without the services;
+    ``one_broker_node`` starts one RabbitMQ node instead of the cluster; ``also`` lists servers that run on request
+    only.
     """
 
     topology_path: Path | None = None
@@ -81,7 +82,7 @@ class TopologyFile:
     topology: Topology
 
 
-def read_document(path: Path | None, say: Say | None = None) -> TopologyFile:
+def read_topology_file(path: Path | None, say: Say | None = None) -> TopologyFile:
     """Read and validate a topology. Raises BadInput before anything else happens.
 
     ``say`` receives warnings about entries that are probably mistakes.
@@ -94,15 +95,16 @@ def read_document(path: Path | None, say: Say | None = None) -> TopologyFile:
     return document
 
 
-def planner(document: TopologyFile, wanted: StackOptions, images: Mapping[str, ResolvedImage]) -> Callable[[str], Plan]:
+def planner(
+    document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage]
+) -> Callable[[str], Plan]:
     """A function that creates the plan for a given subnet. Raises BadInput for an environment that the topology lacks.
 
     ``images`` may lack components that no requested server runs.
     """
-    real = {name: _unresolved(name, image) for name, image in real_images(document.topology, wanted).items()}
-    known = {**_UNRESOLVED, **real, **images}
-    environment = chosen_environment(document.topology, wanted.environment)
-    topology = with_one_broker_node(document.topology) if wanted.one_broker_node else document.topology
+    known = {**_unresolved_images(real_images(document.topology, options)), **images}
+    environment = chosen_environment(document.topology, options.environment)
+    topology = with_one_broker_node(document.topology) if options.one_broker_node else document.topology
 
     def plan_on(subnet: str) -> Plan:
         plan = build_plan(
@@ -110,18 +112,23 @@ def planner(document: TopologyFile, wanted: StackOptions, images: Mapping[str, R
             environment,
             known,
             subnet,
-            only=wanted.only,
-            kinds=wanted.kinds,
-            environment_limits=wanted.environment_limits,
-            backing=wanted.backing,
-            also=wanted.also,
+            only=options.only,
+            kinds=options.kinds,
+            environment_limits=options.environment_limits,
+            backing=options.backing,
+            also=options.also,
         )
-        if wanted.one_broker_node:
+        if options.one_broker_node:
             plan = replace(plan, departures=(*plan.departures, one_node_departure(document.topology)))
-        policies = plan.policies if wanted.policies is None else wanted.policies
-        return replace(plan, policies=policies, audit_policies=wanted.audit_policies)
+        policies = plan.policies if options.policies is None else options.policies
+        return replace(plan, policies=policies, audit_policies=options.audit_policies)
 
     return plan_on
+
+
+def available_kinds(topology: Topology, environment: EnvironmentName) -> set[ServerKind]:
+    """The kinds of servers that a stack of this environment can have."""
+    return server_kinds(topology, environment, _unresolved_images(given_images(topology)), _ANY_SUBNET)
 
 
 def complete_plan(document: TopologyFile, environment: EnvironmentName) -> Plan:
@@ -130,39 +137,39 @@ def complete_plan(document: TopologyFile, environment: EnvironmentName) -> Plan:
 
 
 def fake_stack(
-    topology: Topology, wanted: StackOptions, clock: Clock, seed: int, planned: Plan | None = None
+    topology: Topology, options: StackOptions, clock: Clock, seed: int, planned: Plan | None = None
 ) -> FakePlatform:
     """The requested servers, modelled in memory. ``planned`` is what :func:`check_names` returned for ``fake``."""
     from sim.runtime.fake.platform import FakePlatform  # noqa: PLC0415 - only for runs in memory
 
-    planned = planned or check_names(TopologyFile("", topology), wanted, fake=True)
+    planned = planned or check_names(TopologyFile("", topology), options, fake=True)
     platform = FakePlatform(topology, planned, clock, seed)
-    if not wanted.enforce_policies:
+    if not options.enforce_policies:
         platform.control.policies = None
     return platform
 
 
-def real_images(topology: Topology, wanted: StackOptions) -> Mapping[str, str]:
+def real_images(topology: Topology, options: StackOptions) -> Mapping[str, str]:
     """Deployment → reference. The user's images take precedence over the topology's."""
-    return {**given_images(topology), **wanted.images}
+    return {**given_images(topology), **options.images}
 
 
-def check_names(document: TopologyFile, wanted: StackOptions, *, fake: bool = False) -> Plan:
+def check_names(document: TopologyFile, options: StackOptions, *, fake: bool = False) -> Plan:
     """Check all names before connecting to an engine. Raises BadInput for one that the topology does not have.
 
     Returns the plan, from which everything else is read until the stack starts: without images, or with those of a
     ``fake`` stack.
     """
     deployments = deployment_names(document.topology)
-    for name in wanted.images:
+    for name in options.images:
         if name not in deployments:
             near = [d for d in deployments if name and name in d] or difflib.get_close_matches(name, deployments, n=3)
             raise BadInput(
                 f"No service is called {name!r}.",
                 next_step=f"did you mean {', '.join(near)}?" if near else f"one of {', '.join(deployments)}",
             )
-    plan = planner(document, wanted, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
-    for name in sorted(wanted.images.keys() - {server.app for server in plan.servers}):
+    plan = planner(document, options, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
+    for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
         raise BadInput(
             f"An image for {name} would change nothing: this stack does not run it.", next_step="leave it out"
         )
@@ -170,19 +177,19 @@ def check_names(document: TopologyFile, wanted: StackOptions, *, fake: bool = Fa
 
 
 def prepare(
-    client: docker.DockerClient, document: TopologyFile, wanted: StackOptions, say: Say, planned: Plan | None = None
-) -> Order:
+    client: docker.DockerClient, document: TopologyFile, options: StackOptions, say: Say, planned: Plan | None = None
+) -> StackSpec:
     """Get the images, create the plan, check the memory. ``planned`` is what :func:`check_names` returned.
 
     Raises BadInput for unknown names, RigError when an image or memory is lacking.
     """
-    return order_of(document, wanted, prepare_images(client, document, wanted, say, planned))
+    return stack_spec(document, options, prepare_images(client, document, options, say, planned))
 
 
 def prepare_images(
     client: docker.DockerClient,
     document: TopologyFile,
-    wanted: StackOptions,
+    options: StackOptions,
     say: Say,
     planned: Plan | None = None,
     *,
@@ -192,19 +199,19 @@ def prepare_images(
 
     Raises RigError when an image or memory is lacking.
     """
-    planned = planned or planner(document, wanted, {})(_ANY_SUBNET)
-    real = _real_services(client, real_images(document.topology, wanted), planned, say)
-    images = {**images_for(document.topology, wanted, say, planned=planned), **real}
+    planned = planned or planner(document, options, {})(_ANY_SUBNET)
+    real = _real_services(client, real_images(document.topology, options), planned, say)
+    images = {**images_for(document.topology, options, say, planned=planned), **real}
     check_budget(client, planned, stacks)
     return images
 
 
-def order_of(document: TopologyFile, wanted: StackOptions, images: Mapping[str, ResolvedImage]) -> Order:
+def stack_spec(document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage]) -> StackSpec:
     """The specification of the stack to start, with these images."""
-    from sim.runtime.stack import Order  # noqa: PLC0415 - the engine's libraries load only when one is used
+    from sim.runtime.lifecycle import StackSpec  # noqa: PLC0415 - the engine's libraries load only when one is used
 
-    plan_on = functools.cache(planner(document, wanted, images))
-    return Order(wanted.name, document.text, plan_on, wanted.enforce_limits, wanted.enforce_policies)
+    plan_on = functools.cache(planner(document, options, images))
+    return StackSpec(options.name, document.text, plan_on, options.enforce_limits, options.enforce_policies)
 
 
 def _real_services(
@@ -221,12 +228,12 @@ def _real_services(
 
 
 def images_for(
-    topology: Topology, wanted: StackOptions, say: Say, *, golden: bool = True, planned: Plan | None = None
+    topology: Topology, options: StackOptions, say: Say, *, golden: bool = True, planned: Plan | None = None
 ) -> Mapping[str, ResolvedImage]:
     """Every image that the requested servers need. With ``golden``, MySQL's has an initialised data directory."""
     from sim.images.ensure import ensure_images  # noqa: PLC0415
 
-    planned = planned or planner(TopologyFile("", topology), wanted, {})(_ANY_SUBNET)
+    planned = planned or planner(TopologyFile("", topology), options, {})(_ANY_SUBNET)
     images = dict(ensure_images(_components(planned), say=say, named=component_images(topology)))
     if golden and "mysql" in images:
         from sim.images.golden import golden_mysql  # noqa: PLC0415

@@ -177,7 +177,9 @@ class LeftOut:
 class Record:
     """One run. ``durations`` are seconds by phase (``images_s``, ``up_s``, ``scenarios_s``, ``down_s``).
 
-    ``stack`` is the stack that it used. With several, it is the first, and ``stacks`` lists all.
+    ``stack`` is the stack that it used. With several, it is the first, and ``stacks`` lists all; ``up_s`` is the sum of
+    their starts, and overlaps ``scenarios_s`` when a scenario began before the last was up. ``options``: the words of
+    the command line that a repetition needs beside scenario, environment and seed.
     """
 
     run_id: str
@@ -202,6 +204,7 @@ class Record:
     durations: Mapping[str, float] = field(default_factory=dict)
     left_out: tuple[LeftOut, ...] = ()
     interrupted: bool = False
+    options: tuple[str, ...] = ()
 
     def to_json(self) -> str:
         """The JSON document: sorted keys, two spaces of indentation, a newline at the end."""

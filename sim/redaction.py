@@ -43,7 +43,7 @@ def redact_value(value: T, secrets: Iterable[str]) -> T:
 def redact_file(path: Path, secrets: Iterable[str]) -> bool:
     """Rewrites a file without its secrets, as a last safeguard. Returns whether it contained any."""
     spellings = _spellings(secrets)
-    if not spellings or not path.exists() or not _holds(path, spellings):
+    if not spellings or not path.exists() or not _contains_any(path, spellings):
         return False
     pattern = _pattern_of(spellings)
     clean = path.with_name(f".{path.name}.clean")
@@ -56,7 +56,7 @@ def redact_file(path: Path, secrets: Iterable[str]) -> bool:
     return True
 
 
-def _holds(path: Path, spellings: Iterable[str]) -> bool:
+def _contains_any(path: Path, spellings: Iterable[str]) -> bool:
     """Searches for plain strings in large blocks: for a million lines of history five times as fast as one pattern."""
     wanted = [spelling.encode("utf-8", "surrogateescape") for spelling in spellings]
     with path.open("rb") as file:

@@ -26,7 +26,7 @@ CONTROL = {
     "reserve": "reserve_pods",
     "dismiss": "release_pods",
 }
-"""The same of the methods of :class:`sim.scenario.Control`."""
+"""The same for the methods of :class:`sim.control.Control`."""
 
 SERVERS = {
     "sql_wall": "sql_access",
@@ -34,10 +34,10 @@ SERVERS = {
     "store_wall": "store_access",
     "cache_wall": "cache_access",
 }
-"""The same of the methods of :class:`sim.servers.protocol.Servers`."""
+"""The same for the methods of :class:`sim.servers.protocol.Servers`."""
 
 STORE = {"shelf": "ledger_store"}
-"""The same of the clients of MySQL, Redis and the object store."""
+"""The same for the clients of MySQL, Redis and the object store."""
 
 T = TypeVar("T")
 

@@ -11,7 +11,7 @@ from sim.topology.names import keeps_binary_log
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """``what`` completes the sentence "the topology lacks …". ``is_met_in`` looks at one of its environments."""
+    """``what`` completes the sentence "the topology lacks …". ``is_met_in`` checks one of its environments."""
 
     what: str
     is_met: Callable[[Topology], bool] = lambda _: True
@@ -47,8 +47,17 @@ def own_bucket(service: str) -> Requirement:
     return Requirement(f"bucket of {service}", is_met)
 
 
+def uses_cache(service: str) -> Requirement:
+    """The service's own Redis user."""
+
+    def is_met(topology: Topology) -> bool:
+        return service in topology.services and bool(topology.services[service].cache_use)
+
+    return Requirement(f"cache of {service}", is_met)
+
+
 def alert(name: str, metric: str = "") -> Requirement:
-    """An alerting rule of that name, which looks at this metric."""
+    """An alerting rule of that name whose expression uses this metric."""
     return Requirement(
         f"alert {name}{f' on {metric}' if metric else ''}",
         lambda topology: any(

@@ -52,7 +52,10 @@ class Announce(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Output:
-    """How the user follows a run. ``startup`` shows these servers while they start; ``listen`` gets observations."""
+    """The callbacks that display a run's progress.
+
+    ``startup`` shows these servers while they start; ``listen`` gets observations.
+    """
 
     say: Callable[[str], None]
     announce: Announce
@@ -87,8 +90,8 @@ class StackResult:
     servers: tuple[ServerRow, ...] = ()
     logs: Mapping[str, str] = field(default_factory=dict)
 
-    def told_apart(self) -> StackResult:
-        """The same with the stack's name on every server.
+    def labelled_with_stack(self) -> StackResult:
+        """A copy with the stack's name on every server.
 
         For reports on several stacks, which have servers of the same names.
         """
@@ -127,7 +130,7 @@ class Run:
 
     ``directory`` is the run's own folder; ``clock`` is the platform's. ``left_out``: requested scenarios that do not
     apply to the topology. ``listen`` is called with each observation as it is made. ``resets``: the platform belongs to
-    this run, and is reset after scenarios that change it.
+    this run, and is reset after scenarios that change it. ``options`` are those of the record.
     """
 
     document: TopologyFile
@@ -142,6 +145,7 @@ class Run:
     listen: Callable[[Observation], None] | None = None
     resets: bool = False
     left_out: tuple[LeftOut, ...] = ()
+    options: tuple[str, ...] = ()
 
     @property
     def history(self) -> Path:
@@ -195,7 +199,7 @@ class Run:
 
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
-        told = [account.told_apart() for account in accounts] if len(accounts) > 1 else list(accounts)
+        told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
         first = told[0]
         played = {result.name: result for account in told for result in account.results}
         unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
@@ -225,6 +229,7 @@ class Run:
             durations=durations,
             left_out=self.left_out,
             interrupted=interrupted,
+            options=self.options,
         )
         written = write_run(
             self.directory,

@@ -72,7 +72,7 @@ class ScenarioRunner:
             done = self.stack.reset()
         except SimError as error:
             problem = f"the stack could not be reset after {changed_by}: {error}"
-            self._note(began_s, "", Outcome.UNSURE, message=problem)
+            self._note(began_s, "", Outcome.INDETERMINATE, message=problem)
             return problem
         for part in done.parts:
             outcome = Outcome.FAILED if part.left else Outcome.OK

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Protocol
 
+from sim.control import Control
 from sim.plan.model import Plan
 from sim.record import Host, ServerRow, StartupSpan
 from sim.reset_report import Reset
-from sim.scenario import Control
 from sim.servers.protocol import Servers
 
 

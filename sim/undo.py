@@ -15,7 +15,7 @@ from pydantic import Field
 
 from sim.errors import RigError, SimError
 
-Verb = Literal["start", "unpause", "limit", "image", "network", "inside", "renew"]
+Verb = Literal["start", "unpause", "limit", "image", "network", "inside", "renew", "access"]
 
 
 class _ServerState(Protocol):
@@ -24,7 +24,7 @@ class _ServerState(Protocol):
 
 
 class UndoControl(Protocol):
-    """The part of :class:`sim.scenario.Control` that undo steps need."""
+    """The part of :class:`sim.control.Control` that undo steps need."""
 
     def state(self, server: str) -> _ServerState: ...
     def start(self, server: str) -> None: ...
@@ -32,6 +32,7 @@ class UndoControl(Protocol):
     def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None: ...
     def replace(self, server: str, image: str) -> None: ...
     def renew(self, server: str) -> None: ...
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None: ...
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]: ...
     def execute(self, server: str, argv: Sequence[str]) -> tuple[int, str]: ...
 
@@ -43,7 +44,7 @@ class UndoStep:
     ``start`` and ``unpause`` act only where needed; ``limit`` restores ``memory_bytes`` and ``cpu_cores`` (0 for
     unlimited, None for unchanged); ``image`` restores the plan's image; ``network`` runs ``argv`` with ``stdin`` in the
     pod's network namespace, ``inside`` runs ``argv`` in the server's container; ``renew`` replaces the container by one
-    with the stack's own secrets.
+    with the stack's own secrets; ``access`` restores the credential or policy that ``argv`` names.
     """
 
     verb: Verb
@@ -68,6 +69,8 @@ class UndoStep:
                 control.replace(self.server, "")
             case "renew":
                 control.renew(self.server)
+            case "access":
+                control.restore_access(self.server, self.argv)
             case "network" | "inside":
                 self._run(control)
 

@@ -57,7 +57,7 @@ def unknown(reason: str, *evidence: str, numbers: Mapping[str, float] | None = N
 
 
 def worst(statuses: Iterable[Status]) -> Status:
-    """The worst status; UNKNOWN when there is none, because nothing was shown."""
+    """The worst status; UNKNOWN when there is none, because there is no evidence."""
     return max(statuses, key=_BADNESS.__getitem__, default=Status.UNKNOWN)
 
 

@@ -10,6 +10,9 @@ from sim.errors import RigError
 
 _T = TypeVar("_T")
 
+_SHORTEST_POLL_S = 0.001
+"""Simulated time passes only during sleep, so without one the deadline would never come."""
+
 
 def poll(
     read: Callable[[], _T],
@@ -33,7 +36,7 @@ def poll(
         except retry:
             if clock.now_s() > ends_s:
                 raise
-        clock.sleep_s(poll_s)
+        clock.sleep_s(max(poll_s, _SHORTEST_POLL_S))
 
 
 def wait_until(

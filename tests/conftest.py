@@ -9,8 +9,9 @@ from collections.abc import Sequence
 import pytest
 from hypothesis import HealthCheck, settings
 
-# On a busy machine a correct example takes longer than Hypothesis' default of 200 ms.
-settings.register_profile("sim", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+# On a busy machine a correct example takes longer than Hypothesis' default of 200 ms. The examples are seeded, so
+# that no run fails by chance.
+settings.register_profile("sim", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("sim")
 
 

@@ -1,28 +1,34 @@
-"""Looks at every alert while nothing is wrong."""
+"""Records the state of every alert while no fault is active."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from scenarios.alerting import about_platform
-from scenarios.alerts.coverage import untested
 from sim import operations as ops
+from sim.checks.alerted import FIRING
 from sim.checks.facts import ask, until
 from sim.scenario import ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 
+from ..alerting import about_platform
+from .coverage import untested
+
 _QUIET_S = 120.0
 """Alerts about a server that was not yet up when the stack started resolve within this time."""
-_REMEMBERED_S = 1200.0
-"""An alert may tell of what was broken so long ago: the longest time range is a quarter of an hour."""
+_LOOK_BACK_S = 1200.0
+"""A fault can keep an alert active this long: the longest time range of a rule is 15 minutes."""
 
 
-def look(stage: ScenarioContext) -> None:
-    """Record which alerts each Prometheus evaluates on what it scraped, and which of them are pending or fire."""
-    nowhere = [rule.name for rule in untested(stage.topology)]
+def record_alerts(stage: ScenarioContext) -> None:
+    """Record which alerts each Prometheus evaluates on what it scraped, and which of them are pending or fire.
+
+    With the parameter ``minutes`` the stack is first left alone for that long; alerts that fired meanwhile count, too.
+    """
+    watched_s = round(60 * stage.parameters.get("minutes", 0.0))
+    untriggered = [rule.name for rule in untested(stage.topology)]
 
     def read(prometheus: MetricsServer) -> Mapping[str, Any]:
         active = prometheus.query(about_platform(stage.topology))
@@ -31,20 +37,36 @@ def look(stage: ScenarioContext) -> None:
             "evaluated": [name for name, rule in prometheus.rules().items() if rule["health"] == "ok"],
             "active": sorted({(labels["alertname"], labels["alertstate"]) for labels, _ in active}),
             "disturbed": _is_disturbed(stage, prometheus),
-            "untested": nowhere,
+            "untested": untriggered,
         }
 
     def is_calm(seen: Mapping[str, Any]) -> bool:
         evaluated = len(seen["evaluated"]) == len(stage.topology.monitoring.prometheus.rules)
         return evaluated and not seen["active"] and not seen["unseen"]
 
-    for spec in stage.plan.of_kind("prometheus"):
-        read_it = partial(read, stage.servers.prometheus(spec.name))
-        ask(stage, ops.ACTIVE_ALERTS, spec.name, partial(until, stage, read_it, is_calm, _QUIET_S))
+    def settled(prometheus: MetricsServer) -> Mapping[str, Any]:
+        seen: Mapping[str, Any] = until(stage, partial(read, prometheus), is_calm, _QUIET_S)
+        return seen
+
+    def watched(prometheus: MetricsServer, since_s: float) -> Mapping[str, Any]:
+        seen, firing = settled(prometheus), about_platform(stage.topology, alertstate=FIRING)
+        fired = prometheus.query(f"max_over_time({firing}[{round(stage.clock.now_s() - since_s)}s])")
+        active = {*seen["active"], *((labels["alertname"], FIRING) for labels, _ in fired)}
+        return {**seen, "active": sorted(active), "watched_s": watched_s}
+
+    prometheuses = [stage.servers.prometheus(spec.name) for spec in stage.plan.of_kind("prometheus")]
+    question: Callable[[MetricsServer], Mapping[str, Any]] = settled
+    if watched_s:
+        for prometheus in prometheuses:
+            settled(prometheus)
+        question = partial(watched, since_s=stage.clock.now_s())
+        stage.clock.sleep_s(watched_s)
+    for prometheus in prometheuses:
+        ask(stage, ops.ACTIVE_ALERTS, prometheus.name, partial(question, prometheus))
 
 
 def _is_disturbed(stage: ScenarioContext, prometheus: MetricsServer) -> bool:
-    """Whether something was broken lately, by this run or by somebody else."""
-    since_s = stage.clock.now_s() - stage.origin_s - _REMEMBERED_S
+    """Whether this run injected a fault recently, or any container has restarted."""
+    since_s = stage.clock.now_s() - stage.origin_s - _LOOK_BACK_S
     broken = any(o.op == ops.FAULT and o.t_s >= since_s for o in stage.history)
     return broken or bool(prometheus.query(f"{RESTARTS} > 0"))

@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
-from scenarios.alerting import Cause
-from scenarios.failover.broker_drills import wait
-from scenarios.failover.serving import ready
 from sim import operations as ops
 from sim.checks.alerted import AFTER, DURING
 from sim.checks.blast_radius import KINDS
@@ -23,19 +20,23 @@ from sim.scenario import ScenarioContext
 from sim.services.alert_sink.memory import USED
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 
-_MORE_THAN_ENOUGH = 1500
-"""Number of messages; the alert's threshold is 1000."""
+from ..alerting import Cause
+from ..failover.broker_drills import wait
+from ..failover.serving import serves
+
+_BACKLOG_MESSAGES = 1500
+"""The alert's threshold is 1000."""
 _DEATHS = 4
 """Number of restarts; the alert fires for more than two starts in 15 minutes."""
 _SCRAPED_S = 75.0
 _DELAY_S = 1.3
-_QUICK_AT_ONCE = 40
+_FAST_REQUESTS = 40
 _MEMORY_SHARE = 1.1
 """Memory limit as a multiple of what the server uses: 91 % of it are then in use."""
 
 
 def _backlog(stage: ScenarioContext) -> Handle:
-    return Backlog(f"sim.alerts.{stage.rng.getrandbits(48):012x}", _MORE_THAN_ENOUGH).inject(stage)
+    return Backlog(f"sim.alerts.{stage.rng.getrandbits(48):012x}", _BACKLOG_MESSAGES).inject(stage)
 
 
 @contextmanager
@@ -43,19 +44,18 @@ def _crash_loop(stage: ScenarioContext) -> Iterator[bool]:
     """A service's pod dies right after each start, or, if the rule uses only start times, once these were scraped."""
     pod = stage.rng.choice(stage.plan.of_kind("service"))
     rule = next(rule for rule in stage.topology.monitoring.prometheus.rules if rule.name == CRASH_LOOP.alert)
-    dying = _dies_at_once if RESTARTS in rule.expr else _dies_when_seen
-    with dying(stage, pod) as effective:
+    crash = crash_at_start if RESTARTS in rule.expr else _crash_after_scrape
+    with crash(stage, pod) as effective:
         yield effective
 
 
 @contextmanager
-def _dies_at_once(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
+def crash_at_start(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
     """The process never lives long enough to be scraped, so a restart count must be stored before the first kill."""
     if not wait(stage, lambda: _is_counted(stage, pod), _SCRAPED_S):
         yield False
         return
-    endpoint = stage.servers.service(pod.name)
-    with CrashLoop(pod.name, lambda: endpoint.health("ready").accepted, deaths=_DEATHS + 1).inject(stage) as effective:
+    with CrashLoop(pod.name, lambda: serves(stage, pod.name), deaths=_DEATHS + 1).inject(stage) as effective:
         yield effective
 
 
@@ -65,19 +65,19 @@ def _is_counted(stage: ScenarioContext, pod: ServerSpec) -> bool:
 
 
 @contextmanager
-def _dies_when_seen(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
+def _crash_after_scrape(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
     """The pod dies again as soon as each Prometheus has scraped its new start time."""
     endpoint = stage.servers.service(pod.name)
-    effective = _seen_anew(stage, pod, {})
+    effective = _await_new_start(stage, pod, {})
     for _ in range(_DEATHS):
         before = _starts(stage, pod)
         with Kill(pod.name, ready=lambda: endpoint.health("ready").accepted).inject(stage) as killed:
             effective = effective and killed
-        effective = effective and _seen_anew(stage, pod, before)
+        effective = effective and _await_new_start(stage, pod, before)
     yield effective
 
 
-def _seen_anew(stage: ScenarioContext, pod: ServerSpec, before: Mapping[str, float]) -> bool:
+def _await_new_start(stage: ScenarioContext, pod: ServerSpec, before: Mapping[str, float]) -> bool:
     """Wait until each Prometheus has a start time of the pod that differs from ``before``."""
 
     def seen() -> bool:
@@ -104,21 +104,21 @@ def _slow_broker(stage: ScenarioContext) -> Handle:
     return Latency(nodes, _DELAY_S, peers=gateways).inject(stage)
 
 
-def _ask(stage: ScenarioContext, phase: str) -> None:
+def _send_requests(stage: ScenarioContext, phase: str) -> None:
     """Send a request. Afterwards send many, because the alert covers all responses of the last five minutes."""
     gateway = stage.servers.gateway()
-    for _ in range({DURING: 1, AFTER: _QUICK_AT_ONCE}.get(phase, 0)):
+    for _ in range({DURING: 1, AFTER: _FAST_REQUESTS}.get(phase, 0)):
         reply = gateway.request("GET", KINDS["questions"])
-        outcome = reply.outcome if reply.answered else Outcome.UNSURE
+        outcome = reply.outcome if reply.answered else Outcome.INDETERMINATE
         latency_s = round(reply.latency_s, 4)
         stage.record(ops.ANSWER, "questions", outcome, phase=phase, status=reply.status, latency_s=latency_s)
 
 
 @contextmanager
-def _little_memory(stage: ScenarioContext) -> Iterator[bool]:
-    """The gateway may use hardly more memory than it does. What it uses is measured in the end, too."""
-    server, serves = stage.plan.of_kind("gateway")[0].name, ready(stage)
-    with MemorySqueeze(server, lambda: serves(server), _MEMORY_SHARE).inject(stage) as effective:
+def _low_memory_limit(stage: ScenarioContext) -> Iterator[bool]:
+    """Lowers the gateway's memory limit to just above its usage, and records that usage before healing."""
+    server = stage.plan.of_kind("gateway")[0].name
+    with MemorySqueeze(server, lambda: serves(stage, server), _MEMORY_SHARE).inject(stage) as effective:
         yield effective
         state, used_bytes = stage.control.state(server), stage.control.usage(server).memory_bytes
         outcome = Outcome.OK if state.state == "running" and state.memory_limit_bytes else Outcome.FAILED
@@ -126,6 +126,7 @@ def _little_memory(stage: ScenarioContext) -> Iterator[bool]:
 
 
 BACKLOG = Cause("RabbitMQBacklog", _backlog, fires_s=480.0, clears_s=120.0)
-MEMORY = Cause("HighMemoryUsage", _little_memory, fires_s=480.0, clears_s=120.0, metric=USED)
-CRASH_LOOP = Cause("CrashLoop", _crash_loop, fires_s=60.0, clears_s=None)
-SLOW_ANSWERS = Cause("SlowApiResponse", _slow_broker, fires_s=720.0, clears_s=420.0, meanwhile=_ask)
+MEMORY = Cause("HighMemoryUsage", _low_memory_limit, fires_s=480.0, clears_s=120.0, metric=USED)
+# An earlier drill that killed a server three times keeps this one firing for 15 minutes.
+CRASH_LOOP = Cause("CrashLoop", _crash_loop, fires_s=60.0, clears_s=None, inactive_s=960.0)
+SLOW_ANSWERS = Cause("SlowApiResponse", _slow_broker, fires_s=720.0, clears_s=420.0, meanwhile=_send_requests)

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from scenarios.alerts import causes
-from scenarios.edge.checks.certificates import EXPIRED
-from scenarios.failover.alerted import DEAD_DATABASE
 from sim.record import LeftOut
 from sim.scenario import Scenario
 from sim.topology.model import AlertRule, Topology
+
+from ..edge.checks.certificates import EXPIRED
+from ..edge.checks.revocation import REVOKED
+from ..failover.alerted import DEAD_DATABASE
+from . import causes
 
 TRIED_BY: Mapping[str, str] = {
     causes.MEMORY.alert: "alerts/at-once",
@@ -19,6 +21,7 @@ TRIED_BY: Mapping[str, str] = {
     causes.SLOW_ANSWERS.alert: "alerts/slow-answers",
     DEAD_DATABASE.alert: "failover/database-alert",
     EXPIRED: "edge/certificate-expired",
+    REVOKED: "edge/certificate-revoked",
 }
 """Alert → the scenario that triggers it."""
 _REASON = "no scenario brings these alerts about"
@@ -46,7 +49,7 @@ class Coverage:
 
 
 def untested(topology: Topology) -> tuple[AlertRule, ...]:
-    """The alerts that no scenario triggers: those of a topology's own, and one that cannot see the scenario's fault."""
+    """The alerts that no scenario triggers: a topology's own, and a memory rule without the needed metric."""
     return tuple(
         rule
         for rule in topology.monitoring.prometheus.rules

@@ -1,25 +1,26 @@
 """The documented alerts: each is triggered, delivered and resolved, by itself or while others fire.
 
-These take minutes, because the alerts' own waiting times do. Faults that do not touch each other therefore last at the
+These take minutes, because the alerts' own waiting times do. Independent faults are therefore injected at the
 same time (``alerts/at-once``). ``failover/database-alert`` tries the alert for a dead database by itself.
 """
 
 from __future__ import annotations
 
-from scenarios.alerting import Cause, see_alerts
-from scenarios.alerts import causes
-from scenarios.alerts.calm import look
-from scenarios.alerts.checks.at_once import judge_each, short_of_memory
-from scenarios.alerts.checks.calm import judge_calm
-from scenarios.failover.alerted import DEAD_DATABASE
-from scenarios.failover.restoring import with_restore
 from sim.checks.alerted import Shown, judge_alerted, slow_answers
 from sim.plan.model import ServerKind
 from sim.scenario import Scenario, ScenarioContext
 
+from ..alerting import Cause, see_alerts
+from ..failover.alerted import DEAD_DATABASE
+from ..failover.restoring import with_restore
+from . import causes
+from .calm import record_alerts
+from .checks.at_once import judge_each, short_of_memory
+from .checks.calm import judge_calm
+
 _MONITORING: tuple[ServerKind, ...] = ("prometheus", "alertmanager", "alert-sink")
 _RULES = "Prometheus documentation, Alerting rules"
-_BROKEN: tuple[ServerKind, ...] = ("gateway", "service", "mysql", "mysql-exporter", "rabbitmq")
+_FAULT_TARGETS: tuple[ServerKind, ...] = ("gateway", "service", "mysql", "mysql-exporter", "rabbitmq")
 _AT_ONCE = (causes.MEMORY, causes.BACKLOG, DEAD_DATABASE)
 """These resolve soon. The alert for a crash loop would go on for a quarter of an hour, into the next scenario."""
 
@@ -57,13 +58,14 @@ def _scenario(
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="alerts/calm",
-        claim="No alert fires while nothing is wrong, and each that no scenario triggers is named.",
+        claim="No alert fires on a healthy platform; alert rules that no scenario triggers are listed.",
         section="9",
-        needs=(*_BROKEN, "node-exporter", "prometheus", "alert-sink"),
-        run=look,
+        needs=(*_FAULT_TARGETS, "node-exporter", "prometheus", "alert-sink"),
+        run=record_alerts,
         judge=judge_calm,
         essential=False,
         source=_RULES,
+        parameters={"minutes": 0.0},
     ),
     with_restore(
         Scenario(
@@ -71,7 +73,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             claim="While a pod is short of memory, messages pile up and a database is dead, the alert for each fires,"
             " reaches its own receiver, once, and clears again.",
             section="9",
-            needs=(*_BROKEN, *_MONITORING),
+            needs=(*_FAULT_TARGETS, *_MONITORING),
             run=_see_at_once,
             judge=judge_each(
                 {
@@ -90,7 +92,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "crash-loop",
-        "When a pod dies each time it starts the documented alert fires everywhere and reaches its channels.",
+        "When a pod is in a crash loop, its alert fires on every Prometheus replica and reaches its receivers.",
         causes.CRASH_LOOP,
         "service",
         "mysql",

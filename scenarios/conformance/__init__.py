@@ -1,1 +1,1 @@
-"""One scenario for every fact of sections 5 to 9 that a running server can prove, in one module per kind of server."""
+"""One scenario for each statement of sections 5 to 9 that can be verified on a running server, by kind of server."""

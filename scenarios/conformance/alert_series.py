@@ -20,21 +20,21 @@ from sim.topology.promql import Series, Way, alternatives
 from sim.verdict import Status, Verdict, worst
 
 _FIRST_SCRAPE_S = 45.0
-_OF_A_FAMILY = ("_bucket", "_sum", "_count", "_total")
+_FAMILY_SUFFIXES = ("_bucket", "_sum", "_count", "_total")
 # Prometheus generates these itself, some of them only while an alert is active.
-_OWN = re.compile("up|ALERTS|ALERTS_FOR_STATE|scrape_.*")
+_BUILT_IN = re.compile("up|ALERTS|ALERTS_FOR_STATE|scrape_.*")
 # These targets are usually stand-ins, and the real ones may provide metrics that these lack.
-_MODELLED = frozenset({"object-store", "kube-state-metrics", "kubelet", "microservices"})
+_STAND_IN_TARGETS = frozenset({"object-store", "kube-state-metrics", "kubelet", "microservices"})
 
 
 def observe_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     """Record the metrics once every target was scraped, or at the latest after the time a first scrape takes."""
-    wanted = sorted({series.metric for _, way in _ways(stage.topology) for series in way})
+    wanted = sorted({series.metric for _, alternative in _alternatives(stage.topology) for series in alternative})
 
     def found() -> dict[str, Any]:
         stored, targets = prometheus.metrics(), prometheus.targets()
         return {
-            "given": [metric for metric in wanted if _is_given(metric, stored)],
+            "given": [metric for metric in wanted if _is_exported(metric, stored)],
             "jobs": sorted({target.job for target in targets if target.health == "up"}),
             "unseen": sum(target.health == "unknown" for target in targets),
         }
@@ -59,9 +59,11 @@ def and_can_fire(judge: Judge) -> Judge:
         seen = {o.target: o.detail["value"] for o in asked if o.outcome is Outcome.OK and "value" in o.detail}
         findings = Findings()
         findings.inconclusive += [
-            f"{server}: what its targets give was not seen" for server in prometheuses(evidence) if server not in seen
+            f"{server}: the series of its targets were not observed"
+            for server in prometheuses(evidence)
+            if server not in seen
         ]
-        for name, state, sentence in _lacking(evidence.topology, seen.values()):
+        for name, state, sentence in _alerts_without_series(evidence.topology, seen.values()):
             (findings.failures if state is Status.FAIL else findings.inconclusive).append(
                 f"{name} can never fire: {sentence}"
             )
@@ -73,32 +75,32 @@ def and_can_fire(judge: Judge) -> Judge:
     return both
 
 
-def _lacking(topology: Topology, seen: Iterable[Mapping[str, Any]]) -> Iterator[tuple[str, Status, str]]:
+def _alerts_without_series(topology: Topology, seen: Iterable[Mapping[str, Any]]) -> Iterator[tuple[str, Status, str]]:
     """Each alert that no available series can trigger, and whether this is certainly the platform's fault."""
     views = list(seen)
     given = {metric for view in views for metric in view["given"]}
     targets = {job.name: job.target for job in topology.monitoring.prometheus.scrape_jobs}
     running = {targets[job] for view in views for job in view["jobs"] if job in targets}
-    ways: dict[str, list[list[Series]]] = {}
-    for rule, way in _ways(topology):
-        lacking = [s for s in way if s.metric not in given or nobody_gives(topology, s)]
-        ways.setdefault(rule.name, []).append(lacking)
-    for name, found in ways.items():
+    missing_by_alert: dict[str, list[list[Series]]] = {}
+    for rule, alternative in _alternatives(topology):
+        lacking = [s for s in alternative if s.metric not in given or nobody_gives(topology, s)]
+        missing_by_alert.setdefault(rule.name, []).append(lacking)
+    for name, found in missing_by_alert.items():
         if not all(found):
             continue
         series = min(found, key=len)
         why, target = nobody_gives(topology, series[0]), target_of(series[0].metric) or "microservices"
-        if why or target in running - _MODELLED:
+        if why or target in running - _STAND_IN_TARGETS:
             yield name, Status.FAIL, spelled(series, why)
         elif target in running:  # nothing is known about targets that do not run
-            yield name, Status.UNKNOWN, spelled(series, "a real one may, what runs here does not")
+            yield name, Status.UNKNOWN, spelled(series, "the real target may export it, the stand-in does not")
 
 
-def _ways(topology: Topology) -> Iterator[tuple[AlertRule, Way]]:
+def _alternatives(topology: Topology) -> Iterator[tuple[AlertRule, Way]]:
     for rule in topology.monitoring.prometheus.rules:
-        yield from ((rule, way) for way in alternatives(rule.expr))
+        yield from ((rule, alternative) for alternative in alternatives(rule.expr))
 
 
-def _is_given(metric: str, stored: frozenset[str]) -> bool:
-    families = {metric.removesuffix(suffix) for suffix in _OF_A_FAMILY}
-    return _OWN.fullmatch(metric) is not None or bool(stored & {metric, *families})
+def _is_exported(metric: str, stored: frozenset[str]) -> bool:
+    families = {metric.removesuffix(suffix) for suffix in _FAMILY_SUFFIXES}
+    return _BUILT_IN.fullmatch(metric) is not None or bool(stored & {metric, *families})

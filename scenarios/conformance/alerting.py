@@ -16,7 +16,7 @@ _SECTION = "9"
 _PEERING_S = 20.0
 _DELIVERY_S = 30.0
 # Notifications to other receivers would be sent at the same time, so after this long no more can be expected.
-_STRAGGLERS_S = 2.0
+_LATE_DELIVERIES_S = 2.0
 
 
 def _scenario(
@@ -66,8 +66,8 @@ def _delivery(severity: str, claim: str) -> Scenario:
     def run(stage: ScenarioContext) -> None:
         documented = next(r for r in stage.topology.monitoring.alertmanager.routes if r.severity == severity)
         sink = stage.servers.alert_sink()
-        spec = stage.plan.of_kind("alertmanager")[0]
-        server = stage.servers.alertmanager(spec.name)
+        # To every replica, as Prometheus does: the second of a cluster waits 15 s for the first to send it.
+        replicas = [stage.servers.alertmanager(spec.name) for spec in stage.plan.of_kind("alertmanager")]
         name = f"SimProbe{severity.capitalize()}{stage.rng.getrandbits(32):08x}"
 
         def firing() -> list[Delivery]:
@@ -75,12 +75,14 @@ def _delivery(severity: str, claim: str) -> Scenario:
 
         def arrived() -> list[dict[str, str]]:
             try:
-                server.fire(name, severity, {"origin": "sim"})
+                for replica in replicas:
+                    replica.fire(name, severity, {"origin": "sim"})
                 until(stage, firing, lambda seen: _channels(seen) >= set(documented.channels), _DELIVERY_S)
-                until(stage, firing, lambda seen: len(seen) > len(documented.channels), _STRAGGLERS_S)
+                until(stage, firing, lambda seen: len(seen) > len(documented.channels), _LATE_DELIVERIES_S)
                 return [{"channel": d.channel, "receiver": d.receiver} for d in firing()]
             finally:
-                server.resolve(name, severity, {"origin": "sim"})
+                for replica in replicas:
+                    replica.resolve(name, severity, {"origin": "sim"})
 
         ask(stage, ops.alert_delivery(severity), stage.topology.monitoring.alertmanager.name, arrived)
 
@@ -93,7 +95,7 @@ def _delivery(severity: str, claim: str) -> Scenario:
         _SECTION,
         expected,
         _delivery_problem,
-        f"{severity}: the alert arrived where it should",
+        f"{severity}: the alert was delivered to the documented channels",
     )
     return _scenario(f"delivers-{severity}", claim, ("alertmanager", "alert-sink"), run, fact)
 
@@ -109,7 +111,7 @@ def _delivery_problem(observed: Any, documented: Any) -> str:
 SCENARIOS = (
     _scenario(
         "peers",
-        "The documented Alertmanager replicas run and know each other, so that each alert is sent once.",
+        "The documented Alertmanager replicas run and form one cluster, so that each notification is sent once.",
         ("alertmanager",),
         _each(_peers),
         every(
@@ -119,7 +121,7 @@ SCENARIOS = (
                 _SECTION,
                 _on_each(lambda e: e.topology.monitoring.alertmanager.replicas),
                 equals("cluster size"),
-                "every replica knows all replicas",
+                "every replica has all others as peers",
             ),
         ),
     ),
@@ -149,7 +151,7 @@ SCENARIOS = (
             "every severity has its documented receiver",
         ),
     ),
-    _delivery("critical", "A critical alert arrives by e-mail and on Slack, and nowhere else."),
-    _delivery("warning", "A warning arrives by e-mail, and nowhere else."),
-    _delivery("info", "An informational alert arrives at the webhook, and nowhere else."),
+    _delivery("critical", "A critical alert is delivered by e-mail and to Slack, and to no other channel."),
+    _delivery("warning", "A warning is delivered by e-mail, and to no other channel."),
+    _delivery("info", "An info alert is delivered to the webhook, and to no other channel."),
 )

@@ -84,7 +84,7 @@ def _management(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster
 
 def _management_problem(observed: Any, documented: Any) -> str:
     if not observed["sees_itself"]:
-        return Inconclusive("its management interface answered for a cluster without it")
+        return Inconclusive("its management API does not list the node itself as running")
     return equals("management port")(observed["port"], documented)
 
 
@@ -99,14 +99,14 @@ SCENARIOS = (
                 ops.RUNNING_NODES,
                 _SECTION,
                 lambda e: tables.on_brokers(e, tables.broker_nodes(e)),
-                exactly("running nodes in its eyes"),
+                exactly("the running nodes that it reports"),
                 "every node sees all members run",
             ),
         ),
     ),
     broker_scenario(
         "no-partitions",
-        "No node believes that another is on the far side of a partition.",
+        "No node reports a network partition.",
         each_node(_partitions),
         Fact(
             ops.PARTITIONS, _SECTION, lambda e: tables.on_brokers(e, []), exactly("partitions"), "no partition is seen"
@@ -127,7 +127,7 @@ SCENARIOS = (
     ),
     broker_scenario(
         "metrics",
-        "Each node offers its metrics on the documented port, queue counts included.",
+        "Each node exposes its metrics on the documented port, queue counts included.",
         each_node(_metrics),
         Fact(
             ops.METRICS,

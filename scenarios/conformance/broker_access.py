@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from scenarios.conformance.broker import broker_scenario, each_node
 from sim import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
@@ -18,6 +17,8 @@ from sim.checks.facts import (
 from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
+
+from .broker import broker_scenario, each_node
 
 _SECTION = "6"
 
@@ -40,12 +41,12 @@ def _handshake_with(
     return observe
 
 
-_LET_IN = Fact(
-    ops.HANDSHAKE, _SECTION, lambda e: tables.on_brokers(e, None), accepted, "the application's user is let in"
+_LOGIN_ACCEPTED = Fact(
+    ops.HANDSHAKE, _SECTION, lambda e: tables.on_brokers(e, None), accepted, "the application's user is accepted"
 )
 
 
-def _turned_away(op: str, code: str, holds: str) -> Fact:
+def _login_refused(op: str, code: str, holds: str) -> Fact:
     return Fact(op, _SECTION, lambda e: tables.on_brokers(e, (code,)), refused, holds)
 
 
@@ -56,40 +57,44 @@ def _guest(stage: ScenarioContext) -> None:
 
 
 def _no_guest(observed: Any, _documented: Any) -> str:
-    return "the well-known user guest exists" if "guest" in observed else ""
+    return "the default user guest exists" if "guest" in observed else ""
 
 
 SCENARIOS = (
     broker_scenario(
         "no-guest",
-        "The well-known guest account does not exist, and its password opens nothing.",
+        "The default guest account does not exist, and logging in as guest is refused.",
         _guest,
         every(
             Fact(ops.USERS, _SECTION, lambda e: {e.topology.broker.name: None}, _no_guest, "there is no user guest"),
-            _LET_IN,
-            _turned_away(ops.HANDSHAKE_GUEST, "403", "guest is refused (403)"),
+            _LOGIN_ACCEPTED,
+            _login_refused(ops.HANDSHAKE_GUEST, "403", "guest is refused (403)"),
         ),
     ),
     broker_scenario(
         "wrong-password",
-        "A wrong password is turned away by every node where the right one opens.",
+        "Every node refuses a wrong password and accepts the right one.",
         each_node(
             _handshake_with(
                 ops.HANDSHAKE_WRONG_PASSWORD,
                 lambda stage, s: (s.facts["user"], f"wrong-{stage.rng.getrandbits(64):016x}", s.facts["vhost"]),
             )
         ),
-        every(_LET_IN, _turned_away(ops.HANDSHAKE_WRONG_PASSWORD, "403", "a wrong password is refused (403)")),
+        every(
+            _LOGIN_ACCEPTED, _login_refused(ops.HANDSHAKE_WRONG_PASSWORD, "403", "a wrong password is refused (403)")
+        ),
     ),
     broker_scenario(
         "foreign-vhost",
-        "The application's user can enter no virtual host but its own.",
+        "The application's user can open no virtual host but its own.",
         each_node(
             _handshake_with(
                 ops.HANDSHAKE_FOREIGN_VHOST,
                 lambda stage, s: (s.facts["user"], stage.servers.secret(s.facts["password_secret"]), "/"),
             )
         ),
-        every(_LET_IN, _turned_away(ops.HANDSHAKE_FOREIGN_VHOST, "530", "another virtual host is refused (530)")),
+        every(
+            _LOGIN_ACCEPTED, _login_refused(ops.HANDSHAKE_FOREIGN_VHOST, "530", "another virtual host is refused (530)")
+        ),
     ),
 )

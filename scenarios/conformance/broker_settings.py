@@ -6,7 +6,6 @@ import functools
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from scenarios.conformance.broker import broker_scenario, each_node, not_documented
 from sim import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
@@ -21,6 +20,8 @@ from sim.errors import Unreachable
 from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
+
+from .broker import broker_scenario, each_node, not_documented
 
 _SECTION = "6"
 
@@ -137,17 +138,17 @@ SCENARIOS = (
     ),
     _threshold_scenario(
         "memory-watermark",
-        "Publishers are held back once a node uses the documented share of its memory.",
+        "Publishers are blocked once a node uses the documented share of its memory (the memory high watermark).",
         "vm_memory_high_watermark.relative",
     ),
     _threshold_scenario(
         "disk-limit",
-        "Publishers are held back once free disk falls below the documented multiple of memory.",
+        "Publishers are blocked once free disk space falls below the documented multiple of memory.",
         "disk_free_limit.relative",
     ),
     broker_scenario(
         "master-locator",
-        "Classic queues would start on the node with the fewest masters (C16).",
+        "Classic queues are placed on the node with the fewest masters (queue_master_locator, C16).",
         each_node(_settings("queue_master_locator")),
         Fact(
             ops.ENVIRONMENT,
@@ -161,7 +162,7 @@ SCENARIOS = (
     ),
     _setting_scenario(
         "partition-handling",
-        "A partitioned cluster would heal by itself in the documented mode (C9).",
+        "The nodes are configured with the documented partition handling mode (C9).",
         "cluster_partition_handling",
         lambda e: e.topology.broker.partition_handling,
     ),
@@ -191,13 +192,13 @@ SCENARIOS = (
     ),
     broker_scenario(
         "exchanges",
-        "A direct, a topic, a fanout and a headers exchange are there for the services.",
+        "The services' direct, topic, fanout and headers exchanges exist.",
         _exchanges,
-        Fact(ops.EXCHANGES, _SECTION, _documented_exchanges, _exchange_problem, "every documented exchange is there"),
+        Fact(ops.EXCHANGES, _SECTION, _documented_exchanges, _exchange_problem, "every documented exchange exists"),
     ),
     broker_scenario(
         "dead-letter-policy",
-        "Messages that fail or expire go to the dead-letter exchange, by policy and not by each service's goodwill.",
+        "A broker policy, not each service, sends rejected and expired messages to the dead-letter exchange.",
         _policies,
         Fact(
             ops.POLICIES,
@@ -209,7 +210,7 @@ SCENARIOS = (
                 )
             },
             _dead_letter_policy,
-            "the policy names the dead-letter exchange and the expiry",
+            "the policy sets the dead-letter exchange and the message TTL",
         ),
     ),
 )

@@ -14,6 +14,7 @@ from sim.topology.names import cache_of
 
 _SECTION = "8"
 _TTL_S = 1
+_LONG_TTL_S = 600
 _EXPIRY_DEADLINE_S = 5.0
 
 
@@ -33,7 +34,7 @@ def _own_login(stage: ScenarioContext, cache: CacheServer) -> None:
     ask(stage, ops.LOGIN, cache.name, lambda: cache.authenticate(_password(stage)))
 
 
-_LET_IN = Fact(ops.LOGIN, _SECTION, lambda e: tables.on_cache(e, None), accepted, "the password opens it")
+_LOGIN_ACCEPTED = Fact(ops.LOGIN, _SECTION, lambda e: tables.on_cache(e, None), accepted, "the password is accepted")
 
 
 def _answer(stage: ScenarioContext) -> None:
@@ -79,8 +80,10 @@ def _expiry(stage: ScenarioContext) -> None:
 
     def expired() -> dict[str, Any]:
         try:
-            cache.set(key, "session", expires_s=_TTL_S)
+            # Read back under a long limit: on a busy machine the short one can be over before the first read.
+            cache.set(key, "session", expires_s=_LONG_TTL_S)
             first, left_s = cache.get(key), cache.time_to_live_s(key)
+            cache.set(key, "session", expires_s=_TTL_S)
             last = until(stage, lambda: cache.get(key), lambda value: value is None, _EXPIRY_DEADLINE_S)
             return {"stored": first == "session", "had_limit": left_s >= 0, "gone": last is None}
         finally:
@@ -123,31 +126,31 @@ def _stream(stage: ScenarioContext) -> None:
 SCENARIOS = (
     _scenario(
         "answer",
-        "The cache runs and answers PING to whoever has its password.",
+        "Redis runs and answers PING from a client that has its password.",
         _answer,
-        every(running(_SECTION, lambda e: tables.on_cache(e, "running")), _LET_IN),
+        every(running(_SECTION, lambda e: tables.on_cache(e, "running")), _LOGIN_ACCEPTED),
     ),
     _scenario(
         "password-required",
-        "Without a password the cache does nothing for anybody.",
+        "Redis refuses commands from a client without a password.",
         _no_password,
         every(
-            _LET_IN,
+            _LOGIN_ACCEPTED,
             Fact(
                 ops.LOGIN_WITHOUT,
                 _SECTION,
                 lambda e: tables.on_cache(e, ("NOAUTH",)),
                 refused,
-                "no password, no answer (NOAUTH)",
+                "a client without a password is refused (NOAUTH)",
             ),
         ),
     ),
     _scenario(
         "wrong-password",
-        "A wrong password is turned away where the right one opens.",
+        "Redis refuses a wrong password and accepts the right one.",
         _wrong_password,
         every(
-            _LET_IN,
+            _LOGIN_ACCEPTED,
             Fact(
                 ops.LOGIN_WRONG,
                 _SECTION,
@@ -172,13 +175,13 @@ SCENARIOS = (
     ),
     _scenario(
         "persistence",
-        "What the cache holds is written to disk, so that its data volume serves a purpose.",
+        "Redis persists its data to disk (append-only file or snapshots), so that its data volume is used.",
         _config("appendonly", "save"),
         Fact(ops.CONFIG, _SECTION, lambda e: tables.on_cache(e, None), _persistence_problem, "writes are kept on disk"),
     ),
     _scenario(
         "data-directory",
-        "The cache keeps its files under the path where the documented volume is mounted.",
+        "Redis keeps its files under the mount path of the documented volume.",
         _config("dir"),
         Fact(
             ops.CONFIG,
@@ -190,7 +193,7 @@ SCENARIOS = (
     ),
     _scenario(
         "port",
-        "The cache listens on the documented port.",
+        "Redis listens on the documented port.",
         _config("port"),
         Fact(
             ops.CONFIG,
@@ -202,9 +205,9 @@ SCENARIOS = (
     ),
     _scenario(
         "expiry",
-        "A key with a time to live is gone when its time is over, as sessions must be.",
+        "A key expires at the end of its time to live, as sessions require.",
         _expiry,
-        Fact(ops.EXPIRE, _SECTION, lambda e: tables.on_cache(e, None), _all_true, "a key expired in its time"),
+        Fact(ops.EXPIRE, _SECTION, lambda e: tables.on_cache(e, None), _all_true, "a key expired on time"),
     ),
     _scenario(
         "state",

@@ -6,8 +6,14 @@ import functools
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from scenarios.broker_cleanup import PROBE_HEADER
-from scenarios.conformance.queues import (
+from sim import operations as ops
+from sim.checks.facts import Fact, Inconclusive, ask, equals, until
+from sim.plan.access import unclaimed_queue
+from sim.scenario import Evidence, Scenario, ScenarioContext
+
+from ..broker_cleanup import PROBE_HEADER
+from .broker import broker_scenario
+from .queues import (
     Binding,
     TestMessage,
     collect,
@@ -17,10 +23,6 @@ from scenarios.conformance.queues import (
     route,
     send,
 )
-from sim import operations as ops
-from sim.checks.facts import Fact, Inconclusive, ask, equals, until
-from sim.plan.access import unclaimed_queue
-from sim.scenario import Evidence, Scenario, ScenarioContext
 
 _SECTION = "6"
 _BATCH = 20
@@ -38,7 +40,7 @@ _BINDINGS: Mapping[str, tuple[Binding, ...]] = {
         Binding("any", arguments={"x-match": "any", "kind": "order", "region": "eu"}),
     ),
 }
-_LETTERS: Mapping[str, tuple[TestMessage, ...]] = {
+_MESSAGES: Mapping[str, tuple[TestMessage, ...]] = {
     "direct": (
         TestMessage("exact", "orders.created", reaches=("created",)),
         TestMessage("other", "orders.paid", reaches=("paid",)),
@@ -58,10 +60,6 @@ _LETTERS: Mapping[str, tuple[TestMessage, ...]] = {
 }
 
 
-def _scenario(name: str, claim: str, run: Callable[[ScenarioContext], None], judge: Callable[..., Any]) -> Scenario:
-    return Scenario(f"conformance/broker-{name}", claim, _SECTION, ("rabbitmq",), run, judge)
-
-
 def _once(stage: ScenarioContext, op: str, question: Callable[[], Any]) -> None:
     ask(stage, op, stage.topology.broker.name, question)
 
@@ -75,15 +73,15 @@ def _routing(kind: str, claim: str) -> Scenario:
         cluster = stage.servers.broker()
         for exchange in stage.topology.broker.exchanges:
             if exchange.type == kind:
-                question = functools.partial(route, stage, cluster, exchange.name, _BINDINGS[kind], _LETTERS[kind])
+                question = functools.partial(route, stage, cluster, exchange.name, _BINDINGS[kind], _MESSAGES[kind])
                 ask(stage, ops.ROUTE, exchange.name, question)
 
-    def promised(evidence: Evidence) -> Mapping[str, Any]:
-        reached = {letter.label: sorted(letter.reaches) for letter in _LETTERS[kind]}
+    def expected(evidence: Evidence) -> Mapping[str, Any]:
+        reached = {message.label: sorted(message.reaches) for message in _MESSAGES[kind]}
         return {exchange.name: reached for exchange in evidence.topology.broker.exchanges if exchange.type == kind}
 
-    fact = Fact(ops.ROUTE, _SECTION, promised, _route_problem, f"a {kind} exchange routes as its type promises")
-    return _scenario(f"exchange-{kind}", claim, run, fact)
+    fact = Fact(ops.ROUTE, _SECTION, expected, _route_problem, f"a {kind} exchange routes as AMQP specifies")
+    return broker_scenario(f"exchange-{kind}", claim, run, fact)
 
 
 def _route_problem(observed: Any, documented: Any) -> str:
@@ -127,10 +125,10 @@ def _confirms(stage: ScenarioContext) -> None:
     name = f"{probe_prefix(stage)}confirms"
 
     def published() -> dict[str, Any]:
-        letters = [TestMessage(f"letter-{number}", name) for number in range(_BATCH)]
+        messages = [TestMessage(f"letter-{number}", name) for number in range(_BATCH)]
         with probe_queues(cluster, {name: None}):
             with publishing(stage, cluster) as publisher:
-                confirmed = sum(send(publisher, "", letter) for letter in letters)
+                confirmed = sum(send(publisher, "", message) for message in messages)
             kept = len(set(collect(stage, cluster, name, _BATCH)))
         return {"confirmed": confirmed, "kept": kept}
 
@@ -156,7 +154,7 @@ def _unroutable(stage: ScenarioContext) -> None:
 def _unroutable_problem(observed: Any, _documented: Any) -> str:
     if not observed["routable"]:
         return Inconclusive("not even a routable message was confirmed")
-    return "" if observed["returned"] else "an unroutable message was confirmed and vanished, documented returned"
+    return "" if observed["returned"] else "an unroutable message was confirmed and dropped, documented returned"
 
 
 def _redelivery(stage: ScenarioContext) -> None:
@@ -222,25 +220,25 @@ def _fields(documented: Mapping[str, Any]) -> Callable[[Any, Any], str]:
 _DEAD_LETTERED = _fields({"dead_letter": "failing", "left": ""})
 
 SCENARIOS = (
-    _scenario(
+    broker_scenario(
         "quorum-by-default",
-        "A queue declared without further ado is a quorum queue with a replica online on each node.",
+        "A queue declared without arguments is a quorum queue with a replica online on each node.",
         _quorum_by_default,
         Fact(
             ops.DECLARE,
             _SECTION,
             lambda e: {e.topology.broker.name: (e.topology.broker.default_queue_type, e.topology.broker.replicas)},
             _quorum_problem,
-            "a plain queue is replicated to every node",
+            "a queue without arguments is replicated to every node",
         ),
     ),
-    _routing("direct", "A direct exchange takes a message to the queues bound with exactly its key."),
-    _routing("topic", "A topic exchange takes a message to the queues whose pattern its key matches."),
-    _routing("fanout", "A fanout exchange takes a message to every bound queue, whatever the key."),
-    _routing("headers", "A headers exchange takes a message to the queues whose attributes it carries."),
-    _scenario(
+    _routing("direct", "A direct exchange routes a message to the queues bound with exactly its routing key."),
+    _routing("topic", "A topic exchange routes a message to the queues whose binding pattern matches its routing key."),
+    _routing("fanout", "A fanout exchange routes a message to every bound queue, whatever the routing key."),
+    _routing("headers", "A headers exchange routes a message to the queues whose binding arguments match its headers."),
+    broker_scenario(
         "confirms",
-        "What the broker confirms to a publisher is in the queue.",
+        "Every message that the broker confirms to a publisher is in the queue.",
         _confirms,
         Fact(
             ops.PUBLISH,
@@ -250,39 +248,39 @@ SCENARIOS = (
             f"{_BATCH} publishes confirmed and found",
         ),
     ),
-    _scenario(
+    broker_scenario(
         "unroutable",
-        "A message that no queue would take is returned to its publisher instead of vanishing.",
+        "An unroutable message is returned to its publisher, not dropped.",
         _unroutable,
         Fact(
             ops.PUBLISH_NOWHERE,
             _SECTION,
             _on_cluster(None),
             _unroutable_problem,
-            "an unroutable message came back",
+            "an unroutable message was returned",
         ),
     ),
-    _scenario(
+    broker_scenario(
         "redelivery",
-        "A message handed back by its consumer is delivered again, once.",
+        "A message that its consumer requeues is redelivered once.",
         _redelivery,
         Fact(
             ops.REDELIVER,
             _SECTION,
             _on_cluster(None),
             _fields({"first": "failing", "again": ["failing"]}),
-            "a message handed back came again",
+            "a requeued message was redelivered",
         ),
     ),
-    _scenario(
+    broker_scenario(
         "dead-letters",
         "A message that its consumer rejects ends in the dead-letter queue.",
         _rejection,
         Fact(ops.REJECT, _SECTION, _on_cluster(None), _DEAD_LETTERED, "a rejected message was dead-lettered"),
     ),
-    _scenario(
+    broker_scenario(
         "message-expiry",
-        "A message older than its time to live leaves its queue for the dead-letter queue.",
+        "A message whose TTL has expired moves from its queue to the dead-letter queue.",
         _expiry,
         Fact(ops.EXPIRE, _SECTION, _on_cluster(None), _DEAD_LETTERED, "an expired message was dead-lettered"),
     ),

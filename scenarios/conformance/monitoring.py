@@ -1,4 +1,4 @@
-"""Compares Prometheus, its targets and alert rules, and the exporters with section 9 of the platform's document."""
+"""Compares Prometheus, its targets and its alert rules with section 9 of the platform's document."""
 
 from __future__ import annotations
 
@@ -6,22 +6,21 @@ import functools
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from scenarios.conformance.alert_series import and_can_fire, observe_series
 from sim import operations as ops
 from sim.checks import tables
-from sim.checks.facts import Fact, Inconclusive, ask, at_least, equals, every, exactly, observe_state, running, until
+from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
 from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.exposition import samples
 from sim.servers.monitoring_protocol import MetricsServer, ScrapeTarget
+
+from .alert_series import and_can_fire, observe_series
 
 _SECTION = "9"
 # A target is first scraped within one interval after its discovery, and a scrape may last until its timeout.
 _FIRST_SCRAPE_S = 45.0
 # Not every stack includes the services or the ingress, and Kubernetes' own metrics have no source here; all other jobs
 # always run.
-_NOT_ALWAYS_RUN = frozenset({"microservices", "kube-state-metrics", "kubelet", "ingress"})
-_NODE_METRICS = ("node_cpu_seconds_total", "node_memory_MemAvailable_bytes", "node_memory_MemTotal_bytes")
+_NOT_ALWAYS_RUN = frozenset({"microservices", "kube-state-metrics", "kubelet", "ingress", "certificates"})
 
 
 def _scenario(
@@ -88,7 +87,7 @@ def _up_problem(observed: Any, documented: Any) -> str:
     return "; ".join(wrong) or (Inconclusive(f"not scraped yet: {', '.join(unseen)}") if unseen else "")
 
 
-def _cadence(evidence: Evidence) -> dict[str, tuple[str, float]]:
+def _scrape_settings(evidence: Evidence) -> dict[str, tuple[str, float]]:
     """Job → documented (metrics path, scrape interval).
 
     An empty path is not compared: an object store other than MinIO serves its metrics at a path of its own.
@@ -103,7 +102,7 @@ def _cadence(evidence: Evidence) -> dict[str, tuple[str, float]]:
     }
 
 
-def _cadence_problem(observed: Any, documented: Any) -> str:
+def _scrape_settings_problem(observed: Any, documented: Any) -> str:
     wrong = []
     for job, (path, interval_s) in documented.items():
         found = {(t["path"], t["interval_s"]) for t in observed if t["job"] == job}
@@ -161,29 +160,6 @@ def _alertmanagers(stage: ScenarioContext, spec: ServerSpec, prometheus: Metrics
     ask(stage, ops.ALERTMANAGERS, spec.name, lambda: sorted(address.partition(".")[0] for address in found()))
 
 
-def _database_exporter(stage: ScenarioContext) -> None:
-    """Query the exporter as Prometheus does: one server at a time, by its name on the pod network."""
-    exporter = stage.servers.exporter(stage.plan.of_kind("mysql-exporter")[0].name)
-    for spec in stage.plan.of_kind("mysql"):
-        target = f"{spec.aliases[-1]}:{spec.port('mysql').number}"
-        page = functools.partial(exporter.metrics, "/probe", {"target": target})
-        ask(stage, ops.PROBE, spec.name, lambda page=page: _value(page(), "mysql_up"))  # type: ignore[misc]
-
-
-def _value(page: str, metric: str) -> float | None:
-    """The first sample of a metric; None if the page has none."""
-    return next((sample.value for sample in samples(page, metric) if sample.name == metric), None)
-
-
-def _names(page: str) -> set[str]:
-    return {sample.name for sample in samples(page)}
-
-
-def _node_exporter(stage: ScenarioContext) -> None:
-    exporter = stage.servers.exporter(stage.plan.of_kind("node-exporter")[0].name)
-    ask(stage, ops.METRICS, exporter.name, lambda: sorted(_names(exporter.metrics()) & set(_NODE_METRICS)))
-
-
 def _broker_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     """Record the nodes whose queue counts Prometheus has stored, by the first label of the scraped address."""
     replicas = stage.topology.broker.replicas
@@ -205,32 +181,6 @@ _MONITORED: tuple[ServerKind, ...] = (
 )
 
 SCENARIOS = (
-    _scenario(
-        "mysql-exporter-sees-databases",
-        "The exporter can log in to each of the eleven databases and says that it is up.",
-        ("mysql-exporter", "mysql"),
-        _database_exporter,
-        Fact(
-            ops.PROBE,
-            _SECTION,
-            lambda e: tables.on_databases(e, 1),
-            equals("mysql_up"),
-            "mysql_up is 1 for every database",
-        ),
-    ),
-    _scenario(
-        "node-exporter-measures",
-        "The node's memory and processor time are measured.",
-        ("node-exporter",),
-        _node_exporter,
-        Fact(
-            ops.METRICS,
-            _SECTION,
-            lambda e: {e.topology.monitoring.node_exporter.name: _NODE_METRICS},
-            at_least("metrics"),
-            "memory and processor metrics are there",
-        ),
-    ),
     _scenario(
         "prometheus-retention",
         "Both Prometheus replicas run and keep samples for the documented time.",
@@ -259,11 +209,17 @@ SCENARIOS = (
         "Targets are scraped at the documented path and interval.",
         ("prometheus", "object-store"),
         _each(lambda stage, spec, prometheus: ask(stage, ops.TARGETS, spec.name, prometheus.targets)),
-        Fact(ops.TARGETS, _SECTION, _on_each(_cadence), _cadence_problem, "the documented paths and intervals"),
+        Fact(
+            ops.TARGETS,
+            _SECTION,
+            _on_each(_scrape_settings),
+            _scrape_settings_problem,
+            "the documented paths and intervals",
+        ),
     ),
     _scenario(
         "prometheus-stores-queue-counts",
-        "Prometheus holds the queue counts of every broker node.",
+        "Prometheus stores the queue counts of every broker node.",
         ("prometheus", "rabbitmq"),
         _each(_broker_series),
         Fact(

@@ -53,7 +53,11 @@ def own_login(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
 
 
 LOGGED_IN = Fact(
-    ops.LOGIN, _SECTION, lambda e: tables.on_databases(e, None), accepted, "the documented user opens its own database"
+    ops.LOGIN,
+    _SECTION,
+    lambda e: tables.on_databases(e, None),
+    accepted,
+    "the documented user can open its own database",
 )
 
 
@@ -88,7 +92,7 @@ def _round_trip(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> Non
 SCENARIOS = (
     database_scenario(
         "answer",
-        "Each service's own MySQL server lets the documented user into the documented database.",
+        "Each service's MySQL server accepts the documented user for the documented database.",
         each_database(_answer),
         every(running(_SECTION, lambda e: tables.on_databases(e, "running")), LOGGED_IN),
     ),
@@ -119,17 +123,17 @@ SCENARIOS = (
     ),
     database_scenario(
         "data-directory",
-        "Data lies under the path where the documented volume is mounted.",
+        "The data directory is the mount path of the documented volume.",
         each_database(_variables("datadir")),
         _variable("datadir", lambda e: f"{e.topology.database_server.data_path.rstrip('/')}/", "the documented path"),
     ),
     database_scenario(
         "durability",
-        "A commit is on disk before it is acknowledged: nothing here was made quick by making it unsafe.",
+        "A commit is on disk before it is acknowledged: no durability setting is turned off for speed.",
         each_database(_variables("innodb_flush_log_at_trx_commit", "innodb_doublewrite")),
         every(
             _variable("innodb_flush_log_at_trx_commit", lambda _: "1", "the log is flushed at each commit"),
-            _variable("innodb_doublewrite", lambda _: "ON", "pages are written twice"),
+            _variable("innodb_doublewrite", lambda _: "ON", "the doublewrite buffer is on"),
         ),
     ),
     database_scenario(

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from scenarios.conformance.mysql import LOGGED_IN, database_scenario, each_database, own_login
 from sim import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
@@ -19,6 +18,8 @@ from sim.checks.facts import (
 from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.protocol import SqlServer
+
+from .mysql import LOGGED_IN, database_scenario, each_database, own_login
 
 _SECTION = "5"
 
@@ -46,13 +47,13 @@ def _remote_accounts(observed: Any, documented: Any) -> str:
 
 
 def _anonymous_accounts(observed: Any, _documented: Any) -> str:
-    nameless = [f"''@{account['host']}" for account in observed if not account["user"]]
-    return f"anonymous accounts {', '.join(nameless)}, documented none" if nameless else ""
+    anonymous = [f"''@{account['host']}" for account in observed if not account["user"]]
+    return f"anonymous accounts {', '.join(anonymous)}, documented none" if anonymous else ""
 
 
 def _root_accounts(observed: Any, _documented: Any) -> str:
     remote = [f"root@{a['host']}" for a in observed if a["user"] == "root" and a["host"] != "localhost"]
-    return f"{', '.join(remote)} may log in from afar, documented local root only" if remote else ""
+    return f"{', '.join(remote)} may log in over the network, documented local root only" if remote else ""
 
 
 def _remote_root(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
@@ -102,7 +103,7 @@ def _global_privileges(observed: Any, _documented: Any) -> str:
     held = [_bare(grant) for grants in observed.values() for grant in grants]
     wide = [g for g in held if " ON *.* " in g and not g.startswith("USAGE ") and g not in allowed]
     passed_on = [g for g in held if "GRANT OPTION" in g and g not in wide]
-    return f"held beyond one database: {'; '.join([*wide, *passed_on])}" if wide or passed_on else ""
+    return f"privileges beyond one database: {'; '.join([*wide, *passed_on])}" if wide or passed_on else ""
 
 
 def _plugin(observed: Any, documented: Any) -> str:
@@ -121,13 +122,13 @@ def _plugin_gone(evidence: Evidence, _observed: Any, _documented: Any) -> str:
     image = evidence.images.get("mysql")
     if image is None or image.software != "mysql" or image.version_tuple < (8, 4):
         return ""
-    return f"mysql {image.version} no longer knows the documented flag (C2)"
+    return f"mysql {image.version} no longer supports the documented flag (C2)"
 
 
 SCENARIOS = (
     database_scenario(
         "own-schema",
-        "A database server holds its own service's database and nobody else's (C1).",
+        "A database server holds its own service's database and no other (C1).",
         each_database(_schemas),
         Fact(
             ops.SCHEMAS,
@@ -139,7 +140,7 @@ SCENARIOS = (
     ),
     database_scenario(
         "own-user",
-        "The only account that can reach a database server from afar is its service's own, beside the exporter's.",
+        "Only the service's own account and the exporter's can log in to a database server over the network.",
         each_database(_accounts),
         Fact(
             ops.ACCOUNTS,
@@ -157,14 +158,14 @@ SCENARIOS = (
     ),
     database_scenario(
         "no-global-privileges",
-        "No account reachable from afar holds server-wide privileges or may pass its own on.",
+        "No account that can log in over the network has global privileges or GRANT OPTION.",
         each_database(_remote_grants),
         Fact(
             ops.REMOTE_GRANTS,
             _SECTION,
             lambda e: tables.on_databases(e, None),
             _global_privileges,
-            "no server-wide privilege, no grant option",
+            "no global privilege, no grant option",
         ),
     ),
     database_scenario(
@@ -180,15 +181,15 @@ SCENARIOS = (
     ),
     database_scenario(
         "no-anonymous-accounts",
-        "No database server has an account without a name.",
+        "No database server has an anonymous account.",
         each_database(_accounts),
         Fact(
-            ops.ACCOUNTS, _SECTION, lambda e: tables.on_databases(e, None), _anonymous_accounts, "no nameless account"
+            ops.ACCOUNTS, _SECTION, lambda e: tables.on_databases(e, None), _anonymous_accounts, "no anonymous account"
         ),
     ),
     database_scenario(
         "wrong-password",
-        "A wrong password is turned away where the right one opens.",
+        "Every database server refuses a wrong password and accepts the right one.",
         each_database(_wrong_password),
         every(
             LOGGED_IN,

@@ -98,7 +98,7 @@ def _readable(observed: Any, _documented: Any) -> str:
     if observed["status"] in _DENIED:
         return f"reading was refused ({observed['status']} {observed['code']}), documented allowed"
     if observed["status"] != 200 or not observed["probe_body"]:
-        return Inconclusive(f"answered {observed['status']} {observed['code']} without the object that is there")
+        return Inconclusive(f"answered {observed['status']} {observed['code']} without the test object")
     return ""
 
 
@@ -106,7 +106,7 @@ def _closed(observed: Any, _documented: Any) -> str:
     if 200 <= observed["status"] < 300:
         return f"allowed ({observed['status']}), documented forbidden"
     if observed["status"] not in _DENIED:
-        return Inconclusive(f"answered {observed['status']} {observed['code']}, which is no refusal")
+        return Inconclusive(f"answered {observed['status']} {observed['code']}, which does not mean access denied")
     return ""
 
 
@@ -130,7 +130,7 @@ def _buckets(stage: ScenarioContext) -> None:
 
 
 def _documented_buckets(evidence: Evidence) -> tuple[list[str], str]:
-    """The buckets that are always there, and the one that the first backup makes."""
+    """The buckets that always exist, and the one that the first backup creates."""
     topology = evidence.topology
     return [b.name for b in topology.object_store.buckets], topology.backups.bucket if topology.backups else ""
 
@@ -208,31 +208,31 @@ SCENARIOS = (
     ),
     _policy_scenario(
         "public-read",
-        "Anybody may read an object of a bucket documented as publicly readable.",
+        "Anonymous clients can read an object in a bucket that is documented as public.",
         _on_probe(lambda store, bucket, key: store.anonymous_get(bucket, key)),
         ("public-read",),
-        "public buckets are readable by anybody",
+        "public buckets can be read anonymously",
     ),
     _policy_scenario(
         "private-closed",
-        "Nobody without a key may read an object of a private bucket (C3).",
+        "Anonymous clients cannot read an object in a private bucket (C3).",
         _on_probe(lambda store, bucket, key: store.anonymous_get(bucket, key)),
         ("private",),
-        "private buckets refuse a reader without a key",
+        "private buckets refuse anonymous reads",
     ),
     _policy_scenario(
         "no-anonymous-write",
-        "Nobody without a key may write to any bucket, the public ones included.",
+        "Anonymous clients cannot write to any bucket, the public ones included.",
         _on_probe(lambda store, bucket, key: store.anonymous_put(bucket, key, _SECOND)),
         _ANY_POLICY,
-        "no bucket takes an object without a key",
+        "every bucket refuses anonymous writes",
     ),
     _policy_scenario(
         "no-anonymous-list",
-        "Public reading is of objects whose name one knows: nobody without a key may list what a bucket holds.",
+        "Anonymous clients cannot list any bucket: public read access covers only objects whose name is known.",
         _on_probe(lambda store, bucket, _key: store.anonymous_list(bucket)),
         _ANY_POLICY,
-        "no bucket shows its list without a key",
+        "every bucket refuses anonymous listing",
     ),
     _scenario(
         "versioning",
@@ -248,7 +248,7 @@ SCENARIOS = (
     ),
     _scenario(
         "lifecycle",
-        "A life-cycle rule lets replaced versions expire after the configured time.",
+        "A lifecycle rule expires noncurrent versions after the configured time.",
         _each_bucket(ops.LIFECYCLE, lambda _stage, store, bucket: store.lifecycle(bucket)),
         Fact(
             ops.LIFECYCLE,
@@ -260,7 +260,7 @@ SCENARIOS = (
     ),
     _scenario(
         "presigned-urls",
-        "A pre-signed URL opens its object, and opens nothing once altered or out of date.",
+        "A pre-signed URL gives access to its object, and is refused once altered or expired.",
         # In public buckets reading does not depend on the URL's signature.
         _each_bucket(ops.PRESIGNED, _presigned, ("private",)),
         Fact(

@@ -50,7 +50,7 @@ def _limits_scenario(kind: ServerKind, subject: str, section: str) -> Scenario:
         }
 
     fact = Fact(ops.LIMITS, section, expected, _limits_problem, "the documented memory and CPU limits are applied")
-    claim = f"The engine holds {subject} to the documented memory and CPU limits."
+    claim = f"The container engine applies the documented memory and CPU limits to {subject}."
     return Scenario(f"conformance/limits-{kind}", claim, section, (kind,), run, fact)
 
 
@@ -58,7 +58,7 @@ def _limits_problem(observed: Any, documented: Any) -> str:
     """Compare with the component's own limits, or with the environment's if the run was planned with those (C5)."""
     applied, planned = observed["applied"], observed["planned"]
     if observed["state"] != "running":
-        return Inconclusive(f"its container is {observed['state']}: nothing is held to any limit")
+        return Inconclusive(f"its container is {observed['state']}, so no limit applies")
     if not applied["memory_bytes"] and not applied["cpu_cores"]:
         return Inconclusive("the engine applies no limit at all: this stack was started without them")
     own, environment = documented
@@ -79,7 +79,7 @@ def _is_limit(limits: Any, documented: ResourceList) -> bool:
 
 
 def _documented(stage: ScenarioContext) -> list[ServerSpec]:
-    """Without what only measures."""
+    """The documented servers, without those that sim adds for measuring."""
     return [spec for spec in stage.plan.servers if spec.kind in {*_EVERY_KIND, *stage.topology.servers}]
 
 
@@ -88,8 +88,8 @@ def _states(stage: ScenarioContext) -> None:
         observe_state(stage, spec.name)
 
 
-def _unkilled(observed: Any, _documented: Any) -> str:
-    return "its container was killed for want of memory" if observed["oom_killed"] else ""
+def _oom_problem(observed: Any, _documented: Any) -> str:
+    return "its container was OOM-killed" if observed["oom_killed"] else ""
 
 
 def _images(stage: ScenarioContext) -> None:
@@ -122,12 +122,12 @@ def _image_problem(observed: Any, recorded: Any) -> str:
 
 
 def _lookups(
-    op: str, names: Callable[[ScenarioContext], Mapping[str, str]], asker: Callable[[ScenarioContext], str]
+    op: str, names: Callable[[ScenarioContext], Mapping[str, str]], source_pod: Callable[[ScenarioContext], str]
 ) -> Callable[[ScenarioContext], None]:
     """Resolve names inside a pod, and record with each answer the addresses of the pods it should have."""
 
     def run(stage: ScenarioContext) -> None:
-        pod = asker(stage)
+        pod = source_pod(stage)
         for name, service in names(stage).items():
             addresses = sorted(s.address for s in stage.plan.servers if s.app == service)
 
@@ -189,7 +189,7 @@ def _own_name(topology: Topology) -> dict[str, str]:
     return {topology.broker.name: topology.broker.name}
 
 
-def _strangers(stage: ScenarioContext) -> None:
+def _resolve_unknown_names(stage: ScenarioContext) -> None:
     """Resolve a valid name as well as the invalid ones, because a resolver that knows no names would prove nothing."""
     _lookups(ops.RESOLVE_KNOWN, lambda s: _own_name(s.topology), _messaging_pod)(stage)
     _lookups(ops.RESOLVE_UNKNOWN, lambda s: _unknown_names(s.topology), _messaging_pod)(stage)
@@ -198,13 +198,19 @@ def _strangers(stage: ScenarioContext) -> None:
 SCENARIOS = (
     Scenario(
         "conformance/servers-running",
-        "Every documented server runs, with its documented number of replicas, and none was killed for want of memory.",
+        "Every documented server runs with its documented number of replicas, and none was OOM-killed.",
         "2",
         _EVERY_KIND,
         _states,
         every(
             running("2", lambda e: dict.fromkeys(tables.kinds(e), "running")),
-            Fact(ops.ENGINE_STATE, "2", lambda e: dict.fromkeys(tables.kinds(e)), _unkilled, "nobody was killed"),
+            Fact(
+                ops.ENGINE_STATE,
+                "2",
+                lambda e: dict.fromkeys(tables.kinds(e)),
+                _oom_problem,
+                "no container was OOM-killed",
+            ),
         ),
     ),
     Scenario(
@@ -222,7 +228,7 @@ SCENARIOS = (
     _limits_scenario("prometheus", "each Prometheus replica", "9"),
     Scenario(
         "conformance/dns-short-names",
-        "Inside the main namespace a service's short name leads to its pods.",
+        "Inside the main namespace a Service's short name resolves to its pods.",
         "5",
         ("mysql", "redis"),
         _lookups(ops.RESOLVE_SHORT, lambda s: _main_services(s.topology), _database_pod),
@@ -231,12 +237,12 @@ SCENARIOS = (
             "5",
             lambda e: _main_services(e.topology),
             _resolves,
-            "short names lead to their pods",
+            "short names resolve to their pods",
         ),
     ),
     Scenario(
         "conformance/dns-full-names",
-        "A service's full name leads to all of its pods from another namespace.",
+        "A Service's fully qualified name resolves to all of its pods from another namespace.",
         "6",
         _EVERY_KIND,
         _lookups(ops.RESOLVE_FULL, lambda s: _services(s.topology, s.plan.namespace), _messaging_pod),
@@ -245,15 +251,15 @@ SCENARIOS = (
             "6",
             lambda e: _services(e.topology, tables.main_namespace(e)),
             _resolves,
-            "full names lead to all their pods",
+            "fully qualified names resolve to all their pods",
         ),
     ),
     Scenario(
         "conformance/dns-unknown-names",
-        "A name nobody has, or a short name from another namespace, leads nowhere.",
+        "An unknown name, or the short name of a Service in another namespace, does not resolve.",
         "6",
         ("rabbitmq", "redis", "prometheus"),
-        _strangers,
+        _resolve_unknown_names,
         every(
             Fact(
                 ops.RESOLVE_KNOWN,
@@ -267,7 +273,7 @@ SCENARIOS = (
                 "6",
                 lambda e: _unknown_names(e.topology),
                 _resolves_nowhere,
-                "names that should lead nowhere lead nowhere",
+                "unknown names do not resolve",
             ),
         ),
     ),

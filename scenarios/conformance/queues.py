@@ -7,13 +7,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from scenarios.broker_cleanup import PROBE_HEADER
 from sim.checks.facts import until
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, Publisher
-from sim.services.contract.queues import QueueSpec, dead_letter_queue, service_queues
+from sim.services.contract.queues import BindingSpec, QueueSpec, dead_letter_queue, service_queues
+
+from ..broker_cleanup import PROBE_HEADER
 
 _ARRIVAL_S = 5.0
 
@@ -61,12 +62,12 @@ def publishing(stage: ScenarioContext, cluster: BrokerCluster) -> Iterator[Publi
         publisher.close()
 
 
-def send(publisher: Publisher, exchange: str, letter: TestMessage, mark: str = "") -> bool:
+def send(publisher: Publisher, exchange: str, message: TestMessage, mark: str = "") -> bool:
     """Whether RabbitMQ confirmed the message; False if it was returned. Raises Unreachable without an answer."""
-    headers = {**letter.headers, **({PROBE_HEADER: mark} if mark else {})}
-    confirm = publisher.publish(exchange, letter.routing_key, letter.label.encode(), headers=headers or None)
-    if confirm.outcome is Outcome.UNSURE:
-        raise Unreachable(f"No confirm for {letter.label} through {exchange or 'the default exchange'}.")
+    headers = {**message.headers, **({PROBE_HEADER: mark} if mark else {})}
+    confirm = publisher.publish(exchange, message.routing_key, message.label.encode(), headers=headers or None)
+    if confirm.outcome is Outcome.INDETERMINATE:
+        raise Unreachable(f"No confirm for {message.label} through {exchange or 'the default exchange'}.")
     return confirm.outcome is Outcome.OK
 
 
@@ -75,49 +76,52 @@ def route(
     cluster: BrokerCluster,
     exchange: str,
     bindings: Sequence[Binding],
-    letters: Sequence[TestMessage],
+    messages: Sequence[TestMessage],
 ) -> dict[str, list[str]]:
     """Publish each message to ``exchange``. Returns label → the queues in which it arrived."""
     prefix = probe_prefix(stage)
-    heard = _events_queues(stage, cluster, exchange)
+    subscribers = _events_queues(stage, cluster, exchange)
     names = list(dict.fromkeys(binding.queue for binding in bindings))
     with probe_queues(cluster, {prefix + name: None for name in names}):
         for binding in bindings:
             cluster.bind_queue(prefix + binding.queue, exchange, binding.routing_key, binding.arguments or None)
         with publishing(stage, cluster) as publisher:
-            for letter in letters:
-                send(publisher, exchange, letter, prefix)
-        promised = {name: sum(name in letter.reaches for letter in letters) for name in names}
-        found = {name: collect(stage, cluster, prefix + name, promised[name]) for name in names}
-    _take_back(stage, cluster, heard, prefix, len(letters))
-    return {letter.label: [name for name in names if letter.label in found[name]] for letter in letters}
+            for message in messages:
+                send(publisher, exchange, message, prefix)
+        expected = {name: sum(name in message.reaches for message in messages) for name in names}
+        found = {name: collect(stage, cluster, prefix + name, expected[name]) for name in names}
+    _remove_test_broadcasts(stage, cluster, subscribers, prefix, len(messages))
+    return {message.label: [name for name in names if message.label in found[name]] for message in messages}
 
 
 def _events_queues(stage: ScenarioContext, cluster: BrokerCluster, exchange: str) -> list[QueueSpec]:
-    """The services' event queues, if they exist, which also receive broadcasts."""
+    """The services' event queues, if they exist, which receive whatever is published to ``exchange``."""
     kinds = {documented.name: documented.type for documented in stage.topology.broker.exchanges}
     deployments = {key: service.name for key, service in stage.topology.services.items()}
-    bound = [q for q in service_queues(deployments) if any(b.exchange == kinds[exchange] for b in q.bindings)]
-    broadcast = kinds[exchange] == "fanout"
-    return [queue for queue in bound if broadcast and cluster.queue(queue.name) is not None]
+
+    def takes_all(binding: BindingSpec) -> bool:
+        return binding.exchange == kinds[exchange] and (binding.exchange == "fanout" or binding.routing_key == "#")
+
+    bound = [queue for queue in service_queues(deployments) if any(map(takes_all, queue.bindings))]
+    return [queue for queue in bound if cluster.queue(queue.name) is not None]
 
 
-def _take_back(
-    stage: ScenarioContext, cluster: BrokerCluster, heard: Sequence[QueueSpec], mark: str, letters: int
+def _remove_test_broadcasts(
+    stage: ScenarioContext, cluster: BrokerCluster, subscribers: Sequence[QueueSpec], mark: str, messages: int
 ) -> None:
     """Remove test broadcasts from the services' dead-letter queues, where they end up as unintelligible messages."""
     taken = 0
 
     def all_back() -> bool:
         nonlocal taken
-        taken += sum(cluster.take_marked(dead_letter_queue(q.owner), PROBE_HEADER, mark) for q in heard)
-        return taken >= len(heard) * letters
+        taken += sum(cluster.take_marked(dead_letter_queue(q.owner), PROBE_HEADER, mark) for q in subscribers)
+        return taken >= len(subscribers) * messages
 
     until(stage, all_back, bool, _ARRIVAL_S)
 
 
-def collect(stage: ScenarioContext, cluster: BrokerCluster, queue: str, promised: int) -> list[str]:
-    """Take all messages from a queue, waiting until it has ``promised`` many; additional ones are included."""
+def collect(stage: ScenarioContext, cluster: BrokerCluster, queue: str, expected: int) -> list[str]:
+    """Take all messages from a queue, waiting until it has ``expected`` many; additional ones are included."""
     bodies: list[str] = []
 
     def take() -> bool:
@@ -127,6 +131,6 @@ def collect(stage: ScenarioContext, cluster: BrokerCluster, queue: str, promised
         return body is None
 
     # A deadline that ends while messages still come, on a busy machine, does not show that any is missing.
-    while not until(stage, take, lambda empty: empty and len(bodies) >= promised, _ARRIVAL_S):
+    while not until(stage, take, lambda empty: empty and len(bodies) >= expected, _ARRIVAL_S):
         pass
     return bodies

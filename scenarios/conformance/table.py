@@ -1,13 +1,16 @@
-"""One scenario for every fact of sections 5 to 9 that a running server can prove, in one module per kind of server."""
+"""One scenario for each statement of sections 5 to 9 that can be verified on a running server, by kind of server."""
 
 from __future__ import annotations
 
-from scenarios.conformance import (
+from sim.scenario import Scenario
+
+from . import (
     alerting,
     broker,
     broker_access,
     broker_settings,
     cache,
+    exporters,
     messages,
     monitoring,
     mysql,
@@ -15,7 +18,6 @@ from scenarios.conformance import (
     object_store,
     platform,
 )
-from sim.scenario import Scenario
 
 # Prometheus comes last: its first scrapes take up to one interval, during which the others run.
 SCENARIOS: tuple[Scenario, ...] = (
@@ -29,5 +31,6 @@ SCENARIOS: tuple[Scenario, ...] = (
     *object_store.SCENARIOS,
     *cache.SCENARIOS,
     *alerting.SCENARIOS,
+    *exporters.SCENARIOS,
     *monitoring.SCENARIOS,
 )

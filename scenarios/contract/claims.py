@@ -6,9 +6,6 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from scenarios.broker_cleanup import PROBE_HEADER
-from scenarios.contract.checks import claims as checks
-from scenarios.contract.checks.claims import GATEWAY, Contract, deployment_of, samples
 from sim import operations as ops
 from sim.checks.facts import ask, observe_state, until
 from sim.errors import Refused, RigError, Unreachable
@@ -20,8 +17,12 @@ from sim.servers.http_protocol import HttpReply
 from sim.services.contract.message import METHOD, PATH, REQUEST
 from sim.services.contract.queues import dead_letter_queue
 
+from ..broker_cleanup import PROBE_HEADER
+from .checks import claims as checks
+from .checks.claims import GATEWAY, Contract, deployment_of, samples
+
 _PINGS_FOR_EACH = 8
-_REPORTS_S = 12.0
+_CONSUMERS_DEADLINE_S = 12.0
 _DEAD_LETTERS_S = 15.0
 
 # Messages that violate the contract: no type, no path, or headers of the wrong type.
@@ -53,17 +54,17 @@ def _run(stage: ScenarioContext, *, key: str) -> None:
         raise RigError(f"this stack has no {deployment}", next_step="start it, too: sim up without --only")
     if key != GATEWAY:
         ask(stage, ops.PING, deployment, lambda: _ping(stage, key))
-        _wake(stage, key, len(pods))
+        _ping_every_replica(stage, key, len(pods))
     for pod in pods:
-        _look_at(stage, pod)
-    ask(stage, ops.BROKER_USER, deployment, lambda: _rights(stage, deployment))
+        _observe_pod(stage, pod)
+    ask(stage, ops.BROKER_USER, deployment, lambda: _permissions(stage, deployment))
     if key != GATEWAY:
         _messaging(stage, key, deployment, pods)
         _database(stage, key)
     _drain(stage, pods[0])
 
 
-def _wake(stage: ScenarioContext, key: str, pods: int) -> None:
+def _ping_every_replica(stage: ScenarioContext, key: str, pods: int) -> None:
     """Send requests until every replica has answered one, so that each has metrics to report."""
     answered: set[str] = set()
     for _ in range(_PINGS_FOR_EACH * pods):
@@ -74,7 +75,7 @@ def _wake(stage: ScenarioContext, key: str, pods: int) -> None:
             return
 
 
-def _look_at(stage: ScenarioContext, pod: ServerSpec) -> None:
+def _observe_pod(stage: ScenarioContext, pod: ServerSpec) -> None:
     service = stage.servers.service(pod.name)
     observe_state(stage, pod.name)
     ask(stage, ops.ENVIRONMENT, pod.name, lambda: stage.control.environment(pod.name))
@@ -111,7 +112,7 @@ def _ping(stage: ScenarioContext, key: str) -> Mapping[str, Any]:
     return {"status": reply.status, "service": said.get("service", ""), "pod": said.get("pod", "")}
 
 
-def _rights(stage: ScenarioContext, user: str) -> Mapping[str, Any]:
+def _permissions(stage: ScenarioContext, user: str) -> Mapping[str, Any]:
     broker, vhost = stage.servers.broker(), stage.topology.broker.vhost
     permissions = broker.permissions(vhost).get(user)
     if permissions is None:
@@ -141,7 +142,7 @@ def _messaging(stage: ScenarioContext, key: str, deployment: str, pods: list[Ser
         stage,
         ops.CONSUMERS,
         deployment,
-        lambda: until(stage, lambda: broker.consumers(vhost).get(deployment, ()), bool, _REPORTS_S),
+        lambda: until(stage, lambda: broker.consumers(vhost).get(deployment, ()), bool, _CONSUMERS_DEADLINE_S),
     )
     ask(stage, ops.POISON, deployment, lambda: _poison(stage, key, deployment, pods))
 

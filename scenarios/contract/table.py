@@ -2,26 +2,27 @@
 
 from __future__ import annotations
 
-from scenarios.contract.checks.claims import GATEWAY
-from scenarios.contract.claims import scenario
 from sim.scenario import Scenario
 from sim.services.catalogue import SERVICE_MODULES
 from sim.topology.model import Topology
+
+from .checks.claims import GATEWAY
+from .claims import scenario
 
 
 def _of_service(key: str) -> Scenario:
     return scenario(
         key,
-        f"The image of {key} keeps its contract: environment, health, metrics, its own queue, users and database, "
-        "no harm by malformed messages, an orderly end.",
+        f"The image of {key} keeps its contract: environment, health, metrics, its own queue, users and "
+        "database, dead-lettering of malformed messages, graceful shutdown.",
     )
 
 
 SCENARIOS = (
     scenario(
         GATEWAY,
-        "The gateway's image takes the documented environment, tells its health and its golden signals, uses its own "
-        "broker user and ends by itself when asked to.",
+        "The gateway's image gets the documented environment, exposes its health and golden signals, uses its "
+        "own broker user and shuts down gracefully on SIGTERM.",
     ),
     *(_of_service(key) for key in SERVICE_MODULES),
 )

@@ -1,4 +1,4 @@
-"""Shared by the scenarios of the ingress: handshakes and requests of its clients, and what was logged of them."""
+"""Helpers of the ingress scenarios: record TLS handshakes, requests, and the log lines that they cause."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import json
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from scenarios.platform.shoppers import new_trace
 from sim import operations as ops
 from sim.errors import Unreachable
 from sim.history import Outcome
@@ -16,18 +15,20 @@ from sim.servers.ingress_protocol import Handshake, IngressServer, Visitor
 from sim.servers.traefik.answers import NOBODY, answered_by
 from sim.waiting import poll
 
-_LOGGED_S = 5.0
+from ..platform.shoppers import new_trace
+
+_LOGGED_S = 30.0
 
 
 def shake_hands(
     stage: ScenarioContext, ingress: IngressServer, phase: str, host: str = "", *, trusts_authority: bool = True
 ) -> Handshake:
-    """Try one TLS handshake for ``host``, by default the ingress' own, and record it. Returns it, empty if none was."""
+    """Try one TLS handshake for ``host``, by default the ingress' own, and record it. Empty without a response."""
     target = host or ingress.host
     try:
         found = ingress.handshake(host, trusts_authority=trusts_authority)
     except Unreachable as error:
-        stage.record(ops.TLS, target, Outcome.UNSURE, phase=phase, message=str(error))
+        stage.record(ops.TLS, target, Outcome.INDETERMINATE, phase=phase, message=str(error))
         return Handshake()
     stage.record(
         ops.TLS,
@@ -50,15 +51,20 @@ def visit(
     phase: str,
     *,
     headers: Mapping[str, str] | None = None,
-    timeout_s: float = 10.0,
+    timeout_s: float = 30.0,
     **detail: Any,
 ) -> str:
     """Send one request and record it, with the time at which it was sent. Returns who answered."""
     began_s = stage.clock.now_s()
     reply = visitor.request("GET", path, headers=headers, timeout_s=timeout_s)
+    return record_reply(stage, began_s, path, reply, phase=phase, **detail)
+
+
+def record_reply(stage: ScenarioContext, began_s: float, path: str, reply: HttpReply, **detail: Any) -> str:
+    """Record the response to a request that was sent at ``began_s``. Returns who answered."""
     by = answered_by(reply)
-    outcome = Outcome.UNSURE if by == NOBODY else Outcome.OK
-    stage.record_at(began_s, ops.INGRESS_REQUEST, path, outcome, phase=phase, by=by, **_seen(reply), **detail)
+    outcome = Outcome.INDETERMINATE if by == NOBODY else Outcome.OK
+    stage.record_at(began_s, ops.INGRESS_REQUEST, path, outcome, by=by, **_seen(reply), **detail)
     return by
 
 
@@ -70,12 +76,12 @@ def _seen(reply: HttpReply) -> dict[str, Any]:
 
 
 def health(stage: ScenarioContext) -> str:
-    """A path that the gateway answers by itself and does not count."""
+    """A path that the gateway answers itself and does not rate-limit."""
     return stage.topology.gateway.health_path
 
 
 def logged_path(stage: ScenarioContext) -> str:
-    """A path below ``/api`` that nothing has: the gateway answers 404 and writes the request to its log."""
+    """A path below ``/api`` without a route: the gateway answers 404 and logs the request."""
     return f"/api/sim-edge-{stage.rng.getrandbits(48):012x}"
 
 

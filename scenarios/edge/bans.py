@@ -1,29 +1,16 @@
-"""Fail2Ban at the ingress: who is banned, how soon, for how long, and who is not.
+"""Fail2Ban at the ingress: which clients are banned, how soon and for how long.
 
-The clients are pods, because each has an address of its own: everybody on this machine comes from the same one, which
-is never banned.
+The clients are pods, because each has its own address. All clients on the host share one, which is never banned.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from scenarios.edge.asking import health
-from scenarios.edge.checks.bans import (
-    AFTER_RESTART,
-    FAILING,
-    LIFTED,
-    OTHERS,
-    SERVED_AGAIN,
-    WATCHED,
-    WITHIN,
-    ban_for,
-)
-from scenarios.failover.serving import serves
 from sim import operations as ops
 from sim.faults.terminate import Terminate
 from sim.history import Outcome
@@ -37,18 +24,35 @@ from sim.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
 from sim.topology.cluster import Ban
 from sim.undo import ActiveFault, UndoStep
 
+from ..failover.serving import serves
+from .asking import health
+from .checks.bans import (
+    AFTER_RESTART,
+    BANNED_WITHIN_S,
+    ENDS_WITHIN_S,
+    FAILING,
+    LIFTED,
+    OTHERS,
+    SERVED_AGAIN,
+    WATCHED,
+    WITHIN,
+    ban_for,
+    is_starved,
+)
+
 _CULPRIT, _BYSTANDER = (Pod(name, "default", {"app": name}) for name in ("culprit", "bystander"))
 _SERVED, _SILENT = 200, 0
 _LOGIN, _SCAN, _FLOOD = 401, 404, 429
-_NOTICED_S = 10.0
+_WATCH_S = 30.0
 _PACE_S = 0.05
-_ANSWERED_S = 2.0
+_TIMEOUT_S = 20.0
+_ATTEMPTS = 5
 _UNDO = ("fail2ban-client", "reload", "--restart", "--unban", "--all")
 
 
 @dataclass(frozen=True, slots=True)
 class _Clients:
-    """The two pods at the ingress, and the ban that is tried."""
+    """The two pods at the ingress, and the ban under test."""
 
     stage: ScenarioContext
     network: PodNetwork
@@ -56,18 +60,18 @@ class _Clients:
     ban: Ban
     bans: BanServer
 
-    def call(self, pod: Pod, *asked: tuple[str, Series]) -> tuple[tuple[Called, ...], ...]:
+    def call(self, pod: Pod, *phases: tuple[str, Series]) -> tuple[tuple[Called, ...], ...]:
         """Send the series one after the other, and record each request with its phase."""
         began_s = self.stage.clock.now_s()
-        answered = self.network.call(pod.full_name, self.target, [series for _, series in asked])
-        for (phase, series), calls in zip(asked, answered, strict=True):
+        answered = self.network.call(pod.full_name, self.target, [series for _, series in phases])
+        for (phase, series), calls in zip(phases, answered, strict=True):
             for one in calls:
                 by = _by(one)
                 self.stage.record_at(
                     began_s + one.sent_s,
                     ops.INGRESS_REQUEST,
                     series.path,
-                    Outcome.UNSURE if by == NOBODY else Outcome.OK,
+                    Outcome.INDETERMINATE if by == NOBODY else Outcome.OK,
                     actor=pod.name,
                     phase=phase,
                     by=by,
@@ -84,8 +88,26 @@ class _Clients:
         addresses = sorted(self.bans.banned().get(self.ban.name, ()))
         self.stage.record(ops.BANNED, self.ban.name, Outcome.OK, addresses=addresses, culprit=self.address(_CULPRIT))
 
-    def watch(self, *, until: int, for_s: float = _NOTICED_S) -> Series:
-        """Ask over new connections until one is refused, or served again."""
+    def timed_call(self, within_s: float, failures: Sequence[Series], *watches: tuple[str, Series]) -> bool:
+        """Send the culprit's failures and then the watches, and record the machine's load meanwhile.
+
+        Returns False for an invalid measurement: the last watch ended late, and the machine was starved.
+        """
+        control, clock = self.stage.control, self.stage.clock
+        began_s, before = clock.now_s(), control.host()
+        calls = self.call(_CULPRIT, *((FAILING, one) for one in failures), *watches)
+        after, share = control.host(), None
+        if before and after:
+            share = round((after.busy_s - before.busy_s) / (after.cpus * (clock.now_s() - began_s)), 3)
+        self.stage.record(ops.MACHINE_LOAD, "", Outcome.OK, busy_share=share)
+        last_failure = calls[len(failures) - 1][-1]
+        return calls[-1][-1].sent_s - last_failure.sent_s - last_failure.took_s <= within_s or not is_starved(share)
+
+    def health_check(self) -> Series:
+        return Series(health(self.stage), timeout_s=_TIMEOUT_S)
+
+    def watch(self, *, until: int, for_s: float = _WATCH_S) -> Series:
+        """Poll over new connections until a request gets the status ``until``."""
         most = int(for_s / _PACE_S)
         return Series(
             health(self.stage),
@@ -93,7 +115,7 @@ class _Clients:
             every_s=_PACE_S,
             until=(until,),
             lasts_s=for_s,
-            timeout_s=_ANSWERED_S,
+            timeout_s=_TIMEOUT_S,
             afresh=True,
         )
 
@@ -104,7 +126,7 @@ def _by(one: Called) -> str:
 
 @contextmanager
 def _clients(stage: ScenarioContext, status: int) -> Iterator[_Clients]:
-    """At the end nobody is banned and no failure counted, even if this process dies."""
+    """Lifts all bans and clears the failure counts at the end, even if this process dies."""
     (fail2ban,), (traefik,) = stage.plan.of_kind("fail2ban"), stage.plan.of_kind("traefik")
     bans: BanServer = stage.servers.client(fail2ban.name)
     target = Target(traefik.address, traefik.port("https").number, stage.servers.ingress().host)
@@ -119,52 +141,65 @@ def _clients(stage: ScenarioContext, status: int) -> Iterator[_Clients]:
             stage.control.clear_fault(held)
 
 
-def _failures(stage: ScenarioContext, ban: Ban, count: int, *, as_if_from: str = "") -> Sequence[Series]:
-    """As many requests that get the status which the ban counts; each guess is at another account.
+def _failures(stage: ScenarioContext, ban: Ban, count: int, *, forged_address: str = "") -> Sequence[Series]:
+    """``count`` requests that get the status which the ban counts; each login attempt uses another account.
 
-    ``as_if_from``: somebody else's address, whom the client tries to get banned in its place.
+    ``forged_address``: an address that the client forges in its headers, to get that one banned instead.
     """
-    headers = {"X-Forwarded-For": as_if_from, "X-Real-Ip": as_if_from} if as_if_from else {}
+    headers = {"X-Forwarded-For": forged_address, "X-Real-Ip": forged_address} if forged_address else {}
     if ban.status == _LOGIN:
         guesses = (stage.rng.getrandbits(64) for _ in range(count))
         bodies = [json.dumps({"email": f"sim-{g:x}@example.com", "password": f"guess-{g:x}"}) for g in guesses]
-        return [Series(ban.path, "POST", body, headers) for body in bodies]
-    return [Series(f"{ban.path}/sim-{stage.rng.getrandbits(48):x}.php", headers=headers) for _ in range(count)]
+        return [Series(ban.path, "POST", body, headers, timeout_s=_TIMEOUT_S) for body in bodies]
+    paths = [f"{ban.path}/sim-{stage.rng.getrandbits(48):x}.php" for _ in range(count)]
+    return [Series(path, headers=headers, timeout_s=_TIMEOUT_S) for path in paths]
+
+
+def _until_valid(stage: ScenarioContext, status: int, attempt: Callable[[_Clients], bool]) -> None:
+    """Repeat an attempt whose measurement was invalid. Each begins with an intent, and the last one is judged."""
+    for _ in range(_ATTEMPTS):
+        stage.record(ops.INTENT, "", Outcome.OK, tries=[ops.MACHINE_LOAD])
+        with _clients(stage, status) as clients:
+            if attempt(clients):
+                return
 
 
 def guessed_passwords(stage: ScenarioContext) -> None:
-    _banned_in_time(stage, _LOGIN)
+    _until_valid(stage, _LOGIN, _time_ban)
 
 
 def scanned_paths(stage: ScenarioContext) -> None:
-    _banned_in_time(stage, _SCAN)
-
-
-def _banned_in_time(stage: ScenarioContext, status: int) -> None:
-    """One client fails as often as it takes and claims to be the other, who fails once less."""
-    with _clients(stage, status) as clients:
-        few = _failures(stage, clients.ban, clients.ban.max_retry - 1)
-        enough = _failures(stage, clients.ban, clients.ban.max_retry, as_if_from=clients.address(_BYSTANDER))
-        clients.call(_BYSTANDER, *((WITHIN, one) for one in few), (WITHIN, Series(health(stage))))
-        clients.call(_CULPRIT, *((FAILING, one) for one in enough), (WATCHED, clients.watch(until=_SILENT)))
-        clients.record_banned()
-        clients.call(_BYSTANDER, (OTHERS, Series(health(stage))))
+    _until_valid(stage, _SCAN, _time_ban)
 
 
 def ban_ends(stage: ScenarioContext) -> None:
-    """With a ban that is shortened to a few seconds."""
-    shortened_s = stage.parameters["ban_s"]
-    with _clients(stage, _SCAN) as clients:
-        name = clients.ban.name
-        configured_s = clients.bans.ban_time_s(name)
-        clients.bans.set_ban_time(name, shortened_s)
-        stage.record(ops.BAN_TIME, name, Outcome.OK, configured_s=configured_s, shortened_s=shortened_s)
-        clients.call(
-            _CULPRIT,
-            *((FAILING, one) for one in _failures(stage, clients.ban, clients.ban.max_retry)),
-            (WATCHED, clients.watch(until=_SILENT)),
-            (SERVED_AGAIN, clients.watch(until=_SERVED, for_s=shortened_s + _NOTICED_S)),
-        )
+    _until_valid(stage, _SCAN, _time_unban)
+
+
+def _time_ban(clients: _Clients) -> bool:
+    """One client reaches the limit and forges the address of the other, which stays one failure below it."""
+    stage, ban = clients.stage, clients.ban
+    few = _failures(stage, ban, ban.max_retry - 1)
+    enough = _failures(stage, ban, ban.max_retry, forged_address=clients.address(_BYSTANDER))
+    clients.call(_BYSTANDER, *((WITHIN, one) for one in few), (WITHIN, clients.health_check()))
+    valid = clients.timed_call(BANNED_WITHIN_S, enough, (WATCHED, clients.watch(until=_SILENT)))
+    clients.record_banned()
+    clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
+    return valid
+
+
+def _time_unban(clients: _Clients) -> bool:
+    """The ban time is shortened to a few seconds."""
+    stage, ban = clients.stage, clients.ban
+    shortened_s, configured_s = stage.parameters["ban_s"], clients.bans.ban_time_s(ban.name)
+    clients.bans.set_ban_time(ban.name, shortened_s)
+    stage.record(ops.BAN_TIME, ban.name, Outcome.OK, configured_s=configured_s, shortened_s=shortened_s)
+    return clients.timed_call(
+        shortened_s + ENDS_WITHIN_S,
+        _failures(stage, ban, ban.max_retry),
+        (WATCHED, clients.watch(until=_SILENT)),
+        (SERVED_AGAIN, clients.watch(until=_SERVED, for_s=shortened_s + _WATCH_S)),
+    )
 
 
 def ban_outlives_restart(stage: ScenarioContext) -> None:
@@ -180,37 +215,37 @@ def ban_outlives_restart(stage: ScenarioContext) -> None:
             pass
         clients.call(_CULPRIT, (AFTER_RESTART, clients.watch(until=_SILENT)))
         clients.record_banned()
-        clients.call(_BYSTANDER, (OTHERS, Series(health(stage))))
+        clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
         clients.bans.start_over()
         clients.call(_CULPRIT, (LIFTED, clients.watch(until=_SERVED)))
 
 
 def flood(stage: ScenarioContext) -> None:
-    """One client asks without a pause, over several connections, until it is shut out."""
+    """One client sends requests without a pause, over several connections, until it is banned."""
     parameters = stage.parameters
     with _clients(stage, _FLOOD) as clients:
-        clients.call(_BYSTANDER, (WITHIN, Series(health(stage))))
-        asked = Series(
+        clients.call(_BYSTANDER, (WITHIN, clients.health_check()))
+        series = Series(
             health(stage),
             times=int(parameters["requests"]),
             until=(_SILENT,),
             lasts_s=parameters["longest_s"],
-            timeout_s=_ANSWERED_S,
+            timeout_s=_TIMEOUT_S,
             at_once=int(parameters["connections"]),
         )
-        (calls,) = clients.network.call(_CULPRIT.full_name, clients.target, [asked])
+        (calls,) = clients.network.call(_CULPRIT.full_name, clients.target, [series])
         answered = [one for one in calls if one.status != _SILENT]
         by = [_by(one) for one in answered]
         stage.record(
             ops.FLOOD,
-            asked.path,
+            series.path,
             Outcome.OK,
             actor=_CULPRIT.name,
             sent=len(answered),
             refused=by.count(RATE_LIMIT),
             silent=len(answered) - by.count(RATE_LIMIT) - by.count(GATEWAY),
-            lasted_s=round(answered[-1].sent_s - answered[0].sent_s, 4) if answered else 0.0,
+            lasted_s=round(max(one.sent_s + one.took_s for one in answered) - calls[0].sent_s, 4) if answered else 0.0,
         )
         clients.call(_CULPRIT, (WATCHED, clients.watch(until=_SILENT)))
         clients.record_banned()
-        clients.call(_BYSTANDER, (OTHERS, Series(health(stage))))
+        clients.call(_BYSTANDER, (OTHERS, clients.health_check()))

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import closing
+from collections import Counter
+from contextlib import ExitStack, closing
 from functools import partial
 
-from scenarios.edge.asking import health, visit
-from scenarios.edge.checks.outages import AFTER, BEFORE, CLOSED_S, DURING, NEIGHBOUR
-from scenarios.failover.serving import ready, serves
-from scenarios.platform.shoppers import address
 from sim import operations as ops
 from sim.faults.kill import Kill
 from sim.faults.pause import Pause
@@ -19,19 +16,26 @@ from sim.scenario import ScenarioContext
 from sim.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNHEALTHY, answered_by
 from sim.waiting import poll
 
-_NOTICED_S = 15.0
-_BACK_S = 30.0
+from ..failover.serving import ready, serves
+from ..platform.shoppers import address
+from .asking import health, record_reply, visit
+from .checks.outages import AFTER, BEFORE, CLOSED_S, DURING, NEIGHBOUR
+
+_MARKED_DOWN_S = 30.0
+_RECOVERY_S = 45.0
 # Long enough for an answer on a busy machine: only a frozen pod takes longer.
-_HUNG_S = 5.0
+_HUNG_S = 20.0
 _WHILE_UNHEALTHY = 10
 # The health check may be quicker than the circuit breaker: then there is no failing gateway left to open it.
 _KILLS = 3
 _OPENS_S = 8.0
 _PACE_S = 0.05
+_FAILING_PACE_S = 0.01
+"""Failures must outnumber the successes of the last ten seconds before the next health check."""
 _OPEN_S = 0.5
-_NEIGHBOUR_EVERY = 50
-_SILENT = 10
-"""So many requests without an answer, and nobody is there."""
+_NEIGHBOUR_EVERY = 20
+_CONNECTIONS = 80
+"""With more, the last burst could bring the 100 refusals after which Fail2Ban bans the client."""
 
 
 def unhealthy_gateway(stage: ScenarioContext) -> None:
@@ -41,16 +45,16 @@ def unhealthy_gateway(stage: ScenarioContext) -> None:
     with closing(ingress.visitor()) as visitor:
         visit(stage, visitor, health(stage), BEFORE)
         with Pause(victim.name).inject(stage):
-            _await_backend(stage, victim, up=False, deadline_s=_NOTICED_S)
+            _await_backend(stage, victim, up=False, deadline_s=_MARKED_DOWN_S)
             for _ in range(_WHILE_UNHEALTHY):
                 if visit(stage, visitor, health(stage), DURING, timeout_s=_HUNG_S) == NOBODY:
                     break
-        _await_backend(stage, victim, up=True, deadline_s=_BACK_S)
+        _await_backend(stage, victim, up=True, deadline_s=_RECOVERY_S)
         visit(stage, visitor, health(stage), AFTER)
 
 
 def _await_backend(stage: ScenarioContext, victim: ServerSpec, *, up: bool, deadline_s: float) -> None:
-    """Wait until the ingress gives the pod requests again, or no more."""
+    """Wait until the ingress marks the pod as up or down."""
     began_s, ingress = stage.clock.now_s(), stage.servers.ingress()
 
     def gets_requests() -> bool:
@@ -62,71 +66,79 @@ def _await_backend(stage: ScenarioContext, victim: ServerSpec, *, up: bool, dead
 
 
 def circuit_breaker(stage: ScenarioContext) -> None:
-    """Kill every gateway pod and go on asking, until the circuit breaker answers; then start them and wait."""
+    """Kill every gateway pod and keep sending requests until the circuit breaker answers; then start them and wait."""
     gateways = [spec.name for spec in stage.plan.of_kind("gateway")]
     with closing(stage.servers.ingress().visitor()) as visitor:
         visit(stage, visitor, health(stage), BEFORE)
-        for _ in range(_KILLS):
+        for attempt in range(1, _KILLS + 1):
             with Together(tuple(Kill(name, partial(ready(stage), name)) for name in gateways)).inject(stage):
                 last = poll(
                     lambda: visit(stage, visitor, health(stage), DURING),
                     stage.clock,
                     deadline_s=_OPENS_S,
                     satisfied=lambda by: by in {BREAKER, UNHEALTHY},
-                    poll_s=_PACE_S,
+                    poll_s=_FAILING_PACE_S,
                 )
-            _until_served(stage, health(stage), for_s=CLOSED_S)
-            if last == BREAKER:
+            if last == BREAKER or attempt == _KILLS:
                 break
+            _until_served(stage, health(stage), for_s=_OPEN_S)
+    _until_served(stage, health(stage), for_s=CLOSED_S)
 
 
 def _until_served(stage: ScenarioContext, path: str, *, for_s: float) -> None:
-    """Ask over new connections until the gateway alone has answered for that long."""
+    """Send requests over new connections until only the gateway has answered for ``for_s``."""
     since_s = stage.clock.now_s()
 
     def served() -> bool:
         nonlocal since_s
+        sent_s = stage.clock.now_s()  # the check counts up to when the last request was sent, too
         with closing(stage.servers.ingress().visitor()) as visitor:
             if visit(stage, visitor, path, AFTER) != GATEWAY:
                 since_s = stage.clock.now_s()
-        return stage.clock.now_s() - since_s >= for_s
+        return sent_s - since_s >= for_s
 
-    poll(served, stage.clock, deadline_s=_BACK_S, poll_s=_PACE_S)
+    poll(served, stage.clock, deadline_s=_RECOVERY_S, poll_s=_PACE_S)
 
 
 def rate_limit(stage: ScenarioContext) -> None:
-    """One client asks without a pause; another, at another address, asks now and then."""
-    path, clock = health(stage), stage.clock
-    with (
-        closing(stage.servers.ingress().visitor(address(stage))) as flooding,
-        closing(stage.servers.ingress().visitor(address(stage))) as neighbour,
-    ):
-        began_s, sent, refused, silent = clock.now_s(), 0, 0, 0
+    """One client sends bursts over many connections; a few requests of each burst come from another address.
+
+    A burst is sent before any response is read, so slow responses hardly lower the request rate.
+    """
+    path, clock, ingress = health(stage), stage.clock, stage.servers.ingress()
+    flooding, neighbour = address(stage), address(stage)
+    clients = [neighbour if n % _NEIGHBOUR_EVERY == 0 else flooding for n in range(1, _CONNECTIONS + 1)]
+    answers = Counter[str]()
+    with ExitStack() as opened:
+        visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
+        began_s = clock.now_s()
         ends_s = began_s + stage.parameters["longest_s"]
-        while refused < stage.parameters["refusals"] and silent < _SILENT and clock.now_s() < ends_s:
-            if sent % _NEIGHBOUR_EVERY == 0:
-                visit(stage, neighbour, path, NEIGHBOUR)
-            by = answered_by(flooding.request("GET", path))
-            sent, refused, silent = sent + 1, refused + (by == RATE_LIMIT), silent + (by == NOBODY)
-        visit(stage, neighbour, path, NEIGHBOUR)
+        while answers[RATE_LIMIT] < stage.parameters["refusals"] and not answers[NOBODY] and clock.now_s() < ends_s:
+            pending = [(clock.now_s(), visitor.send(path, timeout_s=_HUNG_S)) for visitor in visitors]
+            for client, (sent_s, receive) in zip(clients, pending, strict=True):
+                if client == neighbour:
+                    record_reply(stage, sent_s, path, receive(), phase=NEIGHBOUR)
+                else:
+                    answers[answered_by(receive())] += 1
         lasted_s = round(clock.now_s() - began_s, 4)
-    stage.record(ops.FLOOD, path, Outcome.OK, sent=sent, refused=refused, silent=silent, lasted_s=lasted_s)
+    refused, silent = answers[RATE_LIMIT], answers[NOBODY]
+    stage.record(ops.FLOOD, path, Outcome.OK, sent=answers.total(), refused=refused, silent=silent, lasted_s=lasted_s)
 
 
 def killed(stage: ScenarioContext) -> None:
     """Kill the ingress controller; its container starts again at once, as a node would start it."""
     ingress, path = stage.servers.ingress(), health(stage)
 
-    def asked(phase: str) -> str:
+    def request(phase: str) -> str:
         with closing(ingress.visitor()) as visitor:
             return visit(stage, visitor, path, phase, timeout_s=_HUNG_S)
 
     def is_up() -> bool:
-        asked(AFTER)
+        request(AFTER)
         return serves(stage, ingress.name)
 
-    asked(BEFORE)
+    request(BEFORE)
     with Kill(ingress.name, is_up).inject(stage) as effective:
         if effective:
-            asked(DURING)
+            request(DURING)
     _until_served(stage, path, for_s=_OPEN_S)

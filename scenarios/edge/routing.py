@@ -1,11 +1,20 @@
-"""How requests come in: certificate, redirect, routes, the client's address, the access log, and no other way."""
+"""Routing at the ingress: certificate, redirect, routes, client addresses, the access log, and network policies."""
 
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
 
-from scenarios.edge.asking import health, json_lines, logged_path, record_gateway_log, shake_hands, traced, visit
-from scenarios.edge.checks.routing import (
+from sim import operations as ops
+from sim.history import Outcome
+from sim.policy.objects import Pod, Protocol
+from sim.probing.model import Edge, Question
+from sim.probing.network import PodNetwork
+from sim.scenario import ScenarioContext
+from sim.waiting import poll
+
+from ..platform.shoppers import address
+from .asking import health, json_lines, logged_path, record_gateway_log, shake_hands, traced, visit
+from .checks.routing import (
     AFTER_LIFTING,
     BY_HOST,
     BY_PATH,
@@ -18,29 +27,21 @@ from scenarios.edge.checks.routing import (
     SECURE,
     UNDER_POLICIES,
 )
-from scenarios.platform.shoppers import address
-from sim import operations as ops
-from sim.history import Outcome
-from sim.policy.objects import Pod, Protocol
-from sim.probing.model import Edge, Question
-from sim.probing.network import PodNetwork
-from sim.scenario import ScenarioContext
-from sim.waiting import poll
 
-_NOBODYS_HOST = "sim-nobody.example.com"
+_UNKNOWN_HOST = "sim-nobody.example.com"
 _FORGED_ADDRESS = "192.0.2.66"
-# All that a client may try, to be taken for another.
+# Every header with which a client could forge its address.
 _FORGED_HEADERS = {
     "X-Forwarded-For": _FORGED_ADDRESS,
     "X-Real-Ip": _FORGED_ADDRESS,
     "Forwarded": f"for={_FORGED_ADDRESS}",
 }
-_LOGGED_S = 10.0
+_LOGGED_S = 30.0
 _REACH_S = 1.0
 
 
 def certificate(stage: ScenarioContext) -> None:
-    """The control is a client that does not know the authority: it must refuse the same certificate."""
+    """The control is a client that does not trust the authority: it must refuse the same certificate."""
     for phase in (KNOWN, OUTSIDER):
         shake_hands(stage, stage.servers.ingress(), phase, trusts_authority=phase == KNOWN)
 
@@ -56,9 +57,9 @@ def redirect(stage: ScenarioContext) -> None:
 def unknown_host(stage: ScenarioContext) -> None:
     """The control is a request to the right host, sent last: once the gateway has logged that, no other will come."""
     since_s = stage.clock.now_s()
-    shake_hands(stage, stage.servers.ingress(), BY_HOST, _NOBODYS_HOST)
+    shake_hands(stage, stage.servers.ingress(), BY_HOST, _UNKNOWN_HOST)
     nowhere = f"/sim-{stage.rng.getrandbits(48):012x}"
-    tries = [(BY_HOST, logged_path(stage), {"Host": _NOBODYS_HOST})]
+    tries = [(BY_HOST, logged_path(stage), {"Host": _UNKNOWN_HOST})]
     tries += [(BY_PATH, nowhere, {})] if stage.topology.ingress and stage.topology.ingress.paths else []
     tries.append((KNOWN, logged_path(stage), {}))
     traces: list[str] = []
@@ -71,7 +72,7 @@ def unknown_host(stage: ScenarioContext) -> None:
 
 
 def client_address(stage: ScenarioContext) -> None:
-    """Two clients, of whom the second claims to be somebody else."""
+    """Two clients, of which the second forges its address."""
     since_s = stage.clock.now_s()
     traces: list[str] = []
     for phase in (HONEST, FORGED):

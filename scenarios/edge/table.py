@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from scenarios.edge import bans, certificates, outages, routing
-from scenarios.edge.checks import bans as bans_checks
-from scenarios.edge.checks import certificates as certificates_checks
-from scenarios.edge.checks import outages as outages_checks
-from scenarios.edge.checks import routing as routing_checks
 from sim.checks.alerted import judge_alerted
 from sim.plan.model import ServerKind
 from sim.requirements import Requirement, alert
 from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.topology.model import Ingress
 from sim.verdict import Verdict
+
+from . import bans, certificates, outages, revocation, routing
+from .checks import bans as bans_checks
+from .checks import certificates as certificates_checks
+from .checks import outages as outages_checks
+from .checks import revocation as revocation_checks
+from .checks import routing as routing_checks
 
 
 def _ingress(what: str, has: Callable[[Ingress], object]) -> Requirement:
@@ -22,6 +25,10 @@ def _ingress(what: str, has: Callable[[Ingress], object]) -> Requirement:
 
 
 _TLS = _ingress("TLS at the ingress", lambda ingress: ingress.tls_termination)
+_MONITORED = Requirement(
+    "scrape job for certificates",
+    lambda topology: any(job.target == "certificates" for job in topology.monitoring.prometheus.scrape_jobs),
+)
 
 
 def _scenario(
@@ -36,6 +43,7 @@ def _scenario(
     parameters: Mapping[str, float] | None = None,
     source: str = "Traefik documentation",
     expected_duration_s: float = 0.0,
+    tolerates_load: bool = False,
 ) -> Scenario:
     return Scenario(
         name=f"edge/{name}",
@@ -48,6 +56,7 @@ def _scenario(
         source=source,
         parameters=parameters or {},
         expected_duration_s=expected_duration_s,
+        tolerates_load=tolerates_load,
         requires=(_TLS, *requires),
     )
 
@@ -64,14 +73,14 @@ _FAIL2BAN = ("traefik", "gateway", "fail2ban")
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "certificate",
-        "Traefik shows a valid certificate for the platform's host, which only those accept who trust its authority.",
+        "Traefik has a valid certificate for the platform's host; only clients that trust its authority accept it.",
         routing.certificate,
         routing_checks.judge_certificate,
         essential=True,
     ),
     _scenario(
         "certificate-issued",
-        "A further host of the platform gets its certificate by ACME, which those accept who trust that authority.",
+        "An additional host gets its certificate by ACME, and clients that trust that authority accept it.",
         certificates.issued,
         certificates_checks.judge_issued,
         needs=_ACME,
@@ -79,7 +88,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "certificate-renewed",
-        "A certificate is renewed before it runs out, and no request of those that come in meanwhile fails.",
+        "A certificate is renewed under load before it expires, and no request fails.",
         certificates.renewed,
         certificates_checks.judge_renewed,
         needs=_ACME,
@@ -88,7 +97,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "certificate-authority-away",
-        "While the certificate authority is away no request fails, and once it is back the renewal is caught up on.",
+        "No request fails while the certificate authority is down, and the overdue renewal follows once it is back.",
         certificates.authority_away,
         certificates_checks.judge_authority_away,
         needs=_ACME,
@@ -97,34 +106,51 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "certificate-expired",
-        "When a certificate runs out its alert fires, reaches its channels, and clears once there is a new one.",
+        "When a certificate expires an alert fires, reaches its channels, and resolves after the renewal.",
         certificates.expired,
-        judge_alerted(certificates_checks.EXPIRED, shown=certificates_checks.ran_out),
+        judge_alerted(certificates_checks.EXPIRED, shown=certificates_checks.check_expiry),
         alert(certificates_checks.EXPIRED, "traefik_tls_certs_not_after"),
         needs=(*_ACME, "prometheus", "alertmanager", "alert-sink"),
         parameters={"fires_within_s": 300, "clears_within_s": 180},
         source="Traefik documentation, Metrics; Prometheus documentation, Alerting rules",
-        expected_duration_s=240.0,
+        expected_duration_s=170.0,
+        tolerates_load=True,
+    ),
+    _scenario(
+        "certificate-revoked",
+        "When the certificate in use is revoked an alert fires, reaches its channels, and resolves after the renewal.",
+        revocation.revoked,
+        revocation_checks.judge_revoked,
+        alert(revocation_checks.REVOKED, WINDOW_END),
+        _MONITORED,
+        needs=(*_ACME, "certificate-monitor", "prometheus", "alertmanager", "alert-sink"),
+        parameters={"fires_within_s": 60, "clears_within_s": 180},
+        source="RFC 8555, Certificate Revocation; RFC 9773, ACME Renewal Information",
+        expected_duration_s=85.0,
+        tolerates_load=True,
     ),
     _scenario(
         "https-redirect",
-        "A request without TLS is sent to the same address with it, and reaches nothing.",
+        "A request without TLS is redirected to the same URL with HTTPS, and never reaches the gateway.",
         routing.redirect,
         routing_checks.judge_redirect,
         _ingress("redirect to HTTPS", lambda ingress: ingress.https_redirect),
+        essential=True,
     ),
     _scenario(
         "unknown-host",
-        "A request for a host or a path that is none of the platform's ends at Traefik.",
+        "A request for an unknown host or path is refused by Traefik.",
         routing.unknown_host,
         routing_checks.judge_unknown_host,
+        essential=True,
         needs=("traefik", "gateway"),
     ),
     _scenario(
         "client-address",
-        "The gateway knows each client's own address, whatever address the client claims to have.",
+        "The gateway sees each client's real address and trace id, even if the client forges an address.",
         routing.client_address,
         routing_checks.judge_client_address,
+        essential=True,
         needs=("traefik", "gateway"),
     ),
     _scenario(
@@ -138,18 +164,19 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "access-log",
-        "Each request stands in the access log once, with its status and its client: what Fail2Ban reads is complete.",
+        "Each request is in the access log exactly once, with its status and client address.",
         routing.access_log,
         routing_checks.judge_access_log,
         parameters={"requests": 100},
     ),
     _scenario(
         "rate-limit",
-        "A client that asks for too much is refused, and nobody else is.",
+        "A client that exceeds the rate limit is refused, and other clients are not.",
         outages.rate_limit,
         outages_checks.judge_rate_limit,
         _ingress("rate limit at the ingress", lambda ingress: ingress.rate_limit),
-        parameters={"refusals": 20, "longest_s": 15},
+        parameters={"refusals": 20, "longest_s": 30},
+        essential=True,
     ),
     _scenario(
         "unhealthy-gateway",
@@ -173,7 +200,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "ban-passwords",
-        "Who guesses passwords is banned within two seconds of the limit, and a client with one guess fewer is served.",
+        "A client that guesses passwords is banned within a second of the limit; one with a guess fewer is served.",
         bans.guessed_passwords,
         bans_checks.judge_banned_in_time(401),
         _bans(401),
@@ -182,10 +209,11 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "ban-scans",
-        "Who tries paths that do not exist is banned within two seconds of the limit, and not the one it claims to be.",
+        "A client that scans for paths is banned within a second of the limit, and the address it forges is not.",
         bans.scanned_paths,
         bans_checks.judge_banned_in_time(404),
         _bans(404),
+        essential=True,
         needs=_FAIL2BAN,
         source=_FAIL2BAN_SOURCE,
     ),
@@ -210,13 +238,13 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "ban-floods",
-        "A flood comes in at the documented rate at most, and who keeps it up is banned, while others are served.",
+        "A flood is admitted at the documented rate at most and its sender is banned, while other clients are served.",
         bans.flood,
         bans_checks.judge_flood,
         _ingress("rate limit at the ingress", lambda ingress: ingress.rate_limit),
         _bans(429),
         needs=_FAIL2BAN,
-        parameters={"requests": 500, "connections": 10, "longest_s": 30},
+        parameters={"requests": 500, "connections": 50, "longest_s": 30},
         source=_FAIL2BAN_SOURCE,
     ),
 )

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from scenarios.alerting import Cause, see_alerts
 from sim.checks.alerted import judge_alerted
 from sim.faults.fault import Handle
 from sim.faults.kill import Kill
 from sim.scenario import Scenario, ScenarioContext
+
+from ..alerting import Cause, see_alerts
 
 
 def _dead_database(stage: ScenarioContext) -> Handle:
@@ -20,7 +21,8 @@ DEAD_DATABASE = Cause("DatabaseConnectionFailure", _dead_database, fires_s=180.0
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/database-alert",
-        claim="When a database dies the documented alert fires everywhere, reaches its channels, and clears again.",
+        claim="When a database is killed, the documented alert fires on every Prometheus, reaches its "
+        "channels, and resolves again.",
         section="9",
         needs=("mysql", "mysql-exporter", "prometheus", "alertmanager", "alert-sink"),
         run=lambda stage: see_alerts(stage, DEAD_DATABASE),
@@ -28,6 +30,5 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=False,
         source="Prometheus documentation, Alerting rules; Chaos Toolkit, steady-state hypothesis",
         parameters={"fires_within_s": DEAD_DATABASE.fires_s, "clears_within_s": DEAD_DATABASE.clears_s or 0.0},
-        expected_duration_s=130.0,
     ),
 )

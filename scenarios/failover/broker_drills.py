@@ -10,20 +10,22 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.failover.checks.broker_drills import AFTER, BEFORE, Promise, judge_broker_drill, message_ledger
-from scenarios.failover.watching import LeaderWatch, watching
 from sim import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
-from sim.load.arriving import PATIENCE_S, arriving
 from sim.load.consuming import ConsumerSpec, ConsumerState, consuming
+from sim.load.new_connections import PATIENCE_S, new_connections
 from sim.load.pacing import Progress
 from sim.load.publishing import PublishSpec, pipelining, publish_one
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, ConsumerMode, Pipeline
 from sim.waiting import poll
+
+from ..broker_cleanup import SELF_REMOVAL
+from .checks.broker_drills import AFTER, BEFORE, Promise, judge_broker_drill
+from .draining import drain, drain_to_the_end
+from .leader_watch import LeaderWatch, watching
 
 ASYNC: tuple[ConsumerMode, ...] = ("async",)
 POLLING: tuple[ConsumerMode, ...] = ("polling",)
@@ -36,9 +38,8 @@ STEADY_S = 2.5
 OUTAGE_S = 4.0
 CONTROL_MESSAGES = 50
 MEMBERS_DEADLINE_S = 60.0
-_CONFIRMS_AFTER = 20
-_DRAIN_IDLE_S = 0.5
-_DRAIN_DEADLINE_S = 40.0
+_CONFIRMS_BEFORE = _CONFIRMS_AFTER = 20
+_CONFIRMS_DEADLINE_S = 30.0
 LATE_S = 40.0
 """How long to wait, at the end of a drill, for acknowledged messages that have not arrived."""
 
@@ -48,15 +49,15 @@ LATE_S = 40.0
 MAIN_QUEUE_ARGUMENTS: Mapping[str, Any] = {**SELF_REMOVAL}
 CONTROL_QUEUE_ARGUMENTS: Mapping[str, Any] = {**SELF_REMOVAL, "x-queue-type": "classic"}
 
-UNREPLICATED = "that were transient, in a classic queue on the killed node,"
-HASTY = "taken by a consumer that acknowledges before it processes"
+UNREPLICATED = "(transient, in a classic queue on the killed node)"
+EARLY_ACK = "(delivered to a consumer that acknowledges before processing)"
 """Possible values of ``control`` in :class:`Promise`: messages that the same fault is expected to lose."""
-_HASTY_PER_S = 5.0
+_EARLY_ACK_PER_S = 5.0
 
 
 @dataclass(slots=True)
 class Drill:
-    """The state of a running drill, for use by its fault. ``hasty`` is the control's consumer, if there is one."""
+    """The state of a running drill, for use by its fault. ``early_ack`` is the control's consumer, if there is one."""
 
     stage: ScenarioContext
     broker: BrokerCluster
@@ -65,7 +66,7 @@ class Drill:
     load: Progress
     watch: LeaderWatch
     reading: ConsumerState
-    hasty: ConsumerState | None = None
+    early_ack: ConsumerState | None = None
 
     @property
     def leader(self) -> str:
@@ -80,10 +81,9 @@ class Drill:
         leader = self.leader
         return tuple(node for node in self.broker.nodes if node != leader)
 
-    def let_pass(self, seconds: float) -> None:
+    def wait_under_load(self, seconds: float) -> None:
         """Wait this long under load; less if the publisher has failed."""
-        ends_s = self.stage.clock.now_s() + seconds
-        self.wait(lambda: self.stage.clock.now_s() >= ends_s, seconds + 1.0)
+        wait_under_load(self.stage, self.load, seconds)
 
     def wait(self, condition: Callable[[], bool], deadline_s: float) -> bool:
         """Wait until the condition holds or the deadline passes.
@@ -107,9 +107,9 @@ class Drill:
 
         return self.wait(recovered, RECOVERY_DEADLINE_S + 2.0)
 
-    def whole(self) -> bool:
+    def wait_for_members(self) -> bool:
         """Wait until all members of the queue are online again."""
-        return self.wait(lambda: whole_queue(self.broker, self.queue) is not None, MEMBERS_DEADLINE_S)
+        return self.wait(lambda: fully_online_queue(self.broker, self.queue) is not None, MEMBERS_DEADLINE_S)
 
     def serves(self, node: str) -> Callable[[], bool]:
         """A check whether the node itself reports that it is back in the cluster, for use when a fault is healed."""
@@ -122,7 +122,7 @@ Trouble = Callable[[Drill], None]
 
 def no_trouble(drill: Drill) -> None:
     """The baseline: the same load for the same time, without a fault."""
-    drill.let_pass(OUTAGE_S)
+    drill.wait_under_load(OUTAGE_S)
 
 
 def broker_drill(
@@ -159,26 +159,26 @@ def _run(stage: ScenarioContext, trouble: Trouble, consumers: Sequence[ConsumerM
     with ExitStack() as cleanup:
         cleanup.callback(broker.delete_queue, main)
         broker.declare_queue(main, MAIN_QUEUE_ARGUMENTS, node=stage.rng.choice(broker.nodes))
-        leader = see_whole(stage, broker, main, BEFORE)
+        leader = record_queue_state(stage, broker, main, BEFORE)
         if control:
             cleanup.callback(broker.delete_queue, lossy)
             arguments = CONTROL_QUEUE_ARGUMENTS if control == UNREPLICATED else MAIN_QUEUE_ARGUMENTS
             broker.declare_queue(lossy, arguments, node=leader)
             _fill_control(stage, broker, lossy)
-        with _hasty(stage, lossy, wanted=control == HASTY) as hasty:
-            _under_load(stage, broker, main, trouble, consumers, hasty=hasty)
-        see_whole(stage, broker, main, AFTER)
+        with _early_ack_consumer(stage, lossy, wanted=control == EARLY_ACK) as early_ack:
+            _under_load(stage, broker, main, trouble, consumers, early_ack=early_ack)
+        record_queue_state(stage, broker, main, AFTER)
         drain_to_the_end(stage, broker, main, deadline_s=LATE_S)
         if control:
             drain(stage, broker, lossy, ops.CONTROL_DRAIN, ops.CONTROL_CONSUME)
 
 
 @contextmanager
-def _hasty(stage: ScenarioContext, queue: str, *, wanted: bool) -> Iterator[ConsumerState | None]:
+def _early_ack_consumer(stage: ScenarioContext, queue: str, *, wanted: bool) -> Iterator[ConsumerState | None]:
     if not wanted:
         yield None
         return
-    readers = ConsumerSpec(ops.CONTROL_CONSUME, queue, ASYNC, _HASTY_PER_S, acknowledges_first=True)
+    readers = ConsumerSpec(ops.CONTROL_CONSUME, queue, ASYNC, _EARLY_ACK_PER_S, acknowledges_first=True)
     with consuming(stage, readers) as reading:
         yield reading
 
@@ -190,22 +190,24 @@ def _under_load(
     trouble: Trouble,
     consumers: Sequence[ConsumerMode],
     *,
-    hasty: ConsumerState | None,
+    early_ack: ConsumerState | None,
 ) -> None:
-    letters = PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)
+    spec = PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)
     pipeline = broker.pipeline(stage.rng.getrandbits(32))
     with (
         watching(stage, broker, queue) as watch,
         consuming(stage, ConsumerSpec(ops.CONSUME, queue, consumers, READ_PER_S)) as reading,
-        pipelining(stage, pipeline, letters) as load,
-        arriving(stage, newcomers(queue), load),
+        pipelining(stage, pipeline, spec) as load,
+        new_connections(stage, newcomers(queue), load),
     ):
-        drill = Drill(stage, broker, queue, pipeline, load, watch, reading, hasty)
-        drill.let_pass(STEADY_S)
+        drill = Drill(stage, broker, queue, pipeline, load, watch, reading, early_ack)
+        drill.wait_under_load(STEADY_S)
+        # On a busy machine the load may start late, and a fault is measured against the time before it.
+        wait_for_confirms(stage, load, _CONFIRMS_BEFORE, since_s=load.began_s)
         trouble(drill)
-        drill.whole()
+        drill.wait_for_members()
         # A returning node must not cause disturbances either: more time under load would reveal them.
-        drill.let_pass(STEADY_S)
+        drill.wait_under_load(STEADY_S)
 
 
 def newcomers(queue: str) -> PublishSpec:
@@ -213,7 +215,7 @@ def newcomers(queue: str) -> PublishSpec:
     return PublishSpec(ops.ARRIVAL, queue, "n", RATE_PER_S, timeout_s=PATIENCE_S, actor="newcomer")
 
 
-def whole_queue(broker: BrokerCluster, queue: str) -> Mapping[str, Any] | None:
+def fully_online_queue(broker: BrokerCluster, queue: str) -> Mapping[str, Any] | None:
     """The queue, if it has a leader and all members are online; otherwise None."""
     found = broker.queue(queue)
     if found and found["leader"] and set(found["members"]) == set(found["online"]):
@@ -221,12 +223,12 @@ def whole_queue(broker: BrokerCluster, queue: str) -> Mapping[str, Any] | None:
     return None
 
 
-def see_whole(stage: ScenarioContext, broker: BrokerCluster, queue: str, phase: str) -> str:
+def record_queue_state(stage: ScenarioContext, broker: BrokerCluster, queue: str, phase: str) -> str:
     """Wait until the queue has all members online, and record its state.
 
     Returns its leader. Raises Unreachable if it has none at the start of the drill.
     """
-    wait(stage, lambda: whole_queue(broker, queue) is not None, MEMBERS_DEADLINE_S)
+    wait(stage, lambda: fully_online_queue(broker, queue) is not None, MEMBERS_DEADLINE_S)
     found = broker.queue(queue) or {}
     leader = str(found.get("leader", ""))
     stage.record(
@@ -246,66 +248,24 @@ def see_whole(stage: ScenarioContext, broker: BrokerCluster, queue: str, phase: 
 
 def _fill_control(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
     """Publish messages that the same fault must destroy."""
-    letters = PublishSpec(ops.CONTROL_PUBLISH, queue, "c", RATE_PER_S)
+    spec = PublishSpec(ops.CONTROL_PUBLISH, queue, "c", RATE_PER_S)
     publisher = broker.publisher(stage.rng.getrandbits(32))
     try:
         for number in range(CONTROL_MESSAGES):
-            publish_one(stage, publisher, letters, number, stage.clock.now_s())
+            publish_one(stage, publisher, spec, number, stage.clock.now_s())
     finally:
         publisher.close()
 
 
-def drain(stage: ScenarioContext, broker: BrokerCluster, queue: str, op: str, consume_op: str) -> None:
-    """Consume all remaining messages; record each one, and whether the queue was emptied."""
-    try:
-        bodies = broker.drain(queue, _DRAIN_IDLE_S, _DRAIN_DEADLINE_S)
-    except SimError as error:
-        stage.record(op, queue, Outcome.UNSURE, actor="drain", message=str(error))
-        return
-    for body in bodies:
-        stage.record(consume_op, queue, Outcome.OK, actor="drain", id=body.decode("utf-8", "backslashreplace"))
-    stage.record(op, queue, Outcome.OK, actor="drain", messages=len(bodies))
+def wait_under_load(stage: ScenarioContext, load: Progress, seconds: float) -> None:
+    """Wait this long; less if the load has failed."""
+    ends_s = stage.clock.now_s() + seconds
+    wait(stage, lambda: bool(load.failure) or stage.clock.now_s() >= ends_s, seconds + 1.0)
 
 
-def drain_to_the_end(
-    stage: ScenarioContext, broker: BrokerCluster, queue: str, *, deadline_s: float, source: str = ""
-) -> None:
-    """Drain until all acknowledged messages have arrived and every node reports an empty queue, or until the deadline.
-
-    An empty queue may still receive messages. Those that a consumer held when its node was cut off are requeued once
-    the node is considered down. Those that one node sent to another during a partition arrive when TCP retransmits,
-    which may take as long after the partition as it lasted. If messages reach ``queue`` from another one, ``source`` is
-    the queue whose length is checked. The nodes' last reports are recorded.
-    """
-    ends_s = stage.clock.now_s() + deadline_s
-    while True:
-        drain(stage, broker, queue, ops.DRAIN, ops.CONSUME)
-        counts = _left(broker, source or queue)
-        more = any(isinstance(found, int) and found for found in counts.values()) or _missing(stage)
-        if not more or stage.clock.now_s() >= ends_s:
-            break
-    for node, found in counts.items():
-        if isinstance(found, int):
-            stage.record(ops.READY, node, Outcome.OK, messages=found)
-        else:
-            stage.record(ops.READY, node, Outcome.UNSURE, message=str(found))
-
-
-def _missing(stage: ScenarioContext) -> bool:
-    """Whether an acknowledged message has not been consumed yet."""
-    seen = stage.history.of(stage.scenario)
-    return bool(message_ledger(seen).lost)
-
-
-def _left(broker: BrokerCluster, queue: str) -> Mapping[str, int | SimError]:
-    """Node → number of ready messages, or the error."""
-    found: dict[str, int | SimError] = {}
-    for node in broker.nodes:
-        try:
-            found[node] = broker.ready(queue, node)
-        except SimError as error:
-            found[node] = error
-    return found
+def wait_for_confirms(stage: ScenarioContext, load: Progress, count: int, *, since_s: float) -> None:
+    """Wait until this many operations begun since then are confirmed. If they never are, the judge reports it."""
+    wait(stage, lambda: bool(load.failure) or load.confirmed_since(since_s) >= count, _CONFIRMS_DEADLINE_S)
 
 
 def wait(stage: ScenarioContext, condition: Callable[[], bool], deadline_s: float) -> bool:

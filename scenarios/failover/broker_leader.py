@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from scenarios.failover.broker_drills import ASYNC, CONTROL_MESSAGES, MIXED, POLLING, UNREPLICATED, Drill, broker_drill
-from scenarios.failover.checks.broker_drills import Promise
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.faults.kill import Kill
 from sim.scenario import Scenario
+
+from .broker_drills import ASYNC, CONTROL_MESSAGES, MIXED, POLLING, UNREPLICATED, Drill, broker_drill
+from .checks.broker_drills import Promise
 
 _SOURCE = "Jepsen total-queue (jepsen.checker); RabbitMQ documentation, Quorum Queues"
 _PARAMETERS = {"control_messages": float(CONTROL_MESSAGES), "recovery_deadline_s": RECOVERY_DEADLINE_S}
@@ -21,7 +22,7 @@ def kill_leader(drill: Drill) -> None:
 
 BROKER_LEADER = broker_drill(
     "broker-leader",
-    "When the node that leads a queue dies, no acknowledged message is lost and another node is elected.",
+    "When a queue's leader is killed, no acknowledged message is lost and another node is elected.",
     kill_leader,
     Promise(elects=True, control=UNREPLICATED),
     consumers=ASYNC,
@@ -34,7 +35,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     BROKER_LEADER,
     broker_drill(
         "broker-leader-polling",
-        "When the leading node dies under clients that poll, no acknowledged message is lost and another is elected.",
+        "When a queue's leader is killed under polling consumers, no acknowledged message is lost and another "
+        "is elected.",
         kill_leader,
         Promise(elects=True),
         consumers=POLLING,
@@ -42,7 +44,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     broker_drill(
         "broker-leader-mixed",
-        "When the leading node dies under mixed clients, no acknowledged message is lost and another is elected.",
+        "When a queue's leader is killed under subscribed and polling consumers, no acknowledged message is "
+        "lost and another is elected.",
         kill_leader,
         Promise(elects=True),
         consumers=MIXED,

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from scenarios.failover.broker_drills import ASYNC, MIXED, OUTAGE_S, POLLING, Drill, broker_drill, no_trouble
-from scenarios.failover.checks.broker_drills import Promise
 from sim.faults.kill import Kill
 from sim.scenario import Scenario
+
+from .broker_drills import ASYNC, MIXED, OUTAGE_S, POLLING, Drill, broker_drill, no_trouble
+from .checks.broker_drills import Promise
 
 _JEPSEN = "Jepsen total-queue (jepsen.checker), rabbitmq/jepsen"
 _QUORUM = "RabbitMQ documentation, Quorum Queues"
 _NOISE_MS = 400.0
-_OF_OUR_OWN = "the election is the Raft library's: cluster_partition_handling (autoheal) has no part in it (C9)"
+_RAFT_NOTE = "Raft elects the leader: cluster_partition_handling (autoheal) is not involved (C9)"
 
 
 def kill_follower(drill: Drill) -> None:
@@ -31,7 +32,7 @@ def kill_majority(drill: Drill) -> None:
             faults.enter_context(Kill(victim, ready=drill.serves(victim)).inject(drill.stage)) for victim in victims
         ]
         if all(killed):
-            drill.let_pass(OUTAGE_S)
+            drill.wait_under_load(OUTAGE_S)
     drill.recover(at_least_s=0.0)
 
 
@@ -39,21 +40,21 @@ SCENARIOS: tuple[Scenario, ...] = (
     *(
         broker_drill(
             f"broker-no-fault-{name}",
-            f"While nothing breaks, {who} get every message once and every queue is empty in the end.",
+            f"Without a fault, {who} receive every message once, and every queue is empty at the end.",
             no_trouble,
             Promise(faults=0),
             consumers=consumers,
             source=_JEPSEN,
         )
         for name, who, consumers in (
-            ("async", "waiting consumers", ASYNC),
+            ("async", "subscribed consumers", ASYNC),
             ("polling", "polling consumers", POLLING),
-            ("mixed", "waiting and polling consumers", MIXED),
+            ("mixed", "subscribed and polling consumers", MIXED),
         )
     ),
     broker_drill(
         "broker-follower",
-        "When a node that only follows dies, confirms come on without a gap, and it catches up when it is back.",
+        "When a follower is killed, confirms continue without a gap, and it catches up after its restart.",
         kill_follower,
         Promise(quiet_ms=_NOISE_MS),
         consumers=MIXED,
@@ -62,9 +63,9 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     broker_drill(
         "broker-majority",
-        "When two of three nodes die nothing is confirmed until one is back, and what was confirmed before is kept.",
+        "When two of three nodes are killed, nothing is confirmed until one is back, and no confirmed message is lost.",
         kill_majority,
-        Promise(faults=2, silent=True, by_design=_OF_OUR_OWN),
+        Promise(faults=2, silent=True, by_design=_RAFT_NOTE),
         source=_QUORUM,
     ),
 )

@@ -4,12 +4,22 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from scenarios.failover.checks.durability import CONTROL_MARK, EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
-from scenarios.failover.durability import OUTAGE_S, Load, StorageServer, clear, kill_under_load, take_inventory
 from sim import operations as ops
 from sim.faults.kill import Kill
 from sim.load.writing import Entries, put
 from sim.scenario import Scenario, ScenarioContext
+
+from .checks.durability import CONTROL_MARK, EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
+from .durability import (
+    OUTAGE_S,
+    Load,
+    StorageServer,
+    bucket_storage,
+    clear,
+    kill_under_load,
+    redis_storage,
+    take_inventory,
+)
 
 # Entries older than the bound must be there, or a loss of everything would look like a loss within it.
 _CACHE = Load("entry", 100.0, 2, steady_s=EVERYSEC_LOSS_S + 1.0)
@@ -21,38 +31,32 @@ _SAFE_SETTING = "appendonly"
 def _run_cache(stage: ScenarioContext) -> None:
     cache = stage.servers.cache()
     prefix = f"sim.ledger.{stage.rng.getrandbits(48):012x}."
-    keeper = StorageServer(cache.name, lambda: cache.ledger_store(prefix), lambda: bool(cache.version()))
-    careless = StorageServer(cache.name, lambda: cache.ledger_store(f"{prefix}control."), keeper.ready)
+    storage, unsynced = redis_storage(stage, prefix), redis_storage(stage, f"{prefix}control.")
     with ExitStack() as cleanup:
-        for one in (careless, keeper):
+        for one in (unsynced, storage):
             cleanup.callback(clear, one)
-        kill_under_load(stage, keeper, _CACHE)
+        kill_under_load(stage, storage, _CACHE)
         cache.configure(_SAFE_SETTING, "no")
-        _fill_control(stage, careless)
-        with Kill(cache.name, ready=keeper.ready, name=f"kill -9 {CONTROL_MARK}").inject(stage):
+        _fill_control(stage, unsynced)
+        with Kill(cache.name, ready=storage.ready, name=f"kill -9 {CONTROL_MARK}").inject(stage):
             pass  # after the restart it uses its configured settings again
-        take_inventory(stage, careless, ops.CONTROL_INVENTORY)
+        take_inventory(stage, unsynced, ops.CONTROL_INVENTORY)
 
 
 def _run_objects(stage: ScenarioContext) -> None:
-    store = stage.servers.object_store()
-    bucket = next(iter(stage.topology.object_store.buckets)).name
-    prefix = f"sim.ledger/{stage.rng.getrandbits(48):012x}/"
-    hidden = f"sim.ledger/{stage.rng.getrandbits(48):012x}/"
-    keeper = StorageServer(store.name, lambda: store.ledger_store(bucket, prefix), lambda: bool(store.buckets()))
-    robbed = StorageServer(store.name, lambda: store.ledger_store(bucket, hidden), keeper.ready)
+    storage, emptied = (bucket_storage(stage, f"sim.ledger/{stage.rng.getrandbits(48):012x}/") for _ in range(2))
     with ExitStack() as cleanup:
-        for one in (robbed, keeper):
+        for one in (emptied, storage):
             cleanup.callback(clear, one)
-        _fill_control(stage, robbed)
-        clear(robbed)
-        kill_under_load(stage, keeper, _OBJECTS)
-        take_inventory(stage, robbed, ops.CONTROL_INVENTORY)
+        _fill_control(stage, emptied)
+        clear(emptied)
+        kill_under_load(stage, storage, _OBJECTS)
+        take_inventory(stage, emptied, ops.CONTROL_INVENTORY)
 
 
-def _fill_control(stage: ScenarioContext, keeper: StorageServer) -> None:
-    entries = Entries(ops.CONTROL_WRITE, keeper.server, "control", 1.0)
-    ledger_store = keeper.ledger_store()
+def _fill_control(stage: ScenarioContext, storage: StorageServer) -> None:
+    entries = Entries(ops.CONTROL_WRITE, storage.server, "control", 1.0)
+    ledger_store = storage.ledger_store()
     for number in range(_CONTROL_ENTRIES):
         put(stage, entries, ledger_store, entries.id(0, number), stage.clock.now_s())
     ledger_store.close()
@@ -61,7 +65,7 @@ def _fill_control(stage: ScenarioContext, keeper: StorageServer) -> None:
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/cache-entries",
-        claim="When the cache dies, entries it acknowledged are gone from its last two seconds at most.",
+        claim="When Redis is killed, it loses at most the writes that it acknowledged in its last two seconds.",
         section="8",
         needs=("redis",),
         run=_run_cache,
@@ -76,14 +80,13 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="failover/object-store-puts",
-        claim="When the store dies under uploads, every acknowledged object is whole and no cut-off one is there.",
+        claim="When the object store is killed during uploads, every acknowledged object is complete and no "
+        "partial upload is visible.",
         section="7",
         needs=("object-store",),
         run=_run_objects,
         judge=judge_durability(
-            DurabilityPromise(
-                "objects", control="objects that the rig took away behind the ledger's back", unfinished=True
-            )
+            DurabilityPromise("objects", control="the rig deleted acknowledged objects on purpose", unfinished=True)
         ),
         product_claim=True,
         essential=False,

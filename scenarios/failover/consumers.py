@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from scenarios.failover.broker_drills import ASYNC, HASTY, MIXED, Drill, broker_drill
-from scenarios.failover.checks.broker_drills import Promise
 from sim.scenario import Scenario
+
+from .broker_drills import ASYNC, EARLY_ACK, MIXED, Drill, broker_drill
+from .checks.broker_drills import Promise
 
 _DEATHS = 3
 _BETWEEN_S = 1.0
@@ -14,24 +15,26 @@ def consumers_die(drill: Drill) -> None:
     """Kill the consumers repeatedly, with the messages they hold; the control's consumer is killed as well."""
     for _ in range(_DEATHS):
         drill.reading.kill()
-        if drill.hasty is not None:
-            drill.hasty.kill()
-        drill.let_pass(_BETWEEN_S)
+        if drill.early_ack is not None:
+            drill.early_ack.kill()
+        drill.wait_under_load(_BETWEEN_S)
 
 
 SCENARIOS: tuple[Scenario, ...] = (
     broker_drill(
         "consumer-dies",
-        "What a dying consumer had in hand is delivered again, marked as such, so that its effect can be had once.",
+        "A killed consumer's unacknowledged messages are redelivered with the redelivered flag, so that they "
+        "can be deduplicated.",
         consumers_die,
-        Promise(faults=_DEATHS, flagged=True, control=HASTY),
+        Promise(faults=_DEATHS, flagged=True, control=EARLY_ACK),
         consumers=ASYNC,
         source="RabbitMQ documentation, Consumer Acknowledgements, Automatic Requeueing; Jepsen total-queue",
         parameters={"deaths": float(_DEATHS)},
     ),
     broker_drill(
         "consumer-dies-mixed",
-        "What dying consumers of both kinds had in hand is delivered again, and nothing acknowledged is lost.",
+        "When subscribed and polling consumers are killed, their unacknowledged messages are redelivered and "
+        "no confirmed message is lost.",
         consumers_die,
         Promise(faults=_DEATHS, flagged=True),
         consumers=MIXED,

@@ -9,23 +9,25 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.failover.broker_drills import RATE_PER_S, STEADY_S, drain_to_the_end, newcomers, see_whole, wait
-from scenarios.failover.checks.broker_drills import AFTER, BEFORE, Promise, judge_broker_drill
-from scenarios.failover.checks.dead_letters import sent_at_least_once
-from scenarios.failover.checks.partitions import with_checks
-from scenarios.failover.partitions import CUT_S
 from sim import operations as ops
 from sim.errors import SimError
 from sim.faults.partition import Partition
 from sim.faults.partition_shapes import halves
 from sim.history import Outcome
-from sim.load.arriving import arriving
+from sim.load.new_connections import new_connections
 from sim.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.policies import AT_LEAST_ONCE, AT_MOST_ONCE, dead_letter_strategy, policy_in_force
 from sim.services.contract.queues import service_queues
+
+from ..broker_cleanup import SELF_REMOVAL
+from .broker_drills import RATE_PER_S, STEADY_S, newcomers, record_queue_state, wait, wait_under_load
+from .checks.broker_drills import AFTER, BEFORE, Promise, judge_broker_drill
+from .checks.dead_letters import sent_at_least_once
+from .checks.partitions import with_checks
+from .draining import drain_to_the_end
+from .partitions import CUT_S
 
 TTL_MS = 1000
 _CONFIRMED_DEADLINE_S = 60.0
@@ -54,7 +56,7 @@ def _services_strategy(stage: ScenarioContext, broker: BrokerCluster) -> str:
         try:
             found = broker.queue(spec.name)
         except SimError as error:
-            stage.record(ops.DEAD_LETTERING, spec.name, Outcome.UNSURE, message=str(error))
+            stage.record(ops.DEAD_LETTERING, spec.name, Outcome.INDETERMINATE, message=str(error))
             continue
         arguments = found["arguments"] if found else spec.arguments(documented.dead_letter_exchange)
         strategy = dead_letter_strategy(arguments, policy_in_force(policies, spec.name))
@@ -82,9 +84,9 @@ def _run(stage: ScenarioContext) -> None:
             cleanup.callback(broker.delete_queue, name)
             broker.declare_queue(name, arguments)
         _see_own(stage, broker, expiring)
-        see_whole(stage, broker, expiring, BEFORE)
+        record_queue_state(stage, broker, expiring, BEFORE)
         _under_load(stage, expiring)
-        see_whole(stage, broker, expiring, AFTER)
+        record_queue_state(stage, broker, expiring, AFTER)
         # Messages that have left the first queue may not be in the second yet: a few at a time are sent and confirmed.
         drain_to_the_end(stage, broker, dead, source=expiring, deadline_s=_ARRIVAL_DEADLINE_S)
 
@@ -94,26 +96,21 @@ def _under_load(stage: ScenarioContext, queue: str) -> None:
     pipeline = broker.pipeline(stage.rng.getrandbits(32))
     with (
         pipelining(stage, pipeline, PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)) as load,
-        arriving(stage, newcomers(queue), load),
+        new_connections(stage, newcomers(queue), load),
     ):
-
-        def let_pass(seconds: float) -> None:
-            ends_s = clock.now_s() + seconds
-            wait(stage, lambda: bool(load.failure) or clock.now_s() >= ends_s, seconds + 1.0)
-
-        let_pass(STEADY_S)
+        wait_under_load(stage, load, STEADY_S)
         with Partition(*halves(broker.nodes, stage.rng)).inject(stage) as effective:
             if effective:
-                let_pass(CUT_S)
+                wait_under_load(stage, load, CUT_S)
         healed_s = clock.now_s()
         wait(stage, lambda: load.confirmed_since(healed_s) >= 20, _CONFIRMED_DEADLINE_S)
-        let_pass(STEADY_S)
+        wait_under_load(stage, load, STEADY_S)
 
 
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/broker-dead-letters",
-        claim="Messages that expire while the cluster is split all arrive among the dead letters, once or more.",
+        claim="Messages that expire during a partition all reach the dead-letter queue at least once.",
         section="6",
         needs=("rabbitmq",),
         run=_run,
@@ -121,6 +118,5 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=False,
         source="rabbitmq/jepsen, dead-lettering workload; RabbitMQ documentation, Quorum Queues (dead lettering)",
         parameters={"ttl_ms": float(TTL_MS), "cut_s": CUT_S, "rate_per_s": RATE_PER_S},
-        expected_duration_s=75.0,
     ),
 )

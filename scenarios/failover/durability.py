@@ -6,7 +6,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from scenarios.failover.broker_drills import wait
 from sim import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import SimError
@@ -16,10 +15,13 @@ from sim.load.pacing import Progress
 from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
+from sim.topology.model import Database
+
+from .broker_drills import wait, wait_for_confirms, wait_under_load
 
 STEADY_S = 2.0
 OUTAGE_S = 2.0
-_CONFIRMS_AFTER = 10
+_CONFIRMS_BEFORE = _CONFIRMS_AFTER = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +31,28 @@ class StorageServer:
     server: str
     ledger_store: Callable[[], LedgerStore]
     ready: Callable[[], bool]
+
+
+def running_databases(stage: ScenarioContext) -> list[Database]:
+    running = {server.name for server in stage.plan.of_kind("mysql")}
+    return [database for database in stage.topology.databases.values() if database.deployment in running]
+
+
+def mysql_storage(stage: ScenarioContext, database: Database, table: str) -> StorageServer:
+    sql = stage.servers.sql(database.deployment)
+    return StorageServer(
+        database.deployment, lambda: sql.ledger_store(database.schema_name, table), lambda: bool(sql.version())
+    )
+
+
+def redis_storage(stage: ScenarioContext, prefix: str) -> StorageServer:
+    cache = stage.servers.cache()
+    return StorageServer(cache.name, lambda: cache.ledger_store(prefix), lambda: bool(cache.version()))
+
+
+def bucket_storage(stage: ScenarioContext, prefix: str) -> StorageServer:
+    store, bucket = stage.servers.object_store(), stage.topology.object_store.buckets[0].name
+    return StorageServer(store.name, lambda: store.ledger_store(bucket, prefix), lambda: bool(store.buckets()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,26 +66,27 @@ class Load:
     steady_s: float = STEADY_S
 
 
-def kill_under_load(stage: ScenarioContext, keeper: StorageServer, load: Load) -> None:
+def kill_under_load(stage: ScenarioContext, storage: StorageServer, load: Load) -> None:
     """Write entries before, during and after a kill, then list what the server has. Unfinished writes stay open."""
-    entries = Entries(ops.WRITE, keeper.server, load.prefix, load.rate_per_s, load.writers)
-    with writing(stage, entries, keeper.ledger_store) as progress:
-        let_pass(stage, progress, load.steady_s)
-        open_ends = [_begin(stage, keeper, f"{load.prefix}-open-{n}") for n in range(load.unfinished)]
-        with Kill(keeper.server, ready=keeper.ready).inject(stage) as killed:
+    entries = Entries(ops.WRITE, storage.server, load.prefix, load.rate_per_s, load.writers)
+    with writing(stage, entries, storage.ledger_store) as progress:
+        wait_under_load(stage, progress, load.steady_s)
+        wait_for_confirms(stage, progress, _CONFIRMS_BEFORE, since_s=progress.began_s)
+        unfinished_writes = [_begin(stage, storage, f"{load.prefix}-open-{n}") for n in range(load.unfinished)]
+        with Kill(storage.server, ready=storage.ready).inject(stage) as killed:
             if killed:
-                let_pass(stage, progress, OUTAGE_S)
+                wait_under_load(stage, progress, OUTAGE_S)
         recover(stage, progress)
-    take_inventory(stage, keeper, ops.INVENTORY)
-    for ledger_store in open_ends:
+    take_inventory(stage, storage, ops.INVENTORY)
+    for ledger_store in unfinished_writes:
         ledger_store.close()
 
 
-def _begin(stage: ScenarioContext, keeper: StorageServer, entry: str) -> LedgerStore:
-    ledger_store = keeper.ledger_store()
+def _begin(stage: ScenarioContext, storage: StorageServer, entry: str) -> LedgerStore:
+    ledger_store = storage.ledger_store()
     begun = ledger_store.begin(entry)
     outcome = Outcome.OK if begun else Outcome.FAILED
-    stage.record(ops.UNFINISHED, keeper.server, outcome, actor="writer", id=entry)
+    stage.record(ops.UNFINISHED, storage.server, outcome, actor="writer", id=entry)
     return ledger_store
 
 
@@ -73,30 +98,24 @@ def recover(stage: ScenarioContext, progress: Progress) -> None:
         lambda: bool(progress.failure) or progress.confirmed_since(healed_s) >= _CONFIRMS_AFTER,
         RECOVERY_DEADLINE_S + 2.0,
     )
-    let_pass(stage, progress, STEADY_S / 2)
-
-
-def let_pass(stage: ScenarioContext, progress: Progress, seconds: float) -> None:
-    """Wait this long under load; less if a writer has failed."""
-    ends_s = stage.clock.now_s() + seconds
-    wait(stage, lambda: bool(progress.failure) or stage.clock.now_s() >= ends_s, seconds + 1.0)
+    wait_under_load(stage, progress, STEADY_S / 2)
 
 
 def take_inventory(
-    stage: ScenarioContext, keeper: StorageServer, op: str, *, without: frozenset[str] = frozenset()
+    stage: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
 ) -> None:
     """Record all stored entries. ``without`` removes some from the result, which is then marked as simulated."""
-    ledger_store = keeper.ledger_store()
+    ledger_store = storage.ledger_store()
     try:
         found = ledger_store.inventory()
     except SimError as error:
-        stage.record(op, keeper.server, Outcome.UNSURE, message=str(error))
+        stage.record(op, storage.server, Outcome.INDETERMINATE, message=str(error))
         return
     finally:
         ledger_store.close()
     stage.record(
         op,
-        keeper.server,
+        storage.server,
         Outcome.OK,
         whole=sorted(entry for entry, whole in found.items() if whole and entry not in without),
         broken=sorted(entry for entry, whole in found.items() if not whole and entry not in without),
@@ -104,9 +123,9 @@ def take_inventory(
     )
 
 
-def clear(keeper: StorageServer) -> None:
+def clear(storage: StorageServer) -> None:
     """Delete all test entries, if the server allows it."""
-    ledger_store = keeper.ledger_store()
+    ledger_store = storage.ledger_store()
     with suppress(SimError):
         ledger_store.clear()
     ledger_store.close()

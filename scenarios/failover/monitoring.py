@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from functools import partial
 
-from scenarios.failover.broker_drills import wait
-from scenarios.failover.checks.monitoring import BEFORE, DURING, SEVERITY, judge_missed_alerts
-from scenarios.failover.serving import serves
 from sim import operations as ops
 from sim.errors import SimError
 from sim.faults.kill import Kill
 from sim.faults.together import Together
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
+
+from .broker_drills import wait
+from .checks.monitoring import BEFORE, DURING, SEVERITY, judge_missed_alerts
+from .serving import serves
 
 _DELIVERY_S = 30.0
 _EVALUATED_S = 90.0
@@ -53,7 +54,7 @@ def _watch(stage: ScenarioContext, prometheus: str, phase: str) -> None:
             alertmanagers=list(server.alertmanagers()),
         )
     except SimError as error:
-        stage.record(ops.WATCH, prometheus, Outcome.UNSURE, phase=phase, message=str(error))
+        stage.record(ops.WATCH, prometheus, Outcome.INDETERMINATE, phase=phase, message=str(error))
 
 
 def _alert(stage: ScenarioContext, alertmanager: str, phase: str) -> None:
@@ -81,13 +82,13 @@ def _alert(stage: ScenarioContext, alertmanager: str, phase: str) -> None:
         )
         server.resolve(name, SEVERITY, {"origin": "sim"})
     except SimError as error:
-        stage.record_at(began_s, ops.ALERT, alertmanager, Outcome.UNSURE, phase=phase, message=str(error))
+        stage.record_at(began_s, ops.ALERT, alertmanager, Outcome.INDETERMINATE, phase=phase, message=str(error))
 
 
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/monitoring-replicas",
-        claim="With one Prometheus and one Alertmanager dead every alert still arrives on its documented channels.",
+        claim="With one Prometheus and one Alertmanager down, every alert still reaches its documented channels.",
         section="9",
         needs=("prometheus", "alertmanager", "alert-sink"),
         run=_run,

@@ -4,24 +4,26 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from scenarios.failover.checks.durability import CONTROL_MARK, DurabilityPromise, judge_durability
-from scenarios.failover.durability import (
-    OUTAGE_S,
-    STEADY_S,
-    Load,
-    StorageServer,
-    clear,
-    kill_under_load,
-    let_pass,
-    take_inventory,
-)
 from sim import operations as ops
 from sim.errors import RigError
 from sim.faults.kill import Kill
 from sim.history import Outcome, only
 from sim.load.writing import Entries, writing
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.model import Database
+
+from .broker_drills import wait_under_load
+from .checks.durability import CONTROL_MARK, DurabilityPromise, judge_durability
+from .durability import (
+    OUTAGE_S,
+    STEADY_S,
+    Load,
+    StorageServer,
+    clear,
+    kill_under_load,
+    mysql_storage,
+    running_databases,
+    take_inventory,
+)
 
 _LOAD = Load("row", 100.0, 4, unfinished=3)
 _CONTROL_PER_S = 100.0
@@ -30,29 +32,29 @@ _CUT = 5
 
 
 def _run(stage: ScenarioContext) -> None:
-    databases = _databases(stage)
+    databases = running_databases(stage)
     if len(databases) < 2:
         raise RigError("The drill needs two databases, the second for its control.", next_step="start two services")
     chosen, other = stage.rng.sample(databases, 2)
     table = f"sim_ledger_{stage.rng.getrandbits(48):012x}"
-    keeper, careless = _keeper(stage, chosen, table), _keeper(stage, other, table)
+    storage, unsynced = mysql_storage(stage, chosen, table), mysql_storage(stage, other, table)
     with ExitStack() as cleanup:
-        for one in (keeper, careless):
+        for one in (storage, unsynced):
             cleanup.callback(clear, one)
-        _lose(stage, careless)
-        kill_under_load(stage, keeper, _LOAD)
-        take_inventory(stage, careless, ops.CONTROL_INVENTORY)
+        _run_control(stage, unsynced)
+        kill_under_load(stage, storage, _LOAD)
+        take_inventory(stage, unsynced, ops.CONTROL_INVENTORY)
         if acknowledged := _all_there(stage):
-            take_inventory(stage, careless, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
+            take_inventory(stage, unsynced, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
 
 
-def _lose(stage: ScenarioContext, keeper: StorageServer) -> None:
+def _run_control(stage: ScenarioContext, storage: StorageServer) -> None:
     """The control: kill a server that flushes its log only once a second."""
-    stage.servers.sql(keeper.server).set_global(_DURABILITY, "0")
-    entries = Entries(ops.CONTROL_WRITE, keeper.server, "control", _CONTROL_PER_S, 2)
-    with writing(stage, entries, keeper.ledger_store) as progress:
-        let_pass(stage, progress, STEADY_S)
-        fault = Kill(keeper.server, ready=keeper.ready, name=f"kill -9 {CONTROL_MARK}")
+    stage.servers.sql(storage.server).set_global(_DURABILITY, "0")
+    entries = Entries(ops.CONTROL_WRITE, storage.server, "control", _CONTROL_PER_S, 2)
+    with writing(stage, entries, storage.ledger_store) as progress:
+        wait_under_load(stage, progress, STEADY_S)
+        fault = Kill(storage.server, ready=storage.ready, name=f"kill -9 {CONTROL_MARK}")
         with fault.inject(stage):
             progress.stop.set()
 
@@ -66,24 +68,11 @@ def _all_there(stage: ScenarioContext) -> list[str]:
     return acknowledged if whole.issuperset(acknowledged) else []
 
 
-def _databases(stage: ScenarioContext) -> list[Database]:
-    running = {server.name for server in stage.plan.of_kind("mysql")}
-    return [database for database in stage.topology.databases.values() if database.deployment in running]
-
-
-def _keeper(stage: ScenarioContext, database: Database, table: str) -> StorageServer:
-    server = stage.servers.sql(database.deployment)
-    return StorageServer(
-        database.deployment,
-        lambda: server.ledger_store(database.schema_name, table),
-        lambda: bool(server.version()),
-    )
-
-
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/mysql-commits",
-        claim="When a database dies in the middle of commits, every committed transaction is there and no other.",
+        claim="When a database is killed during commits, every committed transaction survives and no "
+        "uncommitted one appears.",
         section="5",
         needs=("mysql",),
         run=_run,

@@ -17,25 +17,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from scenarios.failover.broker_drills import ASYNC, MIXED, POLLING, Drill, broker_drill, wait
-from scenarios.failover.checks.broker_drills import Promise
-from scenarios.failover.checks.metadata_store import judge_minority_declare, of_mnesia
-from scenarios.failover.checks.partitions import (
-    auto_healed,
-    confirmed_before_heal,
-    led_by_majority,
-    partition_took_effect,
-    publisher_was_affected,
-    with_checks,
-)
-from scenarios.failover.split_observations import (
-    see_members,
-    see_split,
-    see_store,
-    shorter_tick,
-    uses_khepri,
-    watching_logs,
-)
 from sim import operations as ops
 from sim.errors import SimError
 from sim.faults.fault import Fault
@@ -44,10 +25,30 @@ from sim.faults.partition_shapes import MajoritiesRing, Sides, fixed_halves, hal
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
+from .broker_drills import ASYNC, MIXED, POLLING, Drill, broker_drill, wait
+from .checks.broker_drills import Promise
+from .checks.metadata_store import judge_minority_declare, of_mnesia
+from .checks.partitions import (
+    auto_healed,
+    confirmed_before_heal,
+    led_by_majority,
+    partition_took_effect,
+    publisher_was_affected,
+    with_checks,
+)
+from .partition_observations import (
+    record_log_positions,
+    record_members,
+    record_metadata_store,
+    shorter_tick,
+    uses_khepri,
+    watching_logs,
+)
+
 CUT_S = 12.0
 """Shorter than the net tick, and several times the detection time of Ra."""
 BLIP_S = 3.0
-_BEGUN_S = 5.5
+_POSITION_REFRESH_S = 5.5
 """A node updates its reported log position every 5 s, so after 5.5 s the value is from within the partition."""
 TICK_S = 8
 LONG_CUT_S = 16.0
@@ -63,25 +64,33 @@ def cut(drill: Drill, fault: Fault, for_s: float = CUT_S, *, splits: bool = Fals
     """Keep the fault this long, then wait for new confirms. With ``splits`` record the members' log positions, too."""
     with fault.inject(drill.stage) as effective:
         if effective and splits:
-            _felt(drill, lambda: drill.let_pass(for_s - _BEGUN_S))
+            _record_log_positions(drill, lambda: drill.wait_under_load(for_s - _POSITION_REFRESH_S))
         elif effective:
-            drill.let_pass(for_s)
+            drill.wait_under_load(for_s)
     drill.recover(at_least_s=0.0)
 
 
-def _felt(drill: Drill, meanwhile: Callable[[], object]) -> None:
-    """Record the members' log positions at the beginning and at the end of the partition."""
-    drill.let_pass(_BEGUN_S)
-    see_split(drill.stage, drill.broker, drill.queue)
+def _record_log_positions(drill: Drill, meanwhile: Callable[[], object]) -> None:
+    """Record the members' log positions at the beginning and at the end of the partition.
+
+    A busy node may not answer, or update its position late, so that the first one is from before the partition. Then
+    the partition lasts for a third reading.
+    """
+    drill.wait_under_load(_POSITION_REFRESH_S)
+    first = record_log_positions(drill.stage, drill.broker, drill.queue)
     meanwhile()
-    see_split(drill.stage, drill.broker, drill.queue)
+    second = record_log_positions(drill.stage, drill.broker, drill.queue)
+    all_answered = len(first) == len(second) == len(drill.broker.nodes)
+    if not all_answered or all(first[node] != second[node] for node in first):
+        drill.wait_under_load(CUT_S - _POSITION_REFRESH_S)
+        record_log_positions(drill.stage, drill.broker, drill.queue)
 
 
 def _until_confirmed(drill: Drill, sides: Sides, at_least_s: float) -> None:
     """Keep the partition until the majority confirms messages again, and at least this long."""
     with Partition(*sides).inject(drill.stage) as effective:
         if effective:
-            _felt(drill, lambda: drill.recover(at_least_s=at_least_s - _BEGUN_S))
+            _record_log_positions(drill, lambda: drill.recover(at_least_s=at_least_s - _POSITION_REFRESH_S))
     drill.recover(at_least_s=0.0)
 
 
@@ -89,10 +98,10 @@ def _isolate_leader(drill: Drill) -> None:
     _until_confirmed(drill, _leader_alone(drill), CUT_S)
 
 
-def _split(sides: Callable[[Drill], Sides], *, for_s: float = CUT_S, one_way: bool = False) -> Callable[[Drill], None]:
+def _split(sides: Callable[[Drill], Sides], *, one_way: bool = False) -> Callable[[Drill], None]:
     def trouble(drill: Drill) -> None:
         side, other = sides(drill)
-        cut(drill, Partition(side, other, one_way=one_way), for_s, splits=True)
+        cut(drill, Partition(side, other, one_way=one_way), CUT_S, splits=True)
 
     return trouble
 
@@ -112,32 +121,32 @@ def _ring(drill: Drill) -> None:
 def _blip(drill: Drill) -> None:
     with watching_logs(drill.stage, drill.broker):
         cut(drill, Partition(*_random_halves(drill)), BLIP_S)
-        drill.whole()
-    see_members(drill.stage, drill.broker)
+        drill.wait_for_members()
+    record_members(drill.stage, drill.broker)
 
 
 def _longer_than_the_tick(drill: Drill) -> None:
     if uses_khepri(drill.broker):
         # Recorded only with Khepri, where it changes what this drill can prove.
-        see_store(drill.stage, drill.broker, drill.broker.nodes[0])
+        record_metadata_store(drill.stage, drill.broker, drill.broker.nodes[0])
     with (
         shorter_tick(drill.stage, drill.broker, TICK_S),
         watching_logs(drill.stage, drill.broker),
     ):
         _until_confirmed(drill, _leader_alone(drill), LONG_CUT_S)
         wait(drill.stage, lambda: any(map(drill.broker.partitions, drill.broker.nodes)), 10.0)
-    see_members(drill.stage, drill.broker)
+    record_members(drill.stage, drill.broker)
 
 
 def _publisher_alone(drill: Drill) -> Sides:
     return isolated(drill.broker.nodes, drill.pipeline.node or drill.leader)
 
 
-_WHOLE = (
+_PLAIN_PARTITIONS = (
     *(
         broker_drill(
             f"broker-halves-{name}",
-            f"When the nodes fall into two halves at random, under {who}, nothing acknowledged is lost.",
+            f"When the cluster is partitioned into two random halves under {who}, no acknowledged message is lost.",
             _split(_random_halves),
             Promise(),
             consumers=consumers,
@@ -145,14 +154,14 @@ _WHOLE = (
             parameters=_CUT,
         )
         for name, who, consumers in (
-            ("async", "waiting consumers", ASYNC),
+            ("async", "subscribed consumers", ASYNC),
             ("polling", "polling consumers", POLLING),
-            ("mixed", "waiting and polling consumers", MIXED),
+            ("mixed", "subscribed and polling consumers", MIXED),
         )
     ),
     broker_drill(
         "broker-fixed-halves",
-        "When the same node is always the one cut off from the others, nothing acknowledged is lost.",
+        "When one fixed node is partitioned from the others, no acknowledged message is lost.",
         _split(lambda drill: fixed_halves(drill.broker.nodes)),
         Promise(),
         consumers=MIXED,
@@ -161,16 +170,17 @@ _WHOLE = (
     ),
     broker_drill(
         "broker-majorities-ring",
-        "When no two nodes hear the same ones nothing is confirmed, nothing is lost, and all goes on afterwards.",
+        "In a ring partition, where each node sees a different majority, nothing is confirmed or lost, and "
+        "confirms resume afterwards.",
         _ring,
         Promise(silent=True),
         consumers=MIXED,
-        source=f"{_JEPSEN} (of three nodes a ring leaves no pair that hears each other both ways)",
+        source=f"{_JEPSEN} (with three nodes a ring leaves no pair connected in both directions)",
         parameters=_CUT,
     ),
     broker_drill(
         "broker-isolated-node",
-        "When one node at random is cut off from both others, nothing acknowledged is lost.",
+        "When one random node is partitioned from both others, no acknowledged message is lost.",
         _split(lambda drill: isolated(drill.broker.nodes, drill.stage.rng.choice(drill.broker.nodes))),
         Promise(),
         consumers=ASYNC,
@@ -179,7 +189,8 @@ _WHOLE = (
     ),
     broker_drill(
         "broker-one-way",
-        "When nothing that the leader sends arrives, though it hears the others, nothing acknowledged is lost.",
+        "In a one-way partition, where the leader receives packets but its own are dropped, no acknowledged "
+        "message is lost.",
         _split(_leader_alone, one_way=True),
         Promise(),
         consumers=MIXED,
@@ -190,7 +201,8 @@ _WHOLE = (
 
 LEADER_ALONE = broker_drill(
     "broker-isolated-leader",
-    "When the leader is cut off, the majority elects another, and the old one steps down without a loss.",
+    "When the leader is isolated, the majority elects another, the old one steps down, and no acknowledged "
+    "message is lost.",
     _isolate_leader,
     Promise(),
     consumers=MIXED,
@@ -200,8 +212,7 @@ LEADER_ALONE = broker_drill(
 )
 PUBLISHER_ALONE = broker_drill(
     "broker-minority-publisher",
-    "What is published on a node that is cut off comes late, is refused or stays unanswered, and is never lost once"
-    " acknowledged.",
+    "A publish on an isolated node is delayed, refused or unanswered, and is never lost once acknowledged.",
     _split(_publisher_alone),
     Promise(),
     consumers=ASYNC,
@@ -219,8 +230,8 @@ BLIP = broker_drill(
 )
 AUTOHEAL = broker_drill(
     "broker-autoheal",
-    "After a partition longer than the net tick the losing nodes restart by themselves; quorum queues, which went on"
-    " before that, lose nothing (C9).",
+    "After a partition longer than the net tick, autoheal restarts the losing nodes; quorum queues recover "
+    "before that and lose nothing (C9).",
     _longer_than_the_tick,
     Promise(),
     consumers=MIXED,
@@ -234,7 +245,7 @@ def _declare_alone(stage: ScenarioContext) -> None:
     broker = stage.servers.broker()
     alone = stage.rng.choice(broker.nodes)
     name = f"sim.failover.{stage.rng.getrandbits(48):012x}.declared"
-    if see_store(stage, broker, alone) == "mnesia":
+    if record_metadata_store(stage, broker, alone) == "mnesia":
         return
     side, other = isolated(broker.nodes, alone)
     with shorter_tick(stage, broker, TICK_S), watching_logs(stage, broker):
@@ -248,13 +259,13 @@ def _declare_alone(stage: ScenarioContext) -> None:
                 else:
                     stage.record(ops.DECLARED, alone, Outcome.OK)
         wait(stage, lambda: broker.running_nodes(alone) == broker.nodes, 60.0)
-    see_members(stage, broker)
+    record_members(stage, broker)
     broker.delete_queue(name)
 
 
 MINORITY_DECLARE = Scenario(
     name="failover/broker-minority-declare",
-    claim="With Khepri (RabbitMQ 4.3) a node that is cut off declares nothing, and auto-heal has nothing to do (C9).",
+    claim="With Khepri (RabbitMQ 4.3) an isolated node cannot declare a queue, and auto-heal has nothing to do (C9).",
     section="6",
     needs=("rabbitmq",),
     run=_declare_alone,
@@ -265,7 +276,7 @@ MINORITY_DECLARE = Scenario(
 )
 
 SCENARIOS: tuple[Scenario, ...] = (
-    *(replace(one, judge=with_checks(one.judge, partition_took_effect)) for one in _WHOLE),
+    *(replace(one, judge=with_checks(one.judge, partition_took_effect)) for one in _PLAIN_PARTITIONS),
     replace(
         LEADER_ALONE,
         judge=with_checks(LEADER_ALONE.judge, partition_took_effect, led_by_majority, confirmed_before_heal),
@@ -277,7 +288,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=of_mnesia(
             with_checks(AUTOHEAL.judge, partition_took_effect, auto_healed(wanted=True), confirmed_before_heal)
         ),
-        expected_duration_s=40.0,
     ),
     MINORITY_DECLARE,
 )

@@ -6,15 +6,17 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.failover.broker_drills import ASYNC, drain
-from scenarios.failover.checks.poison import CRASHED, NACKED, POISON_PREFIX, PROCESSED, is_poison, judge_poison
 from sim import operations as ops
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.load.publishing import PublishSpec, id_of, publish_one
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import Consumer, ReceivedMessage
+
+from ..broker_cleanup import SELF_REMOVAL
+from .broker_drills import ASYNC
+from .checks.poison import CRASHED, NACKED, POISON_PREFIX, PROCESSED, is_poison, judge_poison
+from .draining import drain
 
 _LIMIT = 3
 _GOOD, _POISON_EVERY = 40, 10
@@ -42,7 +44,7 @@ def _run(stage: ScenarioContext, did: str) -> None:
         # Prefetch one message, so that a crash counts only against the message that caused it.
         consumer = broker.consumer(queue, ASYNC[0], prefetch=1, seed=stage.rng.getrandbits(32))
         cleanup.callback(consumer.close)
-        _work_off(stage, consumer, queue, did)
+        _consume_all(stage, consumer, queue, did)
         consumer.close()
         drain(stage, broker, queue, ops.DRAIN, ops.DELIVERY)
         drain(stage, broker, dead, ops.DRAIN, ops.DEAD)
@@ -53,13 +55,13 @@ def _publish(stage: ScenarioContext, queue: str) -> None:
     try:
         for number in range(_GOOD):
             prefix = POISON_PREFIX if number % _POISON_EVERY == _POISON_EVERY // 2 else "m"
-            letters = PublishSpec(ops.PUBLISH, queue, prefix, _RATE_PER_S)
-            publish_one(stage, publisher, letters, number, stage.clock.now_s())
+            spec = PublishSpec(ops.PUBLISH, queue, prefix, _RATE_PER_S)
+            publish_one(stage, publisher, spec, number, stage.clock.now_s())
     finally:
         publisher.close()
 
 
-def _work_off(stage: ScenarioContext, consumer: Consumer, queue: str, did: str) -> None:
+def _consume_all(stage: ScenarioContext, consumer: Consumer, queue: str, did: str) -> None:
     """Consume until no message arrives for a while.
 
     Raises RigError at the deadline, so that an endless loop cannot block the run.
@@ -105,13 +107,13 @@ def _scenario(name: str, claim: str, did: str, source: str) -> Scenario:
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "consumer-crash-loop",
-        "A message that kills its consumer each time is set aside after the delivery limit; the others are processed.",
+        "A message that always crashes its consumer is dead-lettered at the delivery limit; the others are processed.",
         CRASHED,
         "RabbitMQ documentation, Quorum Queues, Poison Message Handling",
     ),
     _scenario(
         "consumer-nack-loop",
-        "A message given back each time is set aside after the delivery limit; the others are processed.",
+        "A message that its consumer always requeues is dead-lettered at the delivery limit; the others are processed.",
         NACKED,
         "RabbitMQ documentation, Quorum Queues, Poison Message Handling; rejected, not nacked",
     ),

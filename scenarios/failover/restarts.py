@@ -5,22 +5,25 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from scenarios.failover.broker_drills import ASYNC, MIXED, Drill, broker_drill
-from scenarios.failover.checks.broker_drills import Promise
-from scenarios.failover.checks.partitions import (
-    cluster_is_complete,
-    no_election_after_rejoin,
-    restarted_one_by_one,
-    with_checks,
-)
-from scenarios.failover.split_observations import see_members, see_replicas
 from sim.faults.kill import Kill
 from sim.faults.rolling import Rolling
 from sim.faults.terminate import Terminate
 from sim.faults.together import Together
 from sim.scenario import Scenario
 
+from .broker_drills import ASYNC, MIXED, Drill, broker_drill
+from .checks.broker_drills import Promise
+from .checks.partitions import (
+    cluster_is_complete,
+    no_election_after_rejoin,
+    restarted_one_by_one,
+    with_checks,
+)
+from .partition_observations import record_members, record_replicas
+
 AWAY_S = 6.0
+_REUNION_S = 300.0
+"""How long restarted nodes wait for each other before they give up: ten times 30 s."""
 _QUORUM = "RabbitMQ documentation, Quorum Queues"
 _UPGRADING = "RabbitMQ documentation, Upgrading (check_if_node_is_quorum_critical)"
 
@@ -48,22 +51,23 @@ def _follower_away(drill: Drill) -> None:
     victim = next(node for node in drill.followers if node != drill.pipeline.node)
     with Kill(victim, ready=drill.serves(victim)).inject(drill.stage) as killed:
         if killed:
-            drill.let_pass(AWAY_S)
-    drill.whole()
-    see_replicas(drill.stage, drill.broker, drill.queue)
+            drill.wait_under_load(AWAY_S)
+    drill.wait_for_members()
+    record_replicas(drill.stage, drill.broker, drill.queue)
 
 
 def _all_down(drill: Drill) -> None:
-    faults = tuple(Terminate(node, ready=drill.serves(node)) for node in drill.broker.nodes)
+    faults = tuple(Terminate(node, drill.serves(node), ready_deadline_s=_REUNION_S) for node in drill.broker.nodes)
     with Together(faults).inject(drill.stage):
         pass
     drill.recover(at_least_s=0.0)
-    see_members(drill.stage, drill.broker)
+    record_members(drill.stage, drill.broker)
 
 
 ROLLING = broker_drill(
     "broker-rolling-restart",
-    "Nodes restarted one after another, each only when no queue would lose its majority, lose nothing acknowledged.",
+    "A rolling restart, in which each node waits until no queue would lose its majority, loses no acknowledged "
+    "message.",
     _roll,
     Promise(),
     consumers=MIXED,
@@ -71,7 +75,7 @@ ROLLING = broker_drill(
 )
 REJOIN = broker_drill(
     "broker-rejoin",
-    "A node that was away catches up when it is back, and takes the lead from nobody.",
+    "A node that was down catches up when it rejoins, and triggers no election.",
     _follower_away,
     Promise(),
     consumers=ASYNC,
@@ -81,9 +85,9 @@ REJOIN = broker_drill(
 
 ALL_NODES = broker_drill(
     "broker-all-nodes",
-    "When all nodes stop and start, the cluster forms again by itself and nothing acknowledged is lost.",
+    "When all nodes are stopped and started, the cluster forms again by itself and no acknowledged message is lost.",
     _all_down,
-    Promise(faults=3),
+    Promise(faults=3, all_down=True),
     consumers=ASYNC,
     source="RabbitMQ documentation, Clustering (restarting a cluster); Quorum Queues",
 )

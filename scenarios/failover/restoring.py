@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from scenarios.failover.broker_drills import wait
-from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 from sim import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
+
+from .broker_drills import wait
+from .checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 
 _DEADLINE_S = 60.0
 _OURS = "sim."
@@ -33,8 +34,8 @@ def with_restore(scenario: Scenario) -> Scenario:
 def _restore(stage: ScenarioContext) -> None:
     _see(stage, SERVERS, lambda: _stopped(stage))
     if stage.plan.of_kind("rabbitmq"):
-        _see(stage, CLUSTER, lambda: _apart(stage))
-        _see(stage, QUEUES, lambda: _filled(stage))
+        _see(stage, CLUSTER, lambda: _missing_members(stage))
+        _see(stage, QUEUES, lambda: _clean_queues(stage))
     else:
         for what in (CLUSTER, QUEUES):
             stage.record(ops.REST, what, Outcome.OK, message="this stack has no broker", took_s=0.0)
@@ -56,7 +57,7 @@ def _see(stage: ScenarioContext, what: str, problem: Callable[[], str]) -> None:
         return not last[0]
 
     good = wait(stage, fine, _DEADLINE_S)
-    outcome = Outcome.OK if good else Outcome.FAILED if answered[0] else Outcome.UNSURE
+    outcome = Outcome.OK if good else Outcome.FAILED if answered[0] else Outcome.INDETERMINATE
     took_s = round(stage.clock.now_s() - began_s, 4)
     stage.record(ops.REST, what, outcome, message="" if good else last[0], took_s=took_s)
 
@@ -66,14 +67,14 @@ def _stopped(stage: ScenarioContext) -> str:
     return ", ".join(f"{name} is {state}" for name, state in states.items() if state != "running")
 
 
-def _apart(stage: ScenarioContext) -> str:
+def _missing_members(stage: ScenarioContext) -> str:
     broker = stage.servers.broker()
     members = {node: set(broker.running_nodes(node)) for node in broker.nodes}
     missing = {node: sorted(set(broker.nodes) - seen) for node, seen in members.items()}
     return "; ".join(f"{node} does not see {', '.join(others)}" for node, others in missing.items() if others)
 
 
-def _filled(stage: ScenarioContext) -> str:
+def _clean_queues(stage: ScenarioContext) -> str:
     """Delete test queues, purge dead letters caused by drills, and report queues that services have yet to empty."""
     broker = stage.servers.broker()
     depths = broker.depths()

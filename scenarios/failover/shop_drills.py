@@ -4,21 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 
-from scenarios.failover.broker_drills import wait
-from scenarios.platform.buying import buying
-from scenarios.platform.selling import Sale
-from scenarios.platform.shoppers import Shopper, enrol
 from sim.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
 from sim.checks.recovery import RECOVERY_DEADLINE_S
-from sim.errors import RigError
+from sim.errors import RigError, SimError
 from sim.faults.kill import Kill
 from sim.load.pacing import Progress
 from sim.load.probing import Question, probing
 from sim.plan.model import ServerKind
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
+from sim.waiting import poll
+
+from ..platform.buying import buying
+from ..platform.selling import Sale
+from ..platform.shoppers import Shopper, enrol
+from .broker_drills import wait
 
 _SHOPPERS = 3
 _STOCK = 20_000
@@ -29,6 +32,7 @@ _WATCHED_PER_S, _MOST_WATCHED_PER_S = 45.0, 135.0
 More would be a significant load.
 """
 _ASKERS = 4
+_FIRST_SALE_S = 30.0
 _STEADY_S = 3.0
 _OUTAGE_S = 4.0
 _GOOD_AFTER = 4
@@ -57,6 +61,7 @@ def _run(stage: ScenarioContext, victim: Victim) -> None:
         ) as progress,
         buying(sale, list(zip(shoppers, addresses, strict=True))),
     ):
+        _wait_for_first_sale(sale)
         _let_pass(stage, _STEADY_S)
         with Kill(target, ready=ready).inject(stage) as killed:
             if killed:
@@ -68,11 +73,17 @@ def _run(stage: ScenarioContext, victim: Victim) -> None:
     sale.withdraw()
 
 
+def _wait_for_first_sale(sale: Sale) -> None:
+    """A kill before orders flow would interrupt none. If none is ever sold, the judge reports it."""
+    with suppress(SimError):
+        poll(lambda: sale.on_hand() < _STOCK, sale.stage.clock, deadline_s=_FIRST_SALE_S, poll_s=0.25, retry=SimError)
+
+
 def _watched(stage: ScenarioContext, target: str) -> tuple[str, ...]:
     """The kinds of request that depend on the killed server; if none does, all kinds, to see which are affected."""
-    tied = dependent_services(stage.topology, target)
+    dependent = dependent_services(stage.topology, target)
     kinds = tuple(probed_services(stage.topology))
-    return tuple(kind for kind in kinds if kind in tied) or kinds
+    return tuple(kind for kind in kinds if kind in dependent) or kinds
 
 
 def _questions(paths: Mapping[str, str], watched: Mapping[str, Shopper], prober: Shopper) -> Mapping[str, Question]:
@@ -153,29 +164,32 @@ def _scenario(name: str, claim: str, section: str, victim: Victim, *, reach: Bla
     )
 
 
-_ONCE = "Transactional outbox and idempotent consumer (microservices.io); Jepsen on indeterminate outcomes"
-_WALL = "Database per service (microservices.io); the document's own isolation of failures"
+_EXACTLY_ONCE_SOURCE = (
+    "Transactional outbox and idempotent consumer (microservices.io); Jepsen on indeterminate outcomes"
+)
+_ISOLATION_SOURCE = "Database per service (microservices.io); the document's own isolation of failures"
 
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "orders-database",
-        "While the database of orders is gone orders alone suffer, and every accepted order happens once.",
+        "While the orders database is down only orders are affected, and every accepted order is processed once.",
         "5",
         _database_of("orders"),
         reach=BlastLimits(_AT_ONCE_S),
-        source=_WALL,
+        source=_ISOLATION_SOURCE,
     ),
     _scenario(
         "catalogue-database",
-        "While the database of products is gone only who asks for products suffers, and accepted orders happen once.",
+        "While the products database is down only services that need products are affected, and every accepted "
+        "order is processed once.",
         "5",
         _database_of("products"),
         reach=BlastLimits(_AT_ONCE_S),
-        source=_WALL,
+        source=_ISOLATION_SOURCE,
     ),
     _scenario(
         "broker-node",
-        "When a broker node dies every service finds another, and every accepted order happens once.",
+        "When a broker node is killed every service reconnects to another, and every accepted order is processed once.",
         "6",
         _broker_node,
         reach=BlastLimits(_BROKER_S),
@@ -183,7 +197,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "cache",
-        "While the cache is gone services fall back, within the error budget, and every accepted order happens once.",
+        "While Redis is down services work without it, within the error budget, and every accepted order is "
+        "processed once.",
         "8",
         _cache,
         reach=BlastLimits(_AT_ONCE_S, budget=True),
@@ -191,18 +206,18 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "orders-service",
-        "When the orders service dies orders alone suffer, and every accepted order happens once.",
+        "When the orders service is killed only orders are affected, and every accepted order is processed once.",
         "3",
         _pod_of(lambda stage: stage.topology.services["orders"].name),
         reach=BlastLimits(_AT_ONCE_S),
-        source=_ONCE,
+        source=_EXACTLY_ONCE_SOURCE,
     ),
     _scenario(
         "gateway",
-        "When the gateway dies nothing that was accepted is lost or done twice, and all services answer again.",
+        "When the gateway is killed no accepted order is lost or processed twice, and all services answer again.",
         "3",
         _pod_of(lambda stage: stage.topology.gateway.name),
         reach=BlastLimits(_AT_ONCE_S),
-        source=_ONCE,
+        source=_EXACTLY_ONCE_SOURCE,
     ),
 )

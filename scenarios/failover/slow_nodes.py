@@ -5,10 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from scenarios.failover.broker_drills import ASYNC, MIXED, Drill, broker_drill
-from scenarios.failover.checks.broker_drills import Promise
-from scenarios.failover.checks.partitions import elections_bounded, led_by_majority, with_checks
-from scenarios.failover.partitions import cut
 from sim.faults.cpu_squeeze import CpuSqueeze
 from sim.faults.disk_full import DiskFull
 from sim.faults.fault import Fault
@@ -16,6 +12,11 @@ from sim.faults.latency import Latency
 from sim.faults.loss import Loss
 from sim.faults.pause import Pause
 from sim.scenario import Scenario
+
+from .broker_drills import ASYNC, MIXED, Drill, broker_drill
+from .checks.broker_drills import Promise
+from .checks.partitions import elections_bounded, led_by_majority, with_checks
+from .partitions import cut
 
 _QUORUM = "RabbitMQ documentation, Quorum Queues"
 SLOW_S = 8.0
@@ -40,7 +41,8 @@ def _with(fault: Callable[[Drill], Fault], for_s: float = SLOW_S) -> Callable[[D
 
 FROZEN = broker_drill(
     "broker-paused-leader",
-    "When the leader freezes another takes over; thawed, the old one steps down and nothing acknowledged is lost.",
+    "When the leader is paused another is elected; once resumed, the old one steps down and no acknowledged "
+    "message is lost.",
     _frozen_leader,
     Promise(),
     consumers=MIXED,
@@ -48,7 +50,7 @@ FROZEN = broker_drill(
 )
 DELAY = broker_drill(
     "broker-delay",
-    "When everything between the nodes takes 200 ms longer each way, nothing is lost and the lead stays put.",
+    "With 200 ms of added latency each way between the nodes, no message is lost and leadership stays stable.",
     _with(lambda drill: Latency(drill.broker.nodes, DELAY_S, JITTER_S, drill.broker.nodes)),
     Promise(),
     consumers=MIXED,
@@ -57,7 +59,7 @@ DELAY = broker_drill(
 )
 LOSS = broker_drill(
     "broker-packet-loss",
-    "When one packet in twenty between the nodes vanishes, nothing is lost and the lead stays put.",
+    "With 5 % packet loss between the nodes, no message is lost and leadership stays stable.",
     _with(lambda drill: Loss(drill.broker.nodes, LOSS_PERCENT, drill.broker.nodes)),
     Promise(),
     consumers=MIXED,
@@ -68,7 +70,7 @@ LOSS = broker_drill(
 SCENARIOS: tuple[Scenario, ...] = (
     broker_drill(
         "broker-paused-leader-short",
-        "When the leader freezes for two seconds, nothing acknowledged is lost.",
+        "When the leader is paused for two seconds, no acknowledged message is lost.",
         _with(lambda drill: Pause(drill.leader), SHORT_PAUSE_S),
         Promise(),
         consumers=ASYNC,
@@ -80,7 +82,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     replace(LOSS, judge=with_checks(LOSS.judge, elections_bounded(_MOST_ELECTIONS))),
     broker_drill(
         "broker-cpu-squeeze",
-        "When the leader is left a twentieth of a core, nothing acknowledged is lost and service comes back.",
+        "When the leader is throttled to 0.05 cores, no acknowledged message is lost and service recovers.",
         _with(lambda drill: CpuSqueeze(drill.leader, 0.05)),
         Promise(),
         consumers=ASYNC,
@@ -89,7 +91,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     broker_drill(
         "broker-disk-full",
-        "When a node's disk is full publishers are held back, nothing acknowledged is lost, and they go on afterwards.",
+        "When a node's disk is full, publishers are blocked, no acknowledged message is lost, and publishing "
+        "resumes afterwards.",
         _with(lambda drill: DiskFull(drill.leader), 4.0),
         Promise(),
         consumers=ASYNC,

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from scenarios.failover import (
+from dataclasses import replace
+
+from sim.scenario import Scenario
+
+from . import (
     alerted,
     broker_leader,
     broker_nodes,
@@ -20,8 +24,8 @@ from scenarios.failover import (
     unroutable,
     zones,
 )
-from scenarios.failover.restoring import with_restore
-from sim.scenario import Scenario
+from .durations import DURATIONS_S
+from .restoring import with_restore
 
 _DRILLS = (
     *broker_leader.SCENARIOS,
@@ -43,4 +47,6 @@ _DRILLS = (
 )
 
 # Each scenario restores the platform afterwards and records that, so that drills of one run do not affect each other.
-SCENARIOS: tuple[Scenario, ...] = tuple(with_restore(drill) for drill in _DRILLS)
+SCENARIOS: tuple[Scenario, ...] = tuple(
+    replace(with_restore(drill), expected_duration_s=DURATIONS_S.get(drill.name, 0.0)) for drill in _DRILLS
+)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.failover.broker_drills import drain
-from scenarios.failover.checks.unroutable import judge_unroutable
 from sim import operations as ops
 from sim.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
+
+from ..broker_cleanup import SELF_REMOVAL
+from .checks.unroutable import judge_unroutable
+from .draining import drain
 
 _RATE_PER_S = 100.0
 _SPAN_S = 2.0
@@ -32,7 +33,7 @@ def _run(stage: ScenarioContext) -> None:
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="failover/broker-unroutable",
-        claim="A message that leads nowhere comes back to who sent it, and is never counted as delivered.",
+        claim="An unroutable message is returned to its publisher, and is never counted as delivered.",
         section="6",
         needs=("rabbitmq",),
         run=_run,

@@ -4,11 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from scenarios.failover.broker_drills import MIXED, Drill, broker_drill, wait
-from scenarios.failover.checks.broker_drills import Promise
-from scenarios.failover.checks.partitions import with_checks
-from scenarios.failover.checks.zones import budgets_kept, check_blast_radius
-from scenarios.failover.serving import ready, serves
 from sim import operations as ops
 from sim.faults.drain import Drain
 from sim.faults.table import budgets
@@ -17,6 +12,12 @@ from sim.history import Outcome
 from sim.plan.zones import zones
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.verdict import Verdict
+
+from .broker_drills import MIXED, Drill, broker_drill, wait
+from .checks.broker_drills import Promise
+from .checks.partitions import with_checks
+from .checks.zones import budgets_kept, check_blast_radius
+from .serving import ready, serves
 
 _ASK_DEADLINE_S = 20.0
 _SERVICE_KINDS = frozenset({"gateway", "service", "mysql-exporter", "node-exporter"})
@@ -29,13 +30,13 @@ def _lose_the_leaders_zone(drill: Drill) -> None:
     zone = next(name for name, servers in found.items() if leader in servers)
     with ZoneLoss(zone, found[zone], ready(stage)).inject(stage) as effective:
         if effective:
-            _ask_the_others(stage, found[zone])
+            _probe_other_zones(stage, found[zone])
             drill.recover()
     for server in found[zone]:
         stage.record(ops.RETURNED, server, Outcome.OK if serves(stage, server) else Outcome.FAILED, zone=zone)
 
 
-def _ask_the_others(stage: ScenarioContext, lost: tuple[str, ...]) -> None:
+def _probe_other_zones(stage: ScenarioContext, lost: tuple[str, ...]) -> None:
     """Check databases and brokers in other zones. Services are not checked: their databases may be lost."""
     for spec in stage.plan.servers:
         if spec.name not in lost and spec.kind not in _SERVICE_KINDS:
@@ -60,7 +61,7 @@ def _drain_the_budgets_node(drill: Drill) -> None:
                 stage.record(ops.KEPT_SERVING, pod, Outcome.OK if up else Outcome.FAILED)
 
 
-def _zone_cost(drill: Scenario) -> Scenario:
+def _with_blast_radius(drill: Scenario) -> Scenario:
     """Add the blast radius check.
 
     All servers die at once, so the drill's judge may take any one's death as the start.
@@ -76,10 +77,10 @@ def _judge_drain(drill: Scenario) -> Scenario:
 
 
 SCENARIOS: tuple[Scenario, ...] = (
-    _zone_cost(
+    _with_blast_radius(
         broker_drill(
             "zone-loss",
-            "When a whole zone dies nothing acknowledged is lost, and what sits in other zones goes on serving.",
+            "When a whole zone is lost, no acknowledged message is lost and the servers in other zones keep serving.",
             _lose_the_leaders_zone,
             Promise(),
             consumers=MIXED,
@@ -90,7 +91,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     _judge_drain(
         broker_drill(
             "drain-budget",
-            "Draining a node evicts no pod against its disruption budget, and nothing acknowledged is lost.",
+            "Draining a node evicts no pod against its disruption budget, and no acknowledged message is lost.",
             _drain_the_budgets_node,
             Promise(),
             consumers=MIXED,

@@ -7,9 +7,6 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from scenarios.isolation.asking import control, new_name, new_password, one, record_attempts, with_expected_table
-from scenarios.isolation.checks import broker as checks
-from scenarios.isolation.checks.access import AMQP, HTTP, AccessCheck, controlled
 from sim import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.plan.access import BrokerUser, broker_users
@@ -17,6 +14,10 @@ from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.verdict import Verdict
+
+from .attempts import control, new_name, new_password, one, record_attempts, with_expected_table
+from .checks import broker as checks
+from .checks.access import AMQP, HTTP, AccessCheck, controlled
 
 _ACCESS_CONTROL = "RabbitMQ documentation: access control (authentication, authorisation)"
 _EVERYTHING, _NOTHING = Patterns(".*", ".*", ".*"), Patterns("^$", "^$", "^$")
@@ -34,63 +35,63 @@ def _password(stage: ScenarioContext, user: BrokerUser) -> str:
 def _user(
     stage: ScenarioContext, name: str, password: str, tags: tuple[str, ...] = (), patterns: Patterns = _EVERYTHING
 ) -> Iterator[None]:
-    wall = stage.servers.broker_access()
+    access = stage.servers.broker_access()
     try:
-        wall.make_user(name, password, tags)
-        wall.permit(name, _vhost(stage), patterns)
+        access.make_user(name, password, tags)
+        access.permit(name, _vhost(stage), patterns)
         yield
     finally:
-        wall.delete_user(name)
+        access.delete_user(name)
 
 
 def canary(stage: ScenarioContext) -> None:
     """The control: create a user, see it publish, delete it, and see it refused."""
-    wall, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
-    deed = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
+    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
+    operation = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
     control(
         stage,
         stage.topology.broker.name,
         partial(_user, stage, name, password),
-        lambda: wall.attempts(name, password, _vhost(stage), (deed,))[0],
+        lambda: access.attempts(name, password, _vhost(stage), (operation,))[0],
     )
 
 
 def _permission_canary(stage: ScenarioContext) -> None:
     """Like :func:`canary`, but only the permission is granted and revoked, while the user remains."""
-    wall, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
-    deed = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
+    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
+    operation = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
 
     @contextmanager
     def permitted() -> Iterator[None]:
-        wall.permit(name, _vhost(stage), _EVERYTHING)
+        access.permit(name, _vhost(stage), _EVERYTHING)
         try:
             yield
         finally:
-            wall.permit(name, _vhost(stage), _NOTHING)
+            access.permit(name, _vhost(stage), _NOTHING)
 
     with _user(stage, name, password, patterns=_NOTHING):
         control(
             stage,
             stage.topology.broker.name,
             permitted,
-            lambda: wall.attempts(name, password, _vhost(stage), (deed,))[0],
+            lambda: access.attempts(name, password, _vhost(stage), (operation,))[0],
         )
 
 
 def _tag_canary(stage: ScenarioContext) -> None:
     """A user can access the management API while it has a tag, and not without one."""
-    wall, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
+    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
 
     @contextmanager
     def tagged() -> Iterator[None]:
-        wall.tag(name, ("monitoring",))
+        access.tag(name, ("monitoring",))
         try:
             yield
         finally:
-            wall.tag(name, ())
+            access.tag(name, ())
 
     with _user(stage, name, password, patterns=_NOTHING):
-        control(stage, stage.topology.broker.name, tagged, lambda: wall.management(name, password, "overview"))
+        control(stage, stage.topology.broker.name, tagged, lambda: access.management(name, password, "overview"))
 
 
 def _guest(stage: ScenarioContext) -> None:
@@ -99,31 +100,31 @@ def _guest(stage: ScenarioContext) -> None:
     for node in stage.plan.of_kind("rabbitmq"):
         vhosts = {checks.OWN_VHOST: _vhost(stage), checks.DEFAULT_VHOST: checks.DEFAULT_VHOST}
         for label, vhost in vhosts.items():
-            knock = partial(cluster.handshake, node.name, guest, guest, vhost)
-            record_attempts(stage, guest, node.name, [(checks.LOG_IN, label)], one(knock))
+            login = partial(cluster.handshake, node.name, guest, guest, vhost)
+            record_attempts(stage, guest, node.name, [(checks.LOG_IN, label)], one(login))
 
 
 def _vhosts(stage: ScenarioContext) -> None:
     canary(stage)
-    wall, another = stage.servers.broker_access(), new_name(stage, "vhost")
+    access, another = stage.servers.broker_access(), new_name(stage, "vhost")
     names = {
         checks.OWN_VHOST: _vhost(stage),
         checks.ANOTHERS_VHOST: another,
         checks.DEFAULT_VHOST: checks.DEFAULT_VHOST,
     }
     try:
-        wall.make_vhost(another)
+        access.make_vhost(another)
         vhosts(stage, broker_users(stage.topology), names)
     finally:
-        wall.delete_vhost(another)
+        access.delete_vhost(another)
 
 
 def vhosts(stage: ScenarioContext, users: tuple[BrokerUser, ...], names: Mapping[str, str]) -> None:
     """Try to open every virtual host (label → name) as each of ``users``."""
     for user in users:
         for label, vhost in names.items():
-            knock = partial(_enter, stage, user, vhost)
-            record_attempts(stage, user.name, stage.topology.broker.name, [(checks.LOG_IN, label)], one(knock))
+            login = partial(_enter, stage, user, vhost)
+            record_attempts(stage, user.name, stage.topology.broker.name, [(checks.LOG_IN, label)], one(login))
 
 
 def _enter(stage: ScenarioContext, user: BrokerUser, vhost: str) -> Answer:
@@ -133,11 +134,11 @@ def _enter(stage: ScenarioContext, user: BrokerUser, vhost: str) -> Answer:
 
 def resources(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try all operations on every queue and exchange of the contract as each of ``users``."""
-    wall = stage.servers.broker_access()
+    access = stage.servers.broker_access()
     for user in users:
-        deeds = checks.deeds(stage.topology, user)
-        asked = [checks.asked(deed) for deed in deeds]
-        attempts = partial(wall.attempts, user.name, _password(stage, user), _vhost(stage), deeds)
+        operations = checks.operations(stage.topology, user)
+        asked = [checks.asked(operation) for operation in operations]
+        attempts = partial(access.attempts, user.name, _password(stage, user), _vhost(stage), operations)
         if not record_attempts(stage, user.name, stage.topology.broker.name, asked, attempts):
             return  # if RabbitMQ does not answer one user, it answers none; the rest stays untested
 
@@ -154,15 +155,15 @@ def _strays(stage: ScenarioContext) -> None:
 
 def strays(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try to use a queue outside the contract, and to create a new one, as each of ``users``."""
-    wall, cluster = stage.servers.broker_access(), stage.servers.broker()
+    access, cluster = stage.servers.broker_access(), stage.servers.broker()
     stray, new = new_name(stage, "stray"), new_name(stage, "new")
-    tried = checks.stray_deeds(stray, new, stage.topology.broker.exchanges[0].name)
-    asked = [(deed.action, kind) for deed, kind in tried]
-    deeds = tuple(deed for deed, _ in tried)
+    tried = checks.stray_operations(stray, new, stage.topology.broker.exchanges[0].name)
+    asked = [(operation.action, kind) for operation, kind in tried]
+    operations = tuple(operation for operation, _ in tried)
     try:
         cluster.declare_queue(stray)
         for user in users:
-            attempts = partial(wall.attempts, user.name, _password(stage, user), _vhost(stage), deeds)
+            attempts = partial(access.attempts, user.name, _password(stage, user), _vhost(stage), operations)
             record_attempts(stage, user.name, stage.topology.broker.name, asked, attempts)
     finally:
         for queue in (stray, new):
@@ -198,10 +199,10 @@ def _management(stage: ScenarioContext) -> None:
 
 def management(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try every path of the management API as each of ``users``."""
-    wall = stage.servers.broker_access()
+    access = stage.servers.broker_access()
     for user in users:
         for path in checks.PATHS:
-            read = partial(wall.management, user.name, _password(stage, user), path)
+            read = partial(access.management, user.name, _password(stage, user), path)
             record_attempts(stage, user.name, stage.topology.broker.name, [("read", path)], one(read))
 
 
@@ -228,43 +229,44 @@ def _scenario(
 SCENARIOS = (
     _scenario(
         "guest",
-        "The well-known guest enters no node of the broker from afar, whatever virtual host it names.",
+        "Every broker node refuses the default user guest over the network, whatever virtual host it names.",
         _guest,
         AccessCheck(checks.expected_guest, AMQP, "guest is refused by every node"),
         section="6",
     ),
     _scenario(
         "vhosts",
-        "Each service's user enters the platform's virtual host and no other, not even one that was just made.",
+        "Each service's user can open the platform's virtual host and no other, not even a newly created one.",
         _vhosts,
-        AccessCheck(checks.expected_vhosts, AMQP, "each user enters its own virtual host alone"),
+        AccessCheck(checks.expected_vhosts, AMQP, "each user can open only its own virtual host"),
     ),
     _scenario(
         "resources",
-        "A service consumes, binds, deletes and publishes only what its work takes: every other's is ACCESS_REFUSED.",
+        "A service can consume, bind, delete and publish only what its work needs; everything else is ACCESS_REFUSED.",
         _resources,
-        AccessCheck(checks.expected_resources, AMQP, "each user does its work with its own queues and no other's"),
+        AccessCheck(checks.expected_resources, AMQP, "each user can use its own queues and no other service's"),
     ),
     _scenario(
         "stray-queues",
-        "No service's user makes, reads, empties, binds or deletes a queue that the contract does not give it.",
+        "No service's user can declare, consume, purge, bind or delete a queue that the contract does not give it.",
         _strays,
-        AccessCheck(checks.expected_strays, AMQP, "queues outside the contract are closed to every service"),
+        AccessCheck(checks.expected_strays, AMQP, "every service is refused on queues outside the contract"),
     ),
     _scenario(
         "users",
-        "The broker's users, their tags and their patterns are the planned ones, and no service's is an administrator.",
+        "The broker's users, tags and permission patterns are the planned ones, and no service's user is an "
+        "administrator.",
         _users,
         controlled(
-            Fact(ops.USERS, "10", checks.expected_users, checks.users_problem, "users and rights as planned"),
+            Fact(ops.USERS, "10", checks.expected_users, checks.users_problem, "users and permissions as planned"),
             AMQP,
         ),
     ),
     _scenario(
         "management",
-        "A service's credentials open nothing of the management API: neither its own data nor anybody else's.",
+        "The management API refuses a service's credentials, for its own data and for all other data.",
         _management,
-        AccessCheck(checks.expected_management, HTTP, "the management API is closed to services"),
+        AccessCheck(checks.expected_management, HTTP, "the management API refuses every service"),
         section="6",
         source="RabbitMQ documentation: management plug-in, permissions by user tag",
     ),

@@ -6,9 +6,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from scenarios.isolation.asking import control, new_name, new_password, record_attempts, with_expected_table
-from scenarios.isolation.checks import cache as checks
-from scenarios.isolation.checks.access import RESP, AccessCheck, controlled
 from sim import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.plan.access import CacheUser, cache_users
@@ -17,26 +14,30 @@ from sim.servers.answers import Answer
 from sim.servers.redis.permission_probes import ON_ALL, ON_KEYS
 from sim.verdict import Verdict
 
+from .attempts import control, new_name, new_password, record_attempts, with_expected_table
+from .checks import cache as checks
+from .checks.access import RESP, AccessCheck, controlled
+
 _ACL = "Redis documentation: ACL"
 _PROBE = ("GET", "sim-canary")
 
 
 def canary(stage: ScenarioContext) -> None:
     """The control: create a user, see it read a key, delete it, and see it refused."""
-    wall, name, password = stage.servers.cache_access(), new_name(stage, "canary"), new_password()
+    access, name, password = stage.servers.cache_access(), new_name(stage, "canary"), new_password()
 
     @contextmanager
     def made() -> Iterator[None]:
         try:
-            wall.set_user(name, "reset", "on", f">{password}", "~sim-canary", "+@all", "-@dangerous")
+            access.set_user(name, "reset", "on", f">{password}", "~sim-canary", "+@all", "-@dangerous")
             yield
         finally:
-            wall.delete_user(name)
+            access.delete_user(name)
 
     def read() -> Answer:
-        return wall.attempts(name, password, (_PROBE,))[0]
+        return access.attempts(name, password, (_PROBE,))[0]
 
-    control(stage, wall.name, made, read)
+    control(stage, access.name, made, read)
 
 
 def _password(stage: ScenarioContext, user: CacheUser) -> str:
@@ -45,7 +46,7 @@ def _password(stage: ScenarioContext, user: CacheUser) -> str:
 
 def strangers(stage: ScenarioContext) -> None:
     """Try all logins that must fail."""
-    wall, known = stage.servers.cache_access(), cache_users(stage.topology)
+    access, known = stage.servers.cache_access(), cache_users(stage.topology)
     wrong = f"wrong-{stage.rng.getrandbits(64):016x}"
     others = (*known[1:], *known[:1])
     logins: tuple[tuple[str | None, str | None], ...] = (
@@ -55,48 +56,51 @@ def strangers(stage: ScenarioContext) -> None:
         *((user.name, "") for user in known),
         *((user.name, _password(stage, other)) for user, other in zip(known, others, strict=True)),
     )
-    sent = [deed.command for deed in checks.WITHOUT_LOGIN]
-    asked = [(deed.name, "") for deed in checks.WITHOUT_LOGIN]
+    sent = [operation.command for operation in checks.WITHOUT_LOGIN]
+    asked = [(operation.name, "") for operation in checks.WITHOUT_LOGIN]
     for who, (name, password) in zip(checks.strangers(stage.topology), logins, strict=True):
-        record_attempts(stage, who, wall.name, asked, partial(wall.attempts, name, password, sent))
+        record_attempts(stage, who, access.name, asked, partial(access.attempts, name, password, sent))
 
 
 def keys(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Try keys with every service's prefix as each of ``users``."""
-    wall = stage.servers.cache_access()
+    access = stage.servers.cache_access()
     key = f"sim-probe-{stage.rng.getrandbits(40):010x}"
-    tried = [(deed, prefix) for prefix in checks.prefixes(stage.topology) for deed in ON_KEYS]
-    asked = [(deed.name, f"{prefix}*") for deed, prefix in tried]
-    sent = [deed.on(f"{prefix}{key}") for deed, prefix in tried]
+    tried = [(operation, prefix) for prefix in checks.prefixes(stage.topology) for operation in ON_KEYS]
+    asked = [(operation.name, f"{prefix}*") for operation, prefix in tried]
+    sent = [operation.on(f"{prefix}{key}") for operation, prefix in tried]
     for user in users:
         record_attempts(
-            stage, user.name, wall.name, asked, partial(wall.attempts, user.name, _password(stage, user), sent)
+            stage, user.name, access.name, asked, partial(access.attempts, user.name, _password(stage, user), sent)
         )
 
 
 def commands(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Try every command that affects the whole server as each of ``users``."""
-    wall = stage.servers.cache_access()
-    deeds = (checks.WITHOUT_LOGIN[0], *ON_ALL)
+    access = stage.servers.cache_access()
+    operations = (checks.WITHOUT_LOGIN[0], *ON_ALL)
     for user in users:
         # Commands that need a key get one of the user's own, so that only the command can be the reason for a refusal.
-        sent = [deed.on(f"{user.prefix}sim-probe") for deed in deeds]
-        attempts = partial(wall.attempts, user.name, _password(stage, user), sent)
-        record_attempts(stage, user.name, wall.name, [(deed.name, "") for deed in deeds], attempts)
+        sent = [operation.on(f"{user.prefix}sim-probe") for operation in operations]
+        attempts = partial(access.attempts, user.name, _password(stage, user), sent)
+        record_attempts(stage, user.name, access.name, [(operation.name, "") for operation in operations], attempts)
 
 
 def commands_without_keys(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Check which commands without key names, from the server's own command table, each of ``users`` may run."""
-    wall = stage.servers.cache_access()
+    access = stage.servers.cache_access()
     ask(
-        stage, ops.COMMANDS_WITHOUT_KEYS, wall.name, lambda: {u.name: wall.commands_without_keys(u.name) for u in users}
+        stage,
+        ops.COMMANDS_WITHOUT_KEYS,
+        access.name,
+        lambda: {u.name: access.commands_without_keys(u.name) for u in users},
     )
 
 
 def users(stage: ScenarioContext) -> None:
     """Record all Redis users."""
-    wall = stage.servers.cache_access()
-    ask(stage, ops.USERS, wall.name, wall.users)
+    access = stage.servers.cache_access()
+    ask(stage, ops.USERS, access.name, access.users)
 
 
 def _controlled(observe: Callable[[ScenarioContext], None]) -> Callable[[ScenarioContext], None]:
@@ -124,30 +128,30 @@ def _scenario(
 SCENARIOS = (
     _scenario(
         "strangers",
-        "Without its password nobody gets anything from the cache: neither the nameless, nor default, nor a service.",
+        "Redis refuses every client without the right password: anonymous ones, the user default, and services' users.",
         _controlled(strangers),
-        AccessCheck(checks.expected_strangers, RESP, "whoever has no password is refused"),
+        AccessCheck(checks.expected_strangers, RESP, "every client without the right password is refused"),
     ),
     _scenario(
         "keys",
-        "A service reads and writes keys of its own prefix, in scripts too; every other's is NOPERM.",
+        "A service can read and write keys with its own prefix, also in scripts; all other keys are NOPERM.",
         _as_everybody(keys),
-        AccessCheck(checks.expected_keys, RESP, "each service has its own keys and no other's"),
+        AccessCheck(checks.expected_keys, RESP, "each service can use only its own keys"),
     ),
     _scenario(
         "commands",
-        "No service empties, inspects, configures or stops the cache: FLUSHALL, CONFIG, KEYS, ACL, DEBUG are refused.",
+        "No service can flush, inspect, configure or stop Redis: FLUSHALL, CONFIG, KEYS, ACL and DEBUG are refused.",
         _as_everybody(commands),
         AccessCheck(
             checks.expected_commands,
             RESP,
-            "no service runs a command that concerns the whole server",
+            "no service can run a server-wide command",
             added=checks.ADDED_COMMANDS,
         ),
     ),
     _scenario(
         "commands-without-keys",
-        "Of all commands that no key pattern filters a service may run only those that concern nobody else.",
+        "Of the commands that key patterns do not restrict, a service can run only those that affect no other user.",
         _as_everybody(commands_without_keys),
         controlled(
             Fact(
@@ -155,14 +159,14 @@ SCENARIOS = (
                 "10",
                 checks.expected_commands_without_keys,
                 checks.commands_without_keys_problem,
-                "nobody reaches others past the key patterns",
+                "no user can bypass its key patterns",
             ),
             RESP,
         ),
     ),
     _scenario(
         "users",
-        "The cache's users, their prefixes and their commands are the planned ones, each with one password.",
+        "The Redis users, their key prefixes and their commands are the planned ones, each user with one password.",
         _controlled(users),
         controlled(Fact(ops.USERS, "10", checks.expected_users, checks.users_problem, "users as planned"), RESP),
     ),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from scenarios.isolation.checks.edge_observations import CLOSED, OPEN
 from sim import operations as ops
 from sim.history import Outcome
 from sim.policy.objects import LabelSelector, NetworkPolicy
@@ -10,14 +9,16 @@ from sim.probing.model import Edge, Listener, Question, Reach
 from sim.probing.network import PodNetwork
 from sim.scenario import ScenarioContext
 
+from .checks.edge_observations import CLOSED, OPEN
+
 
 def close_and_open(stage: ScenarioContext, network: PodNetwork, edge: Edge, timeout_s: float) -> None:
     """Test a connection between two pods that no policy separates. The previous policies are restored afterwards."""
     before = network.cluster
     target = before.pod(edge.target)
-    shut = NetworkPolicy("sim-canary", target.namespace, LabelSelector.of(target.labels))
+    deny_ingress = NetworkPolicy("sim-canary", target.namespace, LabelSelector.of(target.labels))
     with network.listening([Listener(edge.target, edge.protocol, edge.port)]):
-        for phase, cluster in ((CLOSED, before.with_policies((*before.policies, shut))), (OPEN, before)):
+        for phase, cluster in ((CLOSED, before.with_policies((*before.policies, deny_ingress))), (OPEN, before)):
             network.enforce(cluster)
             (answer,) = network.probe([Question(edge)], timeout_s)
             stage.record(

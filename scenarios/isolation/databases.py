@@ -3,30 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
-from scenarios.isolation.checks.access import Access
-from scenarios.isolation.checks.databases import ANONYMOUS, ROOT, Edge, expected_access, judge_access
-from scenarios.isolation.mysql import canary
 from sim import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.plan.model import ServerSpec
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.protocol import Answer
+
+from .checks.access import Access
+from .checks.databases import ANONYMOUS, ROOT, Edge, expected_access, judge_access
+from .mysql import canary
 
 # After this many timeouts in a row a server is skipped; its remaining logins count as untested, not as passed.
-_SILENCES = 2
+_MOST_TIMEOUTS = 2
 
 
 def run(stage: ScenarioContext) -> None:
     canary(stage)
     servers = {server.name: server for server in stage.plan.of_kind("mysql")}
     passwords = _passwords(stage, servers)
-    silences = dict.fromkeys(servers, 0)
+    timeouts = dict.fromkeys(servers, 0)
     for edge, access in expected_access(stage.topology).items():
-        if edge.server in servers and silences[edge.server] < _SILENCES:
+        if edge.server in servers and timeouts[edge.server] < _MOST_TIMEOUTS:
             answered = _try_login(stage, edge, passwords, owner=access is Access.LET_IN)
-            silences[edge.server] = 0 if answered else silences[edge.server] + 1
+            timeouts[edge.server] = 0 if answered else timeouts[edge.server] + 1
 
 
 def try_logins_as(stage: ScenarioContext, server: ServerSpec, users: tuple[str, ...]) -> None:
@@ -55,39 +56,20 @@ def _try_login(stage: ScenarioContext, edge: Edge, passwords: Mapping[tuple[str,
     password = passwords.get((edge.user, edge.server))
     if password is None:
         return True  # the owner's server is not in this stack: the login stays untested, which the judge reports
+    detail: dict[str, Any] = {"user": edge.user, "database": edge.database, "owner": owner}
     try:
         answer = stage.servers.sql(edge.server).login(edge.user, password, edge.database or None)
     except SimError as error:
-        stage.record(
-            ops.LOGIN,
-            edge.server,
-            Outcome.UNSURE,
-            user=edge.user,
-            database=edge.database,
-            owner=owner,
-            code="",
-            message=str(error),
-        )
+        stage.record(ops.LOGIN, edge.server, Outcome.INDETERMINATE, code="", message=str(error), **detail)
         return False
-    stage.record(
-        ops.LOGIN,
-        edge.server,
-        _outcome(answer),
-        user=edge.user,
-        database=edge.database,
-        owner=owner,
-        code=answer.code,
-    )
+    stage.record(ops.LOGIN, edge.server, Outcome.OK if answer.accepted else Outcome.FAILED, code=answer.code, **detail)
     return True
-
-
-def _outcome(answer: Answer) -> Outcome:
-    return Outcome.OK if answer.accepted else Outcome.FAILED
 
 
 DATABASES = Scenario(
     name="isolation/databases",
-    claim="Each microservice opens its own database and no other; root and nameless accounts enter none from afar.",
+    claim="Each microservice can open its own database and no other; root and anonymous accounts cannot log in "
+    "over the network.",
     section="10",
     needs=("mysql",),
     run=run,

@@ -7,10 +7,17 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Self
 
-from scenarios.isolation.asking_edges import ask, write, write_counters
-from scenarios.isolation.canary import close_and_open
-from scenarios.isolation.checks.edge_observations import pods_detail
-from scenarios.isolation.checks.edge_selections import (
+from sim import operations as ops
+from sim.history import Outcome
+from sim.plan.model import Plan, ServerKind
+from sim.policy.objects import Direction, Pod, Protocol
+from sim.probing.model import Edge, Listener, Question
+from sim.probing.network import PodNetwork
+from sim.scenario import Scenario, ScenarioContext
+
+from .canary import close_and_open
+from .checks.edge_observations import pods_detail
+from .checks.edge_selections import (
     UNDOCUMENTED_PORT,
     broker,
     cache,
@@ -22,19 +29,13 @@ from scenarios.isolation.checks.edge_selections import (
     object_store,
     scraping,
 )
-from scenarios.isolation.checks.edges import Claim, expected_edges, judge_edges
-from sim import operations as ops
-from sim.history import Outcome
-from sim.plan.model import Plan, ServerKind
-from sim.policy.objects import Direction, Pod, Protocol
-from sim.probing.model import Edge, Listener, Question
-from sim.probing.network import PodNetwork
-from sim.scenario import Scenario, ScenarioContext
+from .checks.edges import Claim, expected_edges, judge_edges
+from .edge_probes import ask, write, write_counters
 
 _TIMEOUT_S = 1.0
 # The pod that represents external traffic if the topology names no ingress controller.
 _INGRESS = ("ingress-controller", "ingress")
-CANARY_PORT = 7778
+_CANARY_PORT = 7778
 EVERYONE: tuple[ServerKind, ...] = (
     "mysql",
     "rabbitmq",
@@ -49,7 +50,7 @@ EVERYONE: tuple[ServerKind, ...] = (
     "gateway",
     "service",
 )
-_HELLOS: Mapping[str, str] = {
+_FIRST_BYTES: Mapping[str, str] = {
     "mysql": "",
     "amqp": "AMQP\x00\x00\x09\x01",
     "redis": "PING\r\n",
@@ -60,28 +61,28 @@ _HELLOS: Mapping[str, str] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class FirstBytes:
     """(pod, port) → the first bytes to send there."""
 
-    hellos: Mapping[tuple[str, int], str]
+    by_port: Mapping[tuple[str, int], str]
 
     @classmethod
     def of(cls, plan: Plan) -> Self:
         return cls(
             {
-                (f"{server.namespace}/{server.name}", port.number): _HELLOS[port.name]
+                (f"{server.namespace}/{server.name}", port.number): _FIRST_BYTES[port.name]
                 for server in plan.servers
                 for port in server.ports
-                if port.name in _HELLOS
+                if port.name in _FIRST_BYTES
             }
         )
 
     def question(self, edge: Edge) -> Question:
-        hello = self.hellos.get((edge.target, edge.port)) if edge.protocol is Protocol.TCP else None
+        hello = self.by_port.get((edge.target, edge.port)) if edge.protocol is Protocol.TCP else None
         return Question(edge, hello)
 
 
-def visitors(stage: ScenarioContext) -> tuple[Pod, Pod]:
+def outside_pods(stage: ScenarioContext) -> tuple[Pod, Pod]:
     """Two pods from outside the platform: the ingress controller, and one in a namespace no policy mentions."""
     topology = stage.topology
     name, namespace = _INGRESS
@@ -91,9 +92,9 @@ def visitors(stage: ScenarioContext) -> tuple[Pod, Pod]:
 
 
 def extra_pods(stage: ScenarioContext) -> tuple[Pod, ...]:
-    """The visitors that are not in the stack: the ingress controller may be one of its servers."""
+    """The outside pods that are not in the stack: the ingress controller may be one of its servers."""
     there = {f"{server.namespace}/{server.name}" for server in stage.plan.servers}
-    return tuple(pod for pod in visitors(stage) if pod.full_name not in there)
+    return tuple(pod for pod in outside_pods(stage) if pod.full_name not in there)
 
 
 def run(claim: Claim, stage: ScenarioContext) -> None:
@@ -103,16 +104,21 @@ def run(claim: Claim, stage: ScenarioContext) -> None:
         stage.record(ops.PODS, "", Outcome.OK, **found)
         if not network.enforced:
             return
-        if claim.wall is not None:
-            network.leave_open(next(direction for direction in Direction if direction is not claim.wall))
+        if claim.only_direction is not None:
+            network.leave_open(next(direction for direction in Direction if direction is not claim.only_direction))
         _probe(stage, network, claim)
-        ingress, stranger = (pod.full_name for pod in visitors(stage))
-        close_and_open(stage, network, Edge(stranger, ingress, Protocol.TCP, CANARY_PORT), _TIMEOUT_S)
+        run_control(stage, network, _TIMEOUT_S)
+
+
+def run_control(stage: ScenarioContext, network: PodNetwork, timeout_s: float) -> None:
+    """Block and then allow a connection between the two outside pods."""
+    ingress, stranger = (pod.full_name for pod in outside_pods(stage))
+    close_and_open(stage, network, Edge(stranger, ingress, Protocol.TCP, _CANARY_PORT), timeout_s)
 
 
 def _probe(stage: ScenarioContext, network: PodNetwork, claim: Claim) -> None:
     edges = claim.edges(network.cluster, stage.topology)
-    served = Places.of(stage.plan)
+    served = FirstBytes.of(stage.plan)
     receivers = [Listener(pod, Protocol.UDP, UNDOCUMENTED_PORT) for pod in dict.fromkeys(e.target for e in edges)]
     asked = [*node_edges(edges), *edges]
     began_s = stage.clock.now_s()
@@ -141,14 +147,15 @@ _SPECIFICATION = "Kubernetes documentation, Network Policies"
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "edges",
-        "Every pod reaches every other exactly where the policies say, on documented ports and on one that is none.",
+        "Every pod can connect to every other exactly where the policies allow, on the documented ports and an "
+        "undocumented one.",
         "10",
         Claim(every_edge),
         f"{_SPECIFICATION}; cyclonus, expected against observed tables",
     ),
     _scenario(
         "edges-ingress-alone",
-        "With every way out left open, what may come in is still exactly what the policies say.",
+        "With all egress allowed, the ingress policies alone allow exactly the connections that they specify.",
         "10",
         Claim(every_edge, Direction.INGRESS),
         f"{_SPECIFICATION}: a connection needs both ends to allow it",
@@ -156,7 +163,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "edges-egress-alone",
-        "With every way in left open, what may go out is still exactly what the policies say.",
+        "With all ingress allowed, the egress policies alone allow exactly the connections that they specify.",
         "10",
         Claim(every_edge, Direction.EGRESS),
         f"{_SPECIFICATION}: a connection needs both ends to allow it",
@@ -164,28 +171,29 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "gateway-and-services",
-        "The gateway calls every service; no service calls another, nor the gateway.",
+        "The gateway can connect to every service; no service can connect to another service or to the gateway.",
         "10",
         Claim(gateway_and_services),
         _SPECIFICATION,
     ),
     _scenario(
         "own-database-only",
-        "Over the network a database is reached by the service that owns it and by the exporter, and by nobody else.",
+        "Only the service that owns a database, and the exporter, can connect to it over the network.",
         "10",
         Claim(databases),
         _SPECIFICATION,
     ),
     _scenario(
         "broker-ports",
-        "Services and gateway reach 5672 alone, monitoring the management and metrics ports, nodes each other's own.",
+        "Services and the gateway reach only port 5672, monitoring the management and metrics ports, and nodes "
+        "each other's clustering ports.",
         "6",
         Claim(broker),
         "RabbitMQ documentation, Networking and Clustering: 4369 and 25672 are for nodes and tools only",
     ),
     _scenario(
         "cache-edges",
-        "Redis is reached by the four services that the document gives it to, and by nobody else.",
+        "Only the four services that the document lists for Redis can connect to it.",
         "8",
         Claim(cache),
         _SPECIFICATION,
@@ -193,7 +201,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "store-edges",
-        "The object store is reached by the three services that own buckets and by Prometheus, and by nobody else.",
+        "Only the three services that own buckets, and Prometheus, can connect to the object store.",
         "7",
         Claim(object_store),
         _SPECIFICATION,
@@ -201,7 +209,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "into-the-gateway",
-        "The gateway is entered from the ingress controller's namespace alone, and nothing beside it is from there.",
+        "Only the ingress controller's namespace can connect to the gateway, and it reaches no other pod in "
+        "the gateway's namespace.",
         "10",
         Claim(into_the_gateway),
         _SPECIFICATION,
@@ -209,7 +218,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "scraping",
-        "Prometheus reaches the metrics port of what it scrapes inside the policies, and no other port there.",
+        "Prometheus reaches the metrics port of each scrape target under the policies, and no other port of it.",
         "9",
         Claim(scraping),
         _SPECIFICATION,

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
-from scenarios.isolation.checks.mutations import AFTER, BEFORE
 from sim import operations as ops
 from sim.errors import SimError
 from sim.history import History, Observation, Outcome
 from sim.scenario import ScenarioContext
+
+from .checks.mutations import AFTER, BEFORE
 
 Probe = Callable[[ScenarioContext], None]
 Probes = Mapping[str, Probe]
@@ -38,11 +39,11 @@ def play(stage: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -> 
         _probe(stage, BEFORE, check, whole)
     for mutant in mutants:
         try:
-            with _alive(mutant):
+            with _applied(mutant):
                 for check, probe in mutant.probes.items():
                     _probe(stage, mutant.name, check, probe)
         except SimError as error:
-            _record(stage, mutant, Outcome.UNSURE, str(error))
+            _record(stage, mutant, Outcome.INDETERMINATE, str(error))
         else:
             _record(stage, mutant, Outcome.OK, "")
     for check, whole in control.items():
@@ -50,7 +51,7 @@ def play(stage: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -> 
 
 
 @contextmanager
-def _alive(mutant: Mutant) -> Iterator[None]:
+def _applied(mutant: Mutant) -> Iterator[None]:
     try:
         mutant.loosen()
         yield

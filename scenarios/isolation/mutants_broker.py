@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
-from scenarios.isolation import broker
-from scenarios.isolation.asking import new_name, new_password
-from scenarios.isolation.checks.broker import DEFAULT_VHOST, GUEST, patterns
-from scenarios.isolation.mutant import Mutant, Probes
 from sim.plan.access import COORDINATOR, BrokerUser, broker_users
 from sim.scenario import ScenarioContext
 from sim.servers.rabbitmq.permission_probes import Patterns
+
+from . import broker
+from .attempts import new_name, new_password
+from .checks.broker import DEFAULT_VHOST, GUEST, patterns
+from .mutant import Mutant, Probes
 
 _USERS: Probes = {"isolation/broker-users": broker.users}
 _ANYTHING = ".*"
@@ -50,42 +51,42 @@ def _widened(stage: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
             _USERS,
         ),
     ):
-        wall, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
+        access, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
         yield Mutant(
             f"broker: {user.name} {how}",
             operator,
             stage.topology.broker.name,
-            partial(wall.permit, user.name, vhost, wider),
-            partial(wall.permit, user.name, vhost, own),
+            partial(access.permit, user.name, vhost, wider),
+            partial(access.permit, user.name, vhost, own),
             probes,
         )
 
 
 def _tagged(stage: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
-    wall = stage.servers.broker_access()
+    access = stage.servers.broker_access()
     for tag in ("management", "administrator"):
         yield Mutant(
             f"broker: {user.name} is tagged {tag}",
             "tag a service's user",
             stage.topology.broker.name,
-            partial(wall.tag, user.name, (tag,)),
-            partial(wall.tag, user.name, ()),
+            partial(access.tag, user.name, (tag,)),
+            partial(access.tag, user.name, ()),
             {"isolation/broker-management": partial(broker.management, users=(user,))},
         )
 
 
 def _elsewhere(stage: ScenarioContext) -> Iterator[Mutant]:
     """Access to the default virtual host. It is created once for all users, because that takes a second."""
-    wall = stage.servers.broker_access()
+    access = stage.servers.broker_access()
     try:
-        wall.make_vhost(DEFAULT_VHOST)
+        access.make_vhost(DEFAULT_VHOST)
         for user in broker_users(stage.topology):
             yield Mutant(
                 f"broker: {user.name} may enter the default virtual host",
                 "open another virtual host",
                 stage.topology.broker.name,
-                partial(wall.permit, user.name, DEFAULT_VHOST, Patterns(_ANYTHING, _ANYTHING, _ANYTHING)),
-                partial(wall.forbid, user.name, DEFAULT_VHOST),
+                partial(access.permit, user.name, DEFAULT_VHOST, Patterns(_ANYTHING, _ANYTHING, _ANYTHING)),
+                partial(access.forbid, user.name, DEFAULT_VHOST),
                 {
                     "isolation/broker-vhosts": partial(
                         broker.vhosts, users=(user,), names={DEFAULT_VHOST: DEFAULT_VHOST}
@@ -93,22 +94,22 @@ def _elsewhere(stage: ScenarioContext) -> Iterator[Mutant]:
                 },
             )
     finally:
-        wall.delete_vhost(DEFAULT_VHOST)
+        access.delete_vhost(DEFAULT_VHOST)
 
 
 def _strangers(stage: ScenarioContext) -> Iterator[Mutant]:
-    wall, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
+    access, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
     for name, password in ((GUEST, GUEST), (new_name(stage, "stranger"), new_password())):
 
         def loosen(name: str = name, password: str = password) -> None:
-            wall.make_user(name, password)
-            wall.permit(name, vhost, Patterns(_ANYTHING, _ANYTHING, _ANYTHING))
+            access.make_user(name, password)
+            access.permit(name, vhost, Patterns(_ANYTHING, _ANYTHING, _ANYTHING))
 
         yield Mutant(
             f"broker: a user {name if name == GUEST else 'nobody planned'}",
             "make a user",
             stage.topology.broker.name,
             loosen,
-            partial(wall.delete_user, name),
+            partial(access.delete_user, name),
             _USERS,
         )

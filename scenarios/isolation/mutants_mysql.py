@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from scenarios.isolation import databases, mysql
-from scenarios.isolation.asking import new_password
-from scenarios.isolation.checks.databases import ANONYMOUS
-from scenarios.isolation.mutant import Mutant, Probes
 from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.mysql.permission_probes import ALL, GRANT_OPTION
 from sim.servers.mysql.plan import EXPORTER_USER
+
+from . import databases, mysql
+from .attempts import new_password
+from .checks.databases import ANONYMOUS
+from .mutant import Mutant, Probes
 
 DATABASES = "isolation/databases"
 # Privileges that administrators often add carelessly, by recipient.
@@ -52,37 +53,37 @@ def _grant(
 ) -> Mutant:
     """A mutant that grants a privilege. ``given`` is (user, privilege, on)."""
     user, privilege, on = given
-    wall = stage.servers.sql_access(server.name)
+    access = stage.servers.sql_access(server.name)
     return Mutant(
         f"{server.name}: grant {privilege} on {on} to {user}",
         operator,
         server.name,
-        partial(wall.grant, user, "%", privilege, on),
-        partial(wall.revoke, user, "%", privilege, on),
+        partial(access.grant, user, "%", privilege, on),
+        partial(access.revoke, user, "%", privilege, on),
         probes,
     )
 
 
 def _accounts(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
-    """Mutants that add accounts, each with a password that somebody knows."""
+    """Mutants that add accounts, each with a known password."""
     root = stage.servers.secret(server.facts["root_password_secret"])
     foreign = stage.servers.secret(another.facts["password_secret"])
     roots, accounts = _probe("root", server), _probe("accounts", server)
-    nameless: Probes = {DATABASES: partial(databases.try_logins_as, server=server, users=(ANONYMOUS,))}
+    anonymous: Probes = {DATABASES: partial(databases.try_logins_as, server=server, users=(ANONYMOUS,))}
     for user, host, password, operator, probes in (
         ("root", "%", root, "let root in from afar", roots),
         ("root", "10.%", root, "let root in from one network", accounts),
-        ("", "%", "", "make a nameless account", nameless),
+        ("", "%", "", "make a nameless account", anonymous),
         (another.facts["user"], "%", foreign, "make another's account", accounts),
         ("sim_stranger", "%", new_password(), "make an account nobody planned", accounts),
     ):
-        wall = stage.servers.sql_access(server.name)
+        access = stage.servers.sql_access(server.name)
         yield Mutant(
             f"{server.name}: make the account '{user}'@'{host}'",
             operator,
             server.name,
-            partial(wall.make_account, user, host, password),
-            partial(wall.drop_account, user, host),
+            partial(access.make_account, user, host, password),
+            partial(access.drop_account, user, host),
             probes,
         )
     yield _let_in(stage, server, another.facts["user"], foreign)
@@ -90,12 +91,12 @@ def _accounts(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -
 
 def _let_in(stage: ScenarioContext, server: ServerSpec, user: str, password: str) -> Mutant:
     """A mutant that gives another service's user an account here, with access to this server's data."""
-    wall = stage.servers.sql_access(server.name)
+    access = stage.servers.sql_access(server.name)
 
     def loosen() -> None:
-        wall.make_account(user, "%", password)
-        wall.grant(user, "%", "SELECT", f"{server.facts['schema']}.*")
+        access.make_account(user, "%", password)
+        access.grant(user, "%", "SELECT", f"{server.facts['schema']}.*")
 
     probes: Probes = {DATABASES: partial(databases.try_logins_as, server=server, users=(user,))}
-    undo = partial(wall.drop_account, user, "%")
+    undo = partial(access.drop_account, user, "%")
     return Mutant(f"{server.name}: let {user} in", "let another's user in", server.name, loosen, undo, probes)

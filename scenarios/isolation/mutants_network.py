@@ -12,14 +12,6 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
-from scenarios.isolation.asking_edges import ask, write
-from scenarios.isolation.canary import close_and_open
-from scenarios.isolation.checks.edge_observations import pods_detail
-from scenarios.isolation.checks.edge_selections import every_edge, node_edges
-from scenarios.isolation.checks.edges import expected_edges, judge_asked, policies_of
-from scenarios.isolation.checks.mutations import Mutations
-from scenarios.isolation.edges import CANARY_PORT, EVERYONE, extra_pods, visitors
-from scenarios.isolation.mutant import Mutant, play
 from sim import operations as ops
 from sim.history import Outcome
 from sim.plan.policies import one_way
@@ -30,9 +22,17 @@ from sim.probing.model import Edge, Question
 from sim.probing.network import PodNetwork
 from sim.scenario import Scenario, ScenarioContext
 
+from .checks.edge_observations import pods_detail
+from .checks.edge_selections import every_edge, node_edges
+from .checks.edges import expected_edges, judge_asked, policies_of
+from .checks.mutations import Mutations
+from .edge_probes import ask, write
+from .edges import EVERYONE, extra_pods, run_control
+from .mutant import Mutant, play
+
 _TIMEOUT_S = 0.7
-_ASKED = 3
-_ELSEWHERE = "default"
+_EDGES_PER_MUTANT = 3
+_OTHER_NAMESPACE = "default"
 _CHECKS = {Direction.INGRESS: "edges, ingress alone", Direction.EGRESS: "edges, egress alone"}
 
 
@@ -56,12 +56,11 @@ class _PolicyScope:
         """The control without changes: one connection blocked, then allowed, and all those that mutants affect."""
         self.network.enforce(self.base)
         stage.record(ops.PODS, "", Outcome.OK, **pods_detail(self.network.cluster, self.network.counters()))
-        ingress, stranger = (pod.full_name for pod in visitors(stage))
-        close_and_open(stage, self.network, Edge(stranger, ingress, Protocol.TCP, CANARY_PORT), _TIMEOUT_S)
+        run_control(stage, self.network, _TIMEOUT_S)
         self.probe(edges, stage)
 
 
-def _strange(stage: ScenarioContext) -> tuple[Pod, ...]:
+def _decoy_pods(stage: ScenarioContext) -> tuple[Pod, ...]:
     """Extra pods without which some changes would have no effect; the stack's network has a few spare addresses.
 
     One pod in the main namespace matches no rule, so only the default deny isolates it. A service and a database with
@@ -70,12 +69,12 @@ def _strange(stage: ScenarioContext) -> tuple[Pod, ...]:
     newcomer = Pod("newcomer", stage.plan.namespace, {"app": "newcomer"})
     owner = next(service for service in stage.topology.services.values() if service.database)
     database = stage.topology.databases[str(owner.database)].deployment
-    likened = {server.app: server.labels for server in stage.plan.servers if server.app in {owner.name, database}}
-    return (newcomer, *(Pod(f"like-{app}", _ELSEWHERE, labels) for app, labels in likened.items()))
+    copied_labels = {server.app: server.labels for server in stage.plan.servers if server.app in {owner.name, database}}
+    return (newcomer, *(Pod(f"like-{app}", _OTHER_NAMESPACE, labels) for app, labels in copied_labels.items()))
 
 
 def run(stage: ScenarioContext) -> None:
-    with stage.control.network((*extra_pods(stage), *_strange(stage))) as network:
+    with stage.control.network((*extra_pods(stage), *_decoy_pods(stage))) as network:
         policed = network.cluster
         if not network.enforced:
             stage.record(ops.PODS, "", Outcome.OK, **pods_detail(policed, (), enforced=False))
@@ -83,52 +82,58 @@ def run(stage: ScenarioContext) -> None:
         images = {server.image.component: server.image for server in stage.plan.servers}
         policies = policies_of(stage.topology, stage.plan.environment, images)
         for direction in Direction:
-            wall = _PolicyScope(stage, network, direction, policed.with_policies(one_way(policies, direction)))
-            _one_wall(wall, policies)
+            scope = _PolicyScope(stage, network, direction, policed.with_policies(one_way(policies, direction)))
+            _mutate_direction(scope, policies)
 
 
-def _one_wall(wall: _PolicyScope, policies: Sequence[NetworkPolicy]) -> None:
+def _mutate_direction(scope: _PolicyScope, policies: Sequence[NetworkPolicy]) -> None:
     """Run the control, each mutant of one direction, and the control again."""
-    edges = [e for e in every_edge(wall.base, wall.stage.topology) if e.protocol is Protocol.TCP]
-    wall.stage.rng.shuffle(edges)
-    was = {edge: decision.allowed for edge, decision in expected_edges(wall.base, edges).items()}
-    told = [(change, _telling(wall, change, was)) for change in _of(wall.direction, policies)]
-    live = [(change, asked) for change, asked in told if asked]
-    names = [change.name for change, asked in told if not asked]
-    wall.stage.record(ops.EQUIVALENT, wall.direction.value, Outcome.OK, names=names)
+    edges = [e for e in every_edge(scope.base, scope.stage.topology) if e.protocol is Protocol.TCP]
+    scope.stage.rng.shuffle(edges)
+    allowed_before = {edge: decision.allowed for edge, decision in expected_edges(scope.base, edges).items()}
+    affected = [
+        (change, _affected_edges(scope, change, allowed_before)) for change in _mutations_in(scope.direction, policies)
+    ]
+    live = [(change, asked) for change, asked in affected if asked]
+    names = [change.name for change, asked in affected if not asked]
+    scope.stage.record(ops.EQUIVALENT, scope.direction.value, Outcome.OK, names=names)
     everything = tuple(dict.fromkeys(edge for _, asked in live for edge in asked))
-    check = _CHECKS[wall.direction]
-    mutants = (_mutant(wall, check, change, asked) for change, asked in live)
-    play(wall.stage, {check: partial(wall.control, everything)}, mutants)
+    check = _CHECKS[scope.direction]
+    mutants = (_mutant(scope, check, change, asked) for change, asked in live)
+    play(scope.stage, {check: partial(scope.control, everything)}, mutants)
 
 
-def _of(direction: Direction, policies: Sequence[NetworkPolicy]) -> Iterator[PolicyMutation]:
+def _mutations_in(direction: Direction, policies: Sequence[NetworkPolicy]) -> Iterator[PolicyMutation]:
     """Changes to the policies of one direction. A changed pod selector counts once for each direction."""
     alone = one_way(policies, direction)
     for change in mutations_of(alone):
         yield PolicyMutation(f"{change.name} ({direction})", change.operator, change.policies)
 
 
-def _telling(wall: _PolicyScope, change: PolicyMutation, was: Mapping[Edge, bool]) -> tuple[Edge, ...]:
+def _affected_edges(
+    scope: _PolicyScope, change: PolicyMutation, allowed_before: Mapping[Edge, bool]
+) -> tuple[Edge, ...]:
     """The first few connections, in random order, that the change affects; empty if there are none."""
-    kept = set(wall.base.policies) & set(change.policies)
-    differing = [policy for policy in (*wall.base.policies, *change.policies) if policy not in kept]
-    selected = {pod.full_name for pod in wall.base.pods if any(policy.selects(pod) for policy in differing)}
-    inwards = wall.direction is Direction.INGRESS
-    touched = (edge for edge in was if (edge.target if inwards else edge.source) in selected)
-    oracle = oracle_of(wall.changed(change.policies))
-    flipped = (e for e in touched if was[e] is not oracle.decide(e.source, e.target, e.protocol, e.port).allowed)
-    return tuple(islice(flipped, _ASKED))
+    kept = set(scope.base.policies) & set(change.policies)
+    differing = [policy for policy in (*scope.base.policies, *change.policies) if policy not in kept]
+    selected = {pod.full_name for pod in scope.base.pods if any(policy.selects(pod) for policy in differing)}
+    inwards = scope.direction is Direction.INGRESS
+    touched = (edge for edge in allowed_before if (edge.target if inwards else edge.source) in selected)
+    oracle = oracle_of(scope.changed(change.policies))
+    flipped = (
+        e for e in touched if allowed_before[e] is not oracle.decide(e.source, e.target, e.protocol, e.port).allowed
+    )
+    return tuple(islice(flipped, _EDGES_PER_MUTANT))
 
 
-def _mutant(wall: _PolicyScope, check: str, change: PolicyMutation, edges: Sequence[Edge]) -> Mutant:
+def _mutant(scope: _PolicyScope, check: str, change: PolicyMutation, edges: Sequence[Edge]) -> Mutant:
     return Mutant(
         change.name,
         change.operator,
-        wall.direction.value,
-        partial(wall.network.enforce, wall.changed(change.policies)),
+        scope.direction.value,
+        partial(scope.network.enforce, scope.changed(change.policies)),
         _replaced,
-        {check: partial(wall.probe, edges)},
+        {check: partial(scope.probe, edges)},
     )
 
 
@@ -138,7 +143,7 @@ def _replaced() -> None:
 
 NETWORK_MUTATIONS = Scenario(
     name="isolation/mutations-network",
-    claim="Whichever single network policy or rule is changed, a probe of the edges it decides turns FAIL.",
+    claim="Changing any single network policy or rule makes a probe of the affected connections FAIL.",
     section="10",
     needs=EVERYONE,
     run=run,

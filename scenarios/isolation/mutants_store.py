@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from scenarios.isolation import object_store
-from scenarios.isolation.mutant import Mutant, Probes
 from sim.plan.access import bucket_users
 from sim.scenario import ScenarioContext
 from sim.servers.object_store.policies import allowing, public_read
 from sim.topology.model import Bucket
+
+from . import object_store
+from .mutant import Mutant, Probes
 
 _ANYBODY = "*"
 _READ, _LIST = "s3:GetObject", "s3:ListBucket"
@@ -34,7 +35,7 @@ def _opened(stage: ScenarioContext, bucket: Bucket, principal: str, who: str, ac
     S3 servers differ in which statements they apply to which users. So the check reads the policy itself, and tries
     requests only where all servers apply it (anonymous reading and listing).
     """
-    wall = stage.servers.store_access()
+    access = stage.servers.store_access()
     before = public_read(bucket.name) if bucket.policy == "public-read" else None
     statements = [*(before or {}).get("Statement", ()), *allowing([principal], [action], bucket.name)["Statement"]]
     probes: Probes = {"isolation/buckets-policies": partial(object_store.policies, buckets=(bucket.name,))}
@@ -43,8 +44,8 @@ def _opened(stage: ScenarioContext, bucket: Bucket, principal: str, who: str, ac
     return Mutant(
         f"bucket {bucket.name}: {who} may {action}",
         "open a bucket to anybody" if principal == _ANYBODY else "open a bucket to another service",
-        wall.name,
-        partial(wall.set_policy, bucket.name, {"Version": "2012-10-17", "Statement": statements}),
-        partial(wall.set_policy, bucket.name, before),
+        access.name,
+        partial(access.set_policy, bucket.name, {"Version": "2012-10-17", "Statement": statements}),
+        partial(access.set_policy, bucket.name, before),
         probes,
     )

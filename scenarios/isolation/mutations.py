@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from scenarios.isolation import broker, cache, mutants_broker, mutants_cache, mutants_mysql, mutants_store, mysql
-from scenarios.isolation import object_store as store
-from scenarios.isolation.checks.mutations import Mutations
-from scenarios.isolation.databases import DATABASES
-from scenarios.isolation.mutant import play
 from sim.scenario import Scenario, ScenarioContext
+
+from . import broker, cache, mutants_broker, mutants_cache, mutants_mysql, mutants_store, mysql
+from . import object_store as store
+from .checks.mutations import Mutations
+from .databases import DATABASES
+from .mutant import play
 
 CHECKS = (DATABASES, *mysql.SCENARIOS, *broker.SCENARIOS, *store.SCENARIOS, *cache.SCENARIOS)
 MAKERS = (mutants_mysql.mutants, mutants_broker.mutants, mutants_store.mutants, mutants_cache.mutants)
@@ -20,7 +21,7 @@ def run(stage: ScenarioContext) -> None:
 
 MUTATIONS = Scenario(
     name="isolation/mutations",
-    claim="Whichever single grant or policy is loosened, at least one check of this group turns FAIL.",
+    claim="Loosening any single grant or policy makes at least one check of this group FAIL.",
     section="10",
     needs=("mysql", "rabbitmq", "object-store", "redis"),
     run=run,
@@ -28,5 +29,5 @@ MUTATIONS = Scenario(
         {check.name: check.judge for check in CHECKS}, added=frozenset({"isolation/cache-commands-without-keys"})
     ),
     essential=False,
-    source="mutation testing: the score is the share of mutants that some test notices",
+    source="mutation testing: the score is the share of mutants that some test detects",
 )

@@ -7,17 +7,18 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Protocol
 
-from scenarios.isolation.asking import control, new_password, one, record_attempts, with_expected_table
-from scenarios.isolation.checks import mysql as checks
-from scenarios.isolation.checks.access import SQL, AccessCheck, controlled
 from sim import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
-from sim.servers.mysql.permission_probes import DEEDS
+from sim.servers.mysql.permission_probes import PERMISSION_PROBES
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.verdict import Verdict
+
+from .attempts import control, new_password, one, record_attempts, with_expected_table
+from .checks import mysql as checks
+from .checks.access import SQL, AccessCheck, controlled
 
 _MANUAL = "MySQL 8.0 Reference Manual"
 
@@ -68,26 +69,28 @@ def _logins(stage: ScenarioContext, server: ServerSpec) -> Mapping[str, str]:
 
 
 def _statements(stage: ScenarioContext, server: ServerSpec) -> None:
-    wall, schema = stage.servers.sql_access(server.name), server.facts["schema"]
-    asked = [(deed.name, "") for deed in DEEDS]
+    access, schema = stage.servers.sql_access(server.name), server.facts["schema"]
+    asked = [(operation.name, "") for operation in PERMISSION_PROBES]
     for user, password in _logins(stage, server).items():
-        record_attempts(stage, user, server.name, asked, partial(wall.attempts, user, password, schema, DEEDS))
+        record_attempts(
+            stage, user, server.name, asked, partial(access.attempts, user, password, schema, PERMISSION_PROBES)
+        )
 
 
 def _views(stage: ScenarioContext, server: ServerSpec) -> None:
-    wall, own = stage.servers.sql_access(server.name), server.facts["schema"]
+    access, own = stage.servers.sql_access(server.name), server.facts["schema"]
     another = f"sim_another_{stage.rng.getrandbits(40):010x}"
     asked = [(checks.SEE, schema) for schema in (own, *checks.SYSTEM_SCHEMAS, checks.ANOTHERS, checks.ANY_OTHER)]
 
     def seen(user: str, password: str) -> tuple[Answer, ...]:
-        visible = set(wall.visible_schemas(user, password)) - {"information_schema", "performance_schema"}
+        visible = set(access.visible_schemas(user, password)) - {"information_schema", "performance_schema"}
         other = visible - {own, another, *checks.SYSTEM_SCHEMAS}
         return tuple(
             _shown(there) for there in (*(s in visible for s in (own, *checks.SYSTEM_SCHEMAS, another)), other)
         )
 
     def make() -> bool:
-        wall.make_schema(another)
+        access.make_schema(another)
         return True
 
     made = ask(stage, ops.ANOTHER_SCHEMA, server.name, make)
@@ -97,7 +100,7 @@ def _views(stage: ScenarioContext, server: ServerSpec) -> None:
                 record_attempts(stage, user, server.name, asked, partial(seen, user, password))
     finally:
         if made:
-            wall.drop_schema(another)
+            access.drop_schema(another)
 
 
 def _shown(there: object) -> Answer:
@@ -117,8 +120,8 @@ def _root(stage: ScenarioContext, server: ServerSpec) -> None:
     for how, name in zip(checks.ROOT_PASSWORDS, names, strict=True):
         password = stage.servers.secret(name) if name else ""
         for schema in ("", "mysql"):
-            knock = partial(client.login, checks.ROOT, password, schema or None)
-            record_attempts(stage, checks.ROOT, server.name, [(f"{checks.LOG_IN} with {how}", schema)], one(knock))
+            login = partial(client.login, checks.ROOT, password, schema or None)
+            record_attempts(stage, checks.ROOT, server.name, [(f"{checks.LOG_IN} with {how}", schema)], one(login))
 
 
 def _accounts(stage: ScenarioContext, server: ServerSpec) -> None:
@@ -154,34 +157,33 @@ def _scenario(name: str, claim: str, judge: Callable[[Evidence], Verdict], sourc
 SCENARIOS = (
     _scenario(
         "root",
-        "Root enters no database server from afar: not with its own password, another's, or none.",
-        AccessCheck(checks.expected_root, SQL, "root is refused from afar, whatever it knows"),
+        "Root cannot log in to any database server over the network: not with its own password, another one, or none.",
+        AccessCheck(checks.expected_root, SQL, "root is refused over the network with any password"),
         f"{_MANUAL}: securing the initial accounts; the image's MYSQL_ROOT_HOST defaults to %",
     ),
     _scenario(
         "accounts",
-        "Every account on every database server is accounted for: its service's, the exporter's, the server's own.",
-        controlled(
-            Fact(ops.ACCOUNTS, "5", checks.expected_accounts, checks.accounts_problem, "no account but these"), SQL
-        ),
+        "Every account on every database server is expected: its service's, the exporter's, or built into the server.",
+        controlled(Fact(ops.ACCOUNTS, "5", checks.expected_accounts, checks.accounts_problem, "no other account"), SQL),
         f"{_MANUAL}: reserved accounts",
     ),
     _scenario(
         "grants",
-        "What each account reachable from afar is granted is the documented set, word for word: nothing server-wide.",
+        "Each account that can log in over the network has exactly the documented grants, and no other global "
+        "privilege.",
         controlled(Fact(ops.GRANTS, "5", checks.expected_grants, checks.grants_problem, "grants as documented"), SQL),
         f"{_MANUAL}: SHOW GRANTS",
     ),
     _scenario(
         "statements",
-        "No account reads system tables or files, changes the server, makes accounts or passes its rights on.",
-        AccessCheck(checks.expected_deeds, SQL, "each account does its work and nothing beside it"),
+        "No account can read system tables or files, reconfigure the server, create accounts or grant its privileges.",
+        AccessCheck(checks.expected_statements, SQL, "each account can run only the statements that it needs"),
         f"{_MANUAL}: privileges provided by MySQL",
     ),
     _scenario(
         "foreign-schemas",
-        "An account is not shown that other schemas exist, even where one was put beside its own.",
-        AccessCheck(checks.expected_views, SQL, "each account is shown its own schema alone"),
+        "An account cannot see other schemas, even one that was created beside its own.",
+        AccessCheck(checks.expected_views, SQL, "each account sees only its own schema"),
         f"{_MANUAL}: INFORMATION_SCHEMA and privileges",
     ),
 )

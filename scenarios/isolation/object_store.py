@@ -7,19 +7,28 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 
-from scenarios.isolation.asking import control, new_name, one, record_attempts, with_expected_table
-from scenarios.isolation.checks import object_store as checks
-from scenarios.isolation.checks.access import S3, AccessCheck, controlled
 from sim import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.errors import Refused
 from sim.plan.access import BucketUser, bucket_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.access_protocol import StoreAccess
-from sim.servers.object_store.permission_probes import DEEDS, NEW, NOT_THERE, READ, THERE, S3Key, StoreAttempt
+from sim.servers.object_store.permission_probes import (
+    NEW,
+    NOT_THERE,
+    PERMISSION_PROBES,
+    READ,
+    THERE,
+    S3Key,
+    StoreAttempt,
+)
 from sim.servers.object_store.policies import allowing
 from sim.topology.model import Bucket
 from sim.verdict import Verdict
+
+from .attempts import control, new_name, one, record_attempts, with_expected_table
+from .checks import object_store as checks
+from .checks.access import S3, AccessCheck, controlled
 
 _POLICIES = "Amazon S3 User Guide: bucket policies"
 _SIGNATURES = "Amazon S3 API Reference: authenticating requests by query parameters (Signature Version 4)"
@@ -35,8 +44,8 @@ class _Names:
     new: str
     missing: str
 
-    def of(self, deed: StoreAttempt) -> str:
-        return {THERE: self.there, NEW: self.new, NOT_THERE: self.missing}.get(deed.object, "")
+    def of(self, operation: StoreAttempt) -> str:
+        return {THERE: self.there, NEW: self.new, NOT_THERE: self.missing}.get(operation.object, "")
 
 
 @contextmanager
@@ -63,22 +72,22 @@ def _objects(stage: ScenarioContext) -> Iterator[_Names]:
 
 def canary(stage: ScenarioContext) -> None:
     """The control: create a public bucket, read it anonymously, remove its policy, and see the request refused."""
-    wall, store, bucket = stage.servers.store_access(), stage.servers.object_store(), new_name(stage, "canary")
+    access, store, bucket = stage.servers.store_access(), stage.servers.object_store(), new_name(stage, "canary")
 
     @contextmanager
     def opened() -> Iterator[None]:
-        wall.set_policy(bucket, allowing(["*"], ["s3:GetObject"], bucket))
+        access.set_policy(bucket, allowing(["*"], ["s3:GetObject"], bucket))
         try:
             yield
         finally:
-            wall.set_policy(bucket, None)
+            access.set_policy(bucket, None)
 
     with ExitStack() as undo:
-        wall.make_bucket(bucket)
-        undo.callback(wall.remove_bucket, bucket)
+        access.make_bucket(bucket)
+        undo.callback(access.remove_bucket, bucket)
         undo.callback(store.delete, bucket, "sim-probe", every_version=True)
         store.put(bucket, "sim-probe", _BODY)
-        control(stage, wall.name, opened, partial(wall.attempt, None, READ, bucket, "sim-probe"))
+        control(stage, access.name, opened, partial(access.attempt, None, READ, bucket, "sim-probe"))
 
 
 def _key(stage: ScenarioContext, user: BucketUser) -> S3Key:
@@ -92,23 +101,23 @@ def _anonymous(stage: ScenarioContext) -> None:
 
 def anonymous(stage: ScenarioContext, buckets: tuple[Bucket, ...]) -> None:
     """Try all operations without a key on each of ``buckets``."""
-    wall = stage.servers.store_access()
+    access = stage.servers.store_access()
     with _objects(stage) as names:
         for bucket in buckets:
-            for deed in DEEDS:
-                attempt = partial(wall.attempt, None, deed, bucket.name, names.of(deed))
-                record_attempts(stage, checks.NOBODY, wall.name, [(deed.name, bucket.name)], one(attempt))
+            for operation in PERMISSION_PROBES:
+                attempt = partial(access.attempt, None, operation, bucket.name, names.of(operation))
+                record_attempts(stage, checks.NOBODY, access.name, [(operation.name, bucket.name)], one(attempt))
 
 
 def _keys(stage: ScenarioContext) -> None:
     canary(stage)
-    wall = stage.servers.store_access()
+    access = stage.servers.store_access()
     with _objects(stage) as names:
         for user in bucket_users(stage.topology):
             for bucket in stage.topology.object_store.buckets:
-                for deed in checks.deeds_of(bucket, user.bucket):
-                    attempt = partial(wall.attempt, _key(stage, user), deed, bucket.name, names.of(deed))
-                    record_attempts(stage, user.name, wall.name, [(deed.name, bucket.name)], one(attempt))
+                for operation in checks.operations_on(bucket, user.bucket):
+                    attempt = partial(access.attempt, _key(stage, user), operation, bucket.name, names.of(operation))
+                    record_attempts(stage, user.name, access.name, [(operation.name, bucket.name)], one(attempt))
 
 
 def _policies(stage: ScenarioContext) -> None:
@@ -118,13 +127,13 @@ def _policies(stage: ScenarioContext) -> None:
 
 def policies(stage: ScenarioContext, buckets: tuple[str, ...]) -> None:
     """Record what the policy of each of ``buckets`` allows."""
-    wall = stage.servers.store_access()
+    access = stage.servers.store_access()
     for bucket in buckets:
-        ask(stage, ops.POLICY, bucket, partial(_allowed, wall, bucket))
+        ask(stage, ops.POLICY, bucket, partial(_allowed, access, bucket))
 
 
-def _allowed(wall: StoreAccess, bucket: str) -> list[str]:
-    return checks.as_rows(wall.policy(bucket))
+def _allowed(access: StoreAccess, bucket: str) -> list[str]:
+    return checks.as_rows(access.policy(bucket))
 
 
 def _urls(stage: ScenarioContext) -> None:
@@ -138,10 +147,10 @@ def _urls(stage: ScenarioContext) -> None:
 
 
 def _written(stage: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
-    wall, key = stage.servers.store_access(), _key(stage, user)
-    url = wall.presigned(key, "PUT", user.bucket, names.new, _LIFETIME_S)
-    foreign = wall.presigned(key, "PUT", other.bucket, names.new, _LIFETIME_S)
-    late = wall.presigned(key, "PUT", user.bucket, names.new, -_LIFETIME_S)
+    access, key = stage.servers.store_access(), _key(stage, user)
+    url = access.presigned(key, "PUT", user.bucket, names.new, _LIFETIME_S)
+    foreign = access.presigned(key, "PUT", other.bucket, names.new, _LIFETIME_S)
+    late = access.presigned(key, "PUT", user.bucket, names.new, -_LIFETIME_S)
     tries = {
         **_altered(url, names.new, names.missing, user, other),
         "by another method": ("DELETE", url),
@@ -152,12 +161,12 @@ def _written(stage: ScenarioContext, user: BucketUser, other: BucketUser, names:
 
 
 def _read(stage: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
-    wall, key = stage.servers.store_access(), _key(stage, user)
-    url = wall.presigned(key, "GET", user.bucket, names.there, _LIFETIME_S)
+    access, key = stage.servers.store_access(), _key(stage, user)
+    url = access.presigned(key, "GET", user.bucket, names.there, _LIFETIME_S)
     tries = {
         **_altered(url, names.there, names.missing, user, other),
         "by another method": ("DELETE", url.replace(names.there, names.missing)),
-        "after its time": ("GET", wall.presigned(key, "GET", user.bucket, names.there, -_LIFETIME_S)),
+        "after its time": ("GET", access.presigned(key, "GET", user.bucket, names.there, -_LIFETIME_S)),
     }
     del tries["for another bucket"]  # public buckets can be read without any URL signature
     _follow(stage, user, checks.READ_URL, tries, ("GET", b""))
@@ -185,10 +194,10 @@ def _follow(
     signed: tuple[str, bytes],
 ) -> None:
     """Send a request to each URL. ``signed`` is the method that the URL was signed for, and the request body."""
-    wall = stage.servers.store_access()
+    access = stage.servers.store_access()
     for how, (method, url) in tries.items():
-        follow = partial(wall.follow, method or signed[0], url, b"" if method == "DELETE" else signed[1])
-        record_attempts(stage, user.name, wall.name, [(f"{action} {how}", user.bucket)], one(follow))
+        follow = partial(access.follow, method or signed[0], url, b"" if method == "DELETE" else signed[1])
+        record_attempts(stage, user.name, access.name, [(f"{action} {how}", user.bucket)], one(follow))
 
 
 def _scenario(
@@ -212,19 +221,20 @@ def _scenario(
 SCENARIOS = (
     _scenario(
         "anonymous",
-        "Whoever has no key reads known objects of public buckets; all else, lists and policies too, is refused (C3).",
+        "Anonymous clients can read known objects in public buckets; everything else, listings and policies "
+        "too, is refused (C3).",
         _anonymous,
-        AccessCheck(checks.expected_anonymous, S3, "nobody gets more than the documented public reading"),
+        AccessCheck(checks.expected_anonymous, S3, "anonymous clients get only the documented public reads"),
     ),
     _scenario(
         "keys",
-        "A service's key opens its own bucket's objects, and nothing of another's that is not public.",
+        "A service's key gives access to the objects of its own bucket, and to nothing in another that is not public.",
         _keys,
-        AccessCheck(checks.expected_keys, S3, "each key has its own bucket and no other"),
+        AccessCheck(checks.expected_keys, S3, "each key gives access to its own bucket only"),
     ),
     _scenario(
         "policies",
-        "What each bucket's policy allows is what the document's table says, and nothing more (C3).",
+        "Each bucket's policy allows what the document's table says, and nothing more (C3).",
         _policies,
         controlled(
             Fact(ops.POLICY, "7", checks.expected_policies, checks.policies_problem, "policies as documented"), S3
@@ -232,9 +242,10 @@ SCENARIOS = (
     ),
     _scenario(
         "urls",
-        "A pre-signed URL does what it was signed for, once altered, expired or signed for a foreign bucket nothing.",
+        "A pre-signed URL allows only what it was signed for, and nothing once altered, expired or signed for "
+        "another service's bucket.",
         _urls,
-        AccessCheck(checks.expected_urls, S3, "URLs do what they were signed for and nothing else"),
+        AccessCheck(checks.expected_urls, S3, "pre-signed URLs allow only what they were signed for"),
         _SIGNATURES,
     ),
 )

@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenarios.isolation.checks.policy_test_case import Case, Step
 from sim.policy.nftables import Established
+
+from .checks.policy_test_case import Case, Step
 
 _MANIFESTS = Path(__file__).parent / "cases"
 
@@ -51,39 +52,39 @@ def _described(name: str, claim: str, source: str, *steps: Step, case: Case | No
 CASES: tuple[Described, ...] = (
     _described(
         "no-policies",
-        "Without policies every pod reaches every other.",
+        "Without policies every pod can connect to every other.",
         _TESTS,
         _step(open_="x/a x/b, x/a y/b, z/c x/a, y/b x/a UDP 81"),
     ),
     _described(
         "default-deny-ingress",
-        "Pods shut for ingress are reached by nobody and still reach everyone else.",
+        "Under default-deny ingress, pods accept no connection but can still connect to other pods.",
         _TESTS,
         _step("deny-ingress", open_="x/a y/b, y/a z/b", closed="y/b x/a, x/b x/a, z/a x/c UDP 80"),
     ),
     _described(
         "default-deny-both",
-        "Pods shut both ways reach nobody and are reached by nobody.",
+        "Under default-deny ingress and egress, pods can neither open nor accept connections.",
         _TESTS,
         _step("deny-both", open_="y/a z/b", closed="y/b x/a, x/a y/b, x/a x/b, x/c z/a UDP 80"),
     ),
     _described(
         "deny-and-allow",
-        "What one policy denies another may allow, in whichever order they come.",
+        "Policies are additive: an allow rule overrides a default deny, whichever is applied first.",
         f"{_TESTS}; {_CYCLONUS}",
         _step("stacked-deny-first", open_="y/b x/a", closed="z/b x/a, x/b x/a, y/b x/b"),
         _step("stacked-allow-first", open_="y/b x/a", closed="z/b x/a, x/b x/a, y/b x/b"),
     ),
     _described(
         "both-ends",
-        "A connection needs both ends: one end's leave alone is not enough, either way round.",
+        "A connection needs both the source's egress and the target's ingress to allow it; either alone is not enough.",
         _CYCLONUS,
         _step("egress-only", open_="x/a y/a", closed="x/a y/b, z/a y/b, x/a z/a"),
         _step("ingress-only", open_="x/b y/b", closed="x/a y/b, z/a y/b"),
     ),
     _described(
         "empty-ingress",
-        "No ingress rule, an empty list and null all shut out everyone; one empty rule lets everyone in.",
+        "An omitted, empty or null ingress list denies all ingress; one empty rule allows all.",
         _CYCLONUS,
         _step("ingress-empty-list", closed="x/b x/a, y/a x/a UDP 81", open_="x/a y/a"),
         _step("ingress-null", closed="x/b x/a, y/a x/a UDP 81", open_="x/a y/a"),
@@ -92,33 +93,33 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "types-omitted",
-        "Without policyTypes a policy is for ingress, and for egress only where it has egress rules.",
+        "Without policyTypes a policy applies to ingress, and to egress only if it has egress rules.",
         f"{_GUIDE}; API reference, policyTypes",
         _step("types-omitted", open_="x/a y/a", closed="y/a x/a"),
         _step("types-omitted-egress-rules", open_="x/a x/b", closed="y/a x/a, x/a y/a, x/a x/c"),
     ),
     _described(
         "both-or-either-selector",
-        "Both selectors in one peer must match; in two peers either does.",
+        "A namespace selector and a pod selector in one peer must both match; in two peers, either is enough.",
         f"{_GUIDE}, Behavior of to and from selectors",
         _step("both-selectors", open_="y/b x/a", closed="y/a x/a, x/b x/a, z/b x/a"),
         _step("either-selector", open_="y/b x/a, y/a x/a, x/b x/a", closed="z/b x/a, x/c x/a"),
     ),
     _described(
         "own-namespace",
-        "A pod selector alone means pods of the policy's own namespace.",
+        "A pod selector without a namespace selector selects pods in the policy's own namespace.",
         _CYCLONUS,
         _step("own-namespace", open_="x/b x/a", closed="y/b x/a, z/b x/a, x/c x/a"),
     ),
     _described(
         "every-namespace",
-        "An empty namespace selector means every namespace.",
+        "An empty namespace selector selects every namespace.",
         _TESTS,
         _step("every-namespace", open_="x/b x/a, y/a x/a, z/c x/a TCP 81"),
     ),
     _described(
         "expressions",
-        "In, NotIn, Exists, DoesNotExist and the label of a namespace's name match exactly what they say.",
+        "Selectors with In, NotIn, Exists, DoesNotExist or the namespace name label match exactly the specified pods.",
         _TESTS,
         _step("expression-in", open_="x/b x/a, z/b x/a", closed="y/b x/a, x/c x/a"),
         _step("expression-not-in", open_="y/a x/a, z/b x/a", closed="x/b x/a, y/c x/a"),
@@ -128,48 +129,48 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "ip-block",
-        "An address block of one address lets in that address only.",
+        "An ipBlock of a single address allows only that address.",
         _TESTS,
         _step("ip-block", open_="y/b x/a", closed="y/a x/a, x/b x/a, z/b x/a"),
     ),
     _described(
         "ip-block-except",
-        "What a block excepts it does not let in.",
+        "An ipBlock does not allow the addresses in its except list.",
         _TESTS,
         _step("ip-except", open_="y/a x/a, x/b x/a", closed="y/b x/a, y/b x/a UDP 80"),
     ),
     _described(
         "excepted-but-allowed",
-        "An exception is its own peer's: another peer, or another rule, may let the same address in.",
+        "An except list applies only to its own peer: another peer or rule can still allow the same address.",
         f"{_TESTS}, extended",
         _step("ip-except-other-peer", open_="y/b x/a, y/b x/a TCP 81, y/a x/a"),
         _step("ip-except-other-rule", open_="y/b x/a, y/a x/a TCP 81", closed="y/b x/a TCP 81, y/b x/a UDP 80"),
     ),
     _described(
         "udp-only",
-        "A rule for UDP lets no TCP in.",
+        "A rule for UDP allows no TCP.",
         _TESTS,
         _step("udp-only", open_="y/b x/a UDP 80", closed="y/b x/a, y/b x/a UDP 81, x/b x/a TCP 81"),
     ),
     _described(
         "sctp-only",
-        "A rule for SCTP lets neither TCP nor UDP in.",
+        "A rule for SCTP allows neither TCP nor UDP.",
         _TESTS,
         case=Case(
             (_step("sctp-only", closed="y/b x/a, y/b x/a UDP 80"),),
-            note="SCTP itself was not observed: where the kernel has none, only the oracle speaks of it",
+            note="SCTP itself was not probed: the kernel may lack it, so only the policy evaluator covers it",
         ),
     ),
     _described(
         "omitted-fields",
-        "A port without a protocol is TCP's; a protocol without a port is all of its ports.",
+        "A port without a protocol means TCP; a protocol without a port means all of its ports.",
         _CYCLONUS,
         _step("protocol-omitted", open_="y/b x/a", closed="y/b x/a UDP 80, y/b x/a TCP 81"),
         _step("port-omitted", open_="y/b x/a UDP 80, y/b x/a UDP 81", closed="y/b x/a, y/b x/a TCP 81"),
     ),
     _described(
         "port-range",
-        "A range lets in both of its bounds and nothing beyond; one upside down is refused when it is read.",
+        "A port range includes both bounds and nothing beyond; an endPort below its port is rejected on loading.",
         f"{_GUIDE}, Targeting a range of ports",
         case=Case(
             (
@@ -185,7 +186,8 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "named-port",
-        "A port's name means that port of the pod spoken to; an unknown name, or one of another protocol, means none.",
+        "A named port means the target pod's port of that name; an unknown name, or one of another protocol, "
+        "matches no port.",
         _CYCLONUS,
         _step("named-port", open_="y/b x/a TCP 81", closed="y/b x/a, y/b x/a UDP 81"),
         _step("named-port-unknown", closed="y/b x/a, y/b x/a TCP 81, y/b x/a UDP 80"),
@@ -193,7 +195,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "update-and-delete",
-        "A policy that is changed, then deleted, changes the table each time, within seconds.",
+        "Updating a policy, and then deleting it, changes the allowed connections each time, within seconds.",
         _TESTS,
         _step("update-first", open_="y/b x/a", closed="z/b x/a"),
         _step("update-second", open_="z/b x/a", closed="y/b x/a"),
@@ -201,7 +203,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "pod-label-flip",
-        "A pod that gets the label gets in, and is shut out again when it loses it.",
+        "A pod is allowed once it gets the selected label, and denied again when it loses it.",
         f"{_TESTS}; {_CYCLONUS}",
         _step("by-pod-label", closed="y/b x/a, z/a x/a"),
         _step("by-pod-label", open_="y/b x/a", closed="z/a x/a", pod_labels={"y/b": _GRANTED}),
@@ -209,7 +211,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "namespace-label-flip",
-        "A namespace that gets the label gets in, and is shut out again when it loses it.",
+        "A namespace's pods are allowed once it gets the selected label, and denied again when it loses it.",
         f"{_TESTS}; {_CYCLONUS}",
         _step("by-namespace-label", closed="y/b x/a, z/a x/a"),
         _step("by-namespace-label", open_="y/b x/a, y/a x/a", closed="z/a x/a", namespace_labels={"y": _GRANTED}),
@@ -217,7 +219,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "first-packet",
-        "A container is isolated from its first packet, when it starts and when it is started again.",
+        "A container is isolated from its first packet, at its first start and after a restart.",
         f"{_GUIDE}, Pod lifecycle",
         case=Case(
             (_step("from-first-packet", open_="x/a x/b", closed="x/a y/b, x/a x/c"),),
@@ -226,7 +228,8 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "established-survives",
-        "Lax, as most networks are: a connection that was allowed outlives a denial; a new one is denied.",
+        "In the default mode, as in most network plugins, an established connection survives a new denial; new "
+        "connections are denied.",
         f"{_GUIDE}: undefined by the API; kubernetes-sigs/kube-network-policies",
         case=Case(
             (_step(open_="y/b x/a"), _step("deny-both", closed="y/b x/a")),
@@ -235,7 +238,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "established-is-cut",
-        "Strict, as declared: a denial ends a connection that was allowed before.",
+        "In strict mode, a new denial also cuts an established connection.",
         f"{_GUIDE}: undefined by the API; kubernetes-sigs/kube-network-policies",
         case=Case(
             (_step(open_="y/b x/a"), _step("deny-both", closed="y/b x/a")),
@@ -245,26 +248,28 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "replies",
-        "Replies to a connection that was allowed need no rule of their own.",
+        "Replies on an allowed connection need no rule of their own.",
         f"{_GUIDE}: connections, not packets, are allowed",
         _step("replies", open_="x/a y/b, x/a y/b UDP 80, z/a y/b UDP 81", closed="y/b x/a, z/a x/a, y/b z/a"),
     ),
     _described(
         "loopback",
-        "A pod shut both ways still reaches itself on 127.0.0.1.",
+        "A pod under default-deny ingress and egress can still connect to itself on 127.0.0.1.",
         _TESTS,
         case=Case((_step("deny-both", closed="y/b x/a, x/a y/b"),), extras=frozenset({"loopback"})),
     ),
     _described(
         "node-probes",
-        "The node reaches a pod that is shut both ways: a kubelet's probes must not fail for a policy.",
+        "The node can connect to a pod under default-deny ingress and egress, so that no policy breaks the "
+        "kubelet's probes.",
         "kubernetes-sigs/kube-network-policies",
         _step(open_="node x/a, node x/b TCP 81, y/b x/a"),
         _step("deny-both", open_="node x/a, node x/b TCP 81, node x/c UDP 80", closed="y/b x/a, x/b x/a"),
     ),
     _described(
         "dns",
-        "Shut for egress a pod resolves no name; with UDP and TCP 53 to the cluster's DNS it does, by either.",
+        "Under default-deny egress a pod cannot resolve names; with UDP and TCP 53 to the cluster DNS allowed "
+        "it can, over either.",
         f"{_CYCLONUS}, adapted",
         case=Case(
             (
@@ -277,7 +282,7 @@ CASES: tuple[Described, ...] = (
     ),
     _described(
         "udp-evidence",
-        "A datagram is let through when its receiver has it, and denied when a receiver that is there has it not.",
+        "A UDP datagram counts as allowed if its listener receives it, and as denied if a running listener does not.",
         "controlplaneio/netassert",
         _step(open_="y/b x/a UDP 80, y/b x/a UDP 81"),
         _step("udp-only", open_="y/b x/a UDP 80", closed="y/b x/a UDP 81"),

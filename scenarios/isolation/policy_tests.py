@@ -1,26 +1,10 @@
-"""Tests policy semantics on a small group of pods: applies each step of ``room_cases`` and probes all connections."""
+"""Tests policy semantics on a small group of pods: applies each step of a test case and probes all connections."""
 
 from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
 
-from scenarios.isolation.asking_edges import ask, write
-from scenarios.isolation.canary import close_and_open
-from scenarios.isolation.checks.edge_observations import pods_detail
-from scenarios.isolation.checks.edge_selections import node_edges
-from scenarios.isolation.checks.policy_test_case import (
-    FIRST,
-    FLOW,
-    LOOPBACK,
-    TEST_PODS,
-    Case,
-    case_edges,
-    case_listeners,
-    step_cluster,
-)
-from scenarios.isolation.checks.policy_tests import judge_policy_test
-from scenarios.isolation.policy_test_cases import CASES, Described
 from sim import operations as ops
 from sim.errors import BadInput
 from sim.history import Outcome
@@ -30,6 +14,23 @@ from sim.probing.model import Edge, Question, Reach
 from sim.probing.network import PodNetwork
 from sim.scenario import Scenario, ScenarioContext
 
+from .canary import close_and_open
+from .checks.edge_observations import pods_detail
+from .checks.edge_selections import node_edges
+from .checks.policy_test_case import (
+    FIRST,
+    FLOW,
+    LOOPBACK,
+    TEST_PODS,
+    Case,
+    case_edges,
+    case_listeners,
+    step_cluster,
+)
+from .checks.policy_tests import judge_policy_test
+from .edge_probes import ask, write
+from .policy_test_cases import CASES, Described
+
 _TIMEOUT_S = 0.3
 _CANARY = Edge("z/a", "z/c", Protocol.TCP, 99)
 
@@ -37,46 +38,46 @@ _CANARY = Edge("z/a", "z/c", Protocol.TCP, 99)
 def run(case: Case, stage: ScenarioContext) -> None:
     if case.refused is not None:
         _try_to_read(stage, case.refused[0])
-    with stage.control.bare_network(TEST_PODS) as room:
-        base = room.cluster
-        room.enforce(base.with_policies(()))
-        stage.record(ops.PODS, "", Outcome.OK, **pods_detail(base, room.counters()))
-        close_and_open(stage, room, _CANARY, _TIMEOUT_S)
-        with room.listening(case_listeners()):
+    with stage.control.bare_network(TEST_PODS) as network:
+        base = network.cluster
+        network.enforce(base.with_policies(()))
+        stage.record(ops.PODS, "", Outcome.OK, **pods_detail(base, network.counters()))
+        close_and_open(stage, network, _CANARY, _TIMEOUT_S)
+        with network.listening(case_listeners()):
             for number in range(len(case.steps)):
-                _play(stage, room, base, case, number)
+                _play(stage, network, base, case, number)
 
 
-def _play(stage: ScenarioContext, room: PodNetwork, base: Cluster, case: Case, number: int) -> None:
+def _play(stage: ScenarioContext, network: PodNetwork, base: Cluster, case: Case, number: int) -> None:
     began_s = stage.clock.now_s()
-    room.enforce(step_cluster(base, case.steps[number]), case.established)
+    network.enforce(step_cluster(base, case.steps[number]), case.established)
     stage.record(ops.ENFORCED, "", Outcome.OK, step=number, spent_s=round(stage.clock.now_s() - began_s, 3))
     if "flow" in case.extras:
-        _flow(stage, room, number)
-    _matrix(stage, room, case, number)
+        _flow(stage, network, number)
+    _matrix(stage, network, case, number)
     if "first packets" in case.extras:
-        _first_packets(stage, room, number)
+        _first_packets(stage, network, number)
     if "loopback" in case.extras:
-        _itself(stage, room, number)
+        _probe_loopback(stage, network, number)
     if "names" in case.extras:
-        _names(stage, room, number)
+        _names(stage, network, number)
 
 
-def _matrix(stage: ScenarioContext, room: PodNetwork, case: Case, number: int) -> None:
+def _matrix(stage: ScenarioContext, network: PodNetwork, case: Case, number: int) -> None:
     edges = [*node_edges(case_edges(case)), *case_edges(case)]
-    write(stage, ask(room, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
+    write(stage, ask(network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
 
 
-def _first_packets(stage: ScenarioContext, room: PodNetwork, number: int) -> None:
+def _first_packets(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
     """Start a container that opens connections at once; twice, as at the first start and after a crash."""
     edges = [Edge(FIRST, target, Protocol.TCP, 80) for target in ("x/b", "x/c", "y/b", "z/a")]
     for attempt in (1, 2):
-        answers = room.first_packets(FIRST, [Question(edge) for edge in edges], _TIMEOUT_S)
+        answers = network.first_packets(FIRST, [Question(edge) for edge in edges], _TIMEOUT_S)
         for edge, answer in zip(edges, answers, strict=True):
             stage.record(
                 ops.FIRST_PACKETS,
                 edge.target,
-                Outcome.UNSURE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
+                Outcome.INDETERMINATE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
                 actor=FIRST,
                 step=number,
                 attempt=attempt,
@@ -87,9 +88,9 @@ def _first_packets(stage: ScenarioContext, room: PodNetwork, number: int) -> Non
             )
 
 
-def _flow(stage: ScenarioContext, room: PodNetwork, number: int) -> None:
+def _flow(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
     """Open a connection in the first step, and test in every step whether it still works."""
-    answer = room.open_flow(FLOW, _TIMEOUT_S) if number == 0 else room.ask_flow(FLOW, _TIMEOUT_S)
+    answer = network.open_flow(FLOW, _TIMEOUT_S) if number == 0 else network.ask_flow(FLOW, _TIMEOUT_S)
     stage.record(
         ops.FLOW,
         FLOW.target,
@@ -102,20 +103,20 @@ def _flow(stage: ScenarioContext, room: PodNetwork, number: int) -> None:
     )
 
 
-def _itself(stage: ScenarioContext, room: PodNetwork, number: int) -> None:
+def _probe_loopback(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
     for pod in (pod.full_name for pod in TEST_PODS):
-        ends = (LOOPBACK, room.cluster.pod(pod).addresses[0])
-        loopback, own = room.probe([Question(Edge(pod, end, Protocol.TCP, 80)) for end in ends], _TIMEOUT_S)
+        ends = (LOOPBACK, network.cluster.pod(pod).addresses[0])
+        loopback, own = network.probe([Question(Edge(pod, end, Protocol.TCP, 80)) for end in ends], _TIMEOUT_S)
         stage.record(
             ops.ITSELF, pod, Outcome.OK, actor=pod, step=number, loopback=loopback.reach.value, own=own.reach.value
         )
 
 
-def _names(stage: ScenarioContext, room: PodNetwork, number: int) -> None:
+def _names(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
     name = f"a.z.svc.{stage.topology.cluster_domain}"
     for pod in (FIRST, FLOW.source):
         for protocol in (Protocol.UDP, Protocol.TCP):
-            answer = room.resolve(pod, name, protocol, _TIMEOUT_S)
+            answer = network.resolve(pod, name, protocol, _TIMEOUT_S)
             stage.record(
                 ops.NAME,
                 name,

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from scenarios.isolation import broker, cache, edges, mysql, object_store, policy_tests, tokens, under_policies
-from scenarios.isolation.databases import DATABASES
-from scenarios.isolation.mutants_network import NETWORK_MUTATIONS
-from scenarios.isolation.mutations import MUTATIONS
 from sim.scenario import Scenario
+
+from . import broker, cache, edges, mysql, object_store, policy_tests, tokens, under_policies
+from .databases import DATABASES
+from .mutants_network import NETWORK_MUTATIONS
+from .mutations import MUTATIONS
 
 DATA: tuple[Scenario, ...] = (
     DATABASES,

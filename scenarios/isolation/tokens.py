@@ -6,13 +6,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from scenarios.forged_tokens import forgeries
-from scenarios.isolation.asking import control, new_name, one, record_attempts, with_expected_table
-from scenarios.isolation.checks import tokens as checks
-from scenarios.isolation.checks.access import AccessCheck
-from scenarios.isolation.others_things import OTHERS_THINGS
-from scenarios.platform.journeys import begun
-from scenarios.platform.shoppers import Shopper, address, administrator, enrol, sign_in
 from sim.checks.facts import until
 from sim.checks.journey import judge_journey
 from sim.errors import Refused, Unreachable
@@ -23,6 +16,14 @@ from sim.servers.http_protocol import HttpReply
 from sim.services.contract.access import ADMINISTRATOR, CUSTOMER, ROLES
 from sim.services.contract.route import Route
 from sim.verdict import Verdict
+
+from ..forged_tokens import forgeries
+from ..platform.journeys import start_journey
+from ..platform.shoppers import Shopper, address, administrator, enrol, sign_in
+from .attempts import control, new_name, one, record_attempts, with_expected_table
+from .checks import tokens as checks
+from .checks.access import AccessCheck
+from .cross_customer_steps import CROSS_CUSTOMER_STEPS
 
 _NEEDS: tuple[ServerKind, ...] = ("gateway", "service")
 _OWASP = "OWASP API Security Top 10 2023"
@@ -153,7 +154,7 @@ def _internal(stage: ScenarioContext) -> None:
 
 
 def _customers(stage: ScenarioContext) -> None:
-    begun(stage).run(OTHERS_THINGS)
+    start_journey(stage).run(CROSS_CUSTOMER_STEPS)
 
 
 def _scenario(
@@ -180,37 +181,39 @@ def _scenario(
 SCENARIOS = (
     _scenario(
         "tokens-strangers",
-        "Without a token nobody calls a route that is not public, of whichever service.",
+        "Every route that is not public, in every service, refuses requests without a token.",
         _strangers,
-        AccessCheck(checks.expected_strangers, checks.SIGNED, "every closed route asks for a token first"),
+        AccessCheck(checks.expected_strangers, checks.SIGNED, "every non-public route requires a token"),
         f"{_OWASP}: API2 broken authentication; RFC 6750",
     ),
     _scenario(
         "tokens-forged",
-        "No route of any service honours an administrator's token that was forged, altered, unsigned or outlived.",
+        "No route of any service accepts an administrator's token that is forged, altered, unsigned or expired.",
         _forged,
-        AccessCheck(checks.expected_forged, checks.SIGNED, "tokens that nobody issued open nothing"),
+        AccessCheck(checks.expected_forged, checks.SIGNED, "forged tokens are refused on every route"),
         "RFC 8725: JSON Web Token best current practices",
     ),
     _scenario(
         "tokens-roles",
-        "Each role's token opens the routes its permissions name and no other role's.",
+        "Each role's token gives access to the routes that its permissions cover, and to no other role's.",
         _roles,
-        AccessCheck(checks.expected_roles, checks.PERMITTED, "each role has its own routes alone", checks.SIGNED),
+        AccessCheck(
+            checks.expected_roles, checks.PERMITTED, "each role has access to its own routes only", checks.SIGNED
+        ),
         f"{_OWASP}: API5 broken function level authorisation",
     ),
     _scenario(
         "routes-internal",
-        "What services ask each other over the broker the gateway publishes to nobody, whatever their role.",
+        "The gateway does not expose the internal routes that services call over the broker, to any role.",
         _internal,
         AccessCheck(checks.expected_internal, checks.PUBLISHED, "internal routes do not exist at the gateway"),
         f"{_OWASP}: API9 improper inventory management",
     ),
     _scenario(
         "customers",
-        "What one customer has (order, delivery, address, basket, ticket, file) does not exist for another.",
+        "One customer cannot see or change another's order, delivery, address, basket, ticket or file.",
         _customers,
-        judge_journey(OTHERS_THINGS, "each customer's things are their own"),
+        judge_journey(CROSS_CUSTOMER_STEPS, "each customer has access to their own data only"),
         f"{_OWASP}: API1 broken object level authorisation",
         orders=True,
     ),

@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from scenarios.isolation.asking_edges import ask, write
-from scenarios.isolation.canary import close_and_open
-from scenarios.isolation.checks.edge_observations import pods_detail
-from scenarios.isolation.checks.edge_selections import node_edges, places, service_edges
-from scenarios.isolation.checks.under_policies import (
+from sim import operations as ops
+from sim.faults.kill import Kill
+from sim.history import Outcome
+from sim.policy.objects import Protocol
+from sim.probing.model import NODE, Edge, Reach
+from sim.probing.network import PodNetwork
+from sim.scenario import Scenario, ScenarioContext
+from sim.topology.names import cache_of, service_fqdn
+
+from .checks.edge_observations import pods_detail
+from .checks.edge_selections import node_edges, places, service_edges
+from .checks.under_policies import (
     AFTER,
     BEFORE,
     DOCUMENTED,
@@ -18,15 +25,8 @@ from scenarios.isolation.checks.under_policies import (
     judge_restart,
     without_dns,
 )
-from scenarios.isolation.edges import CANARY_PORT, EVERYONE, Places, extra_pods, visitors
-from sim import operations as ops
-from sim.faults.kill import Kill
-from sim.history import Outcome
-from sim.policy.objects import Protocol
-from sim.probing.model import NODE, Edge, Reach
-from sim.probing.network import PodNetwork
-from sim.scenario import Scenario, ScenarioContext
-from sim.topology.names import cache_of, service_fqdn
+from .edge_probes import ask, write
+from .edges import EVERYONE, FirstBytes, extra_pods, run_control
 
 _TIMEOUT_S = 1.0
 _NAME_TIMEOUT_S = 0.3
@@ -53,7 +53,7 @@ def _ask_names(stage: ScenarioContext, network: PodNetwork, phase: str) -> None:
             stage.record(
                 ops.NAME,
                 name,
-                Outcome.UNSURE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
+                Outcome.INDETERMINATE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
                 actor=pod.full_name,
                 protocol=protocol.value,
                 reach=answer.reach.value,
@@ -73,29 +73,28 @@ def observe_restart(stage: ScenarioContext) -> None:
         stage.record(ops.PODS, "", Outcome.OK, **found)
         if not network.enforced:
             return
-        _look(stage, network, victim, BEFORE)
+        _probe_phase(stage, network, victim, BEFORE)
         with Kill(victim, ready=ready).inject(stage):
-            _look(stage, network, victim, DOWN)
-        _look(stage, network, victim, AFTER)
-        ingress, stranger = (pod.full_name for pod in visitors(stage))
-        close_and_open(stage, network, Edge(stranger, ingress, Protocol.TCP, CANARY_PORT), _TIMEOUT_S)
+            _probe_phase(stage, network, victim, DOWN)
+        _probe_phase(stage, network, victim, AFTER)
+        run_control(stage, network, _TIMEOUT_S)
 
 
-def _look(stage: ScenarioContext, network: PodNetwork, victim: str, phase: str) -> None:
+def _probe_phase(stage: ScenarioContext, network: PodNetwork, victim: str, phase: str) -> None:
     """Probe from the victim's network to all pods; before and after the kill also start times and the node's probes."""
     edges = service_edges(network.cluster, victim)
     asked = [*node_edges(edges), *edges]
     if phase != DOWN:
-        asked += _kubelet(network)
+        asked += _kubelet_edges(network)
         for server in stage.plan.servers:
             at = stage.control.state(server.name).started_at
             stage.record(ops.STARTED, server.name, Outcome.OK, at=at, phase=phase, victim=server.name == victim)
-    served = Places.of(stage.plan)
+    served = FirstBytes.of(stage.plan)
     questions = [served.question(edge) for edge in dict.fromkeys(asked)]
     write(stage, ask(network, questions, _TIMEOUT_S), phase=phase)
 
 
-def _kubelet(network: PodNetwork) -> Iterable[Edge]:
+def _kubelet_edges(network: PodNetwork) -> Iterable[Edge]:
     return [
         Edge(NODE, pod.full_name, port.protocol, port.port) for pod in places(network.cluster) for port in pod.ports
     ]
@@ -104,7 +103,8 @@ def _kubelet(network: PodNetwork) -> Iterable[Edge]:
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="isolation/names-under-policies",
-        claim="Every pod resolves names under the policies; without the rule for names those under them do no more.",
+        claim="Every pod can resolve names under the policies; without the DNS rule, the pods that they "
+        "restrict cannot.",
         section="10",
         needs=EVERYONE,
         run=observe_names,
@@ -114,7 +114,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="isolation/restart-under-policies",
-        claim="A service that dies and is started again stays behind its policies, and the node's probes get through.",
+        claim="A service that is killed and restarted stays under its policies, and the node's probes still succeed.",
         section="10",
         needs=EVERYONE,
         run=observe_restart,

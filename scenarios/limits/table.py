@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from scenarios.limits.checks.trials import Known, judge_limits
-from scenarios.limits.trials import Trial, try_all, try_alone
 from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.mysql.plan import RIG_FLAGS
+
+from .checks.trials import Known, judge_limits
+from .trials import Trial, try_all, try_alone
 
 
 def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Sequence[ServerKind] = ()) -> Scenario:
@@ -42,28 +43,32 @@ def _trials(stage: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Tria
     return tuple(trials)
 
 
-def _stock(stage: ScenarioContext) -> None:
+def _try_stock_mysql(stage: ScenarioContext) -> None:
     """Test MySQL with the documented arguments only, without the flags that reduce its memory here."""
     server = stage.plan.of_kind("mysql")[-1]
-    command = tuple(word for word in server.command if word not in _SMALL and not word.startswith(_INIT_FILE))
+    command = tuple(
+        word for word in server.command if word not in _MEMORY_SAVING_FLAGS and not word.startswith(_INIT_FILE)
+    )
     trials = tuple(replace(trial, server=server) for trial in _trials(stage, (server,)))
     try_alone(stage, trials, command, _PING)
 
 
-_SMALL = frozenset(flag for flag in RIG_FLAGS if flag.startswith(("--innodb-buffer", "--performance", "--mysqlx")))
+_MEMORY_SAVING_FLAGS = frozenset(
+    flag for flag in RIG_FLAGS if flag.startswith(("--innodb-buffer", "--performance", "--mysqlx"))
+)
 _INIT_FILE = "--init-file"
 _PING = ("mysqladmin", "ping", "-h", "localhost")
 """The documented probe (section 5)."""
 
 SCENARIOS: tuple[Scenario, ...] = (
-    _scenario("redis", "The cache starts and serves under every environment's limits.", "4", "redis"),
+    _scenario("redis", "Redis starts and serves under every environment's limits.", "4", "redis"),
     _scenario("mysql", "A database starts and serves under every environment's limits.", "4", "mysql"),
     Scenario(
         name="limits/mysql-stock",
-        claim="A database with the documented arguments alone starts under every environment's limits.",
+        claim="A database with only the documented arguments starts under every environment's limits.",
         section="4",
         needs=("mysql",),
-        run=_stock,
+        run=_try_stock_mysql,
         judge=judge_limits(("mysql",), Known("C5", "development")),
         product_claim=True,
         essential=False,

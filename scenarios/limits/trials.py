@@ -52,11 +52,11 @@ def try_all(stage: ScenarioContext, trials: Sequence[Trial]) -> None:
     for trial in trials:
         by_server.setdefault(trial.server.name, []).append(trial)
 
-    def one_server(mine: Sequence[Trial]) -> None:
-        for trial in mine:
+    def one_server(of_server: Sequence[Trial]) -> None:
+        for trial in of_server:
             _try(stage, trial)
 
-    _side_by_side(stage, one_server, list(by_server.values()))
+    _in_parallel(stage, one_server, list(by_server.values()))
 
 
 def try_alone(stage: ScenarioContext, trials: Sequence[Trial], command: Sequence[str], ready: Sequence[str]) -> None:
@@ -68,20 +68,20 @@ def try_alone(stage: ScenarioContext, trials: Sequence[Trial], command: Sequence
     def alone(trial: Trial) -> None:
         limits = Limits(trial.memory_bytes, trial.cpu_cores)
         try:
-            came = stage.control.run_one_off(trial.server.name, command, limits, ready, READY_DEADLINE_S)
+            result = stage.control.run_one_off(trial.server.name, command, limits, ready, READY_DEADLINE_S)
         except SimError as error:
             stage.record(
-                ops.LIMITED, trial.server.name, Outcome.UNSURE, environment=trial.environment, message=str(error)
+                ops.LIMITED, trial.server.name, Outcome.INDETERMINATE, environment=trial.environment, message=str(error)
             )
             return
-        answered = int(came.ready_s is not None)
-        seen = _Seen(came.state, came.ready_s, answered, answered)
+        answered = int(result.ready_s is not None)
+        seen = _Seen(result.state, result.ready_s, answered, answered)
         stage.record(ops.LIMITED, trial.server.name, Outcome.OK, **_described(trial, seen, None, None))
 
-    _side_by_side(stage, alone, trials)
+    _in_parallel(stage, alone, trials)
 
 
-def _side_by_side(stage: ScenarioContext, act: Callable[[_Work], None], works: Sequence[_Work]) -> None:
+def _in_parallel(stage: ScenarioContext, act: Callable[[_Work], None], works: Sequence[_Work]) -> None:
     """Run ``act`` in parallel; in sequence on the in-memory model, whose clock only one thread may advance.
 
     In parallel, all items are completed before the first exception is raised.
@@ -115,7 +115,7 @@ def _watch(stage: ScenarioContext, name: str, ready: Callable[[], bool], seen: _
         seen.state = stage.control.state(name)
         if seen.state.state != "running":
             return
-        if _asked(ready):
+        if _answers(ready):
             seen.ready_s = stage.clock.now_s() - began_s
             break
         stage.clock.sleep_s(_POLL_S)
@@ -125,7 +125,7 @@ def _watch(stage: ScenarioContext, name: str, ready: Callable[[], bool], seen: _
     while stage.clock.now_s() < ends_s:
         sent_s = stage.clock.now_s()
         seen.asked += 1
-        seen.answered += _asked(ready)
+        seen.answered += _answers(ready)
         seen.slowest_s = max(seen.slowest_s, stage.clock.now_s() - sent_s)
         usage = _usage(stage, name)
         seen.memory_bytes = max(seen.memory_bytes, usage.memory_bytes if usage else 0)
@@ -133,7 +133,7 @@ def _watch(stage: ScenarioContext, name: str, ready: Callable[[], bool], seen: _
     seen.state = stage.control.state(name)
 
 
-def _asked(ready: Callable[[], bool]) -> bool:
+def _answers(ready: Callable[[], bool]) -> bool:
     try:
         return ready()
     except SimError:
@@ -149,7 +149,7 @@ def _usage(stage: ScenarioContext, name: str) -> Usage | None:
 
 def _described(trial: Trial, seen: _Seen, began: Usage | None, ended: Usage | None) -> dict[str, Any]:
     periods = ended.periods - began.periods if began and ended else 0
-    held = ended.throttled_periods - began.throttled_periods if began and ended else 0
+    throttled = ended.throttled_periods - began.throttled_periods if began and ended else 0
     return {
         "environment": trial.environment,
         "kind": trial.server.kind,
@@ -163,7 +163,7 @@ def _described(trial: Trial, seen: _Seen, began: Usage | None, ended: Usage | No
         "answered": seen.answered,
         "slowest_s": round(seen.slowest_s, 3),
         "memory_bytes": seen.memory_bytes,
-        "throttled_share": round(held / periods, 3) if periods > 0 else 0.0,
+        "throttled_share": round(throttled / periods, 3) if periods > 0 else 0.0,
     }
 
 

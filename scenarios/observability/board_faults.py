@@ -1,4 +1,4 @@
-"""Causes for each Grafana board the fault that it is for, and looks at the panel that should show it."""
+"""Injects the fault that each Grafana board should show, and checks the panel for it."""
 
 from __future__ import annotations
 
@@ -8,11 +8,6 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
 
-from scenarios.alerts.causes import BACKLOG
-from scenarios.failover.alerted import DEAD_DATABASE
-from scenarios.failover.restoring import with_restore
-from scenarios.failover.serving import ready
-from scenarios.observability.checks.board_faults import BEFORE, DURING, judge_board
 from sim import operations as ops
 from sim.boards.asking import is_bad, questions, series_name
 from sim.boards.grafana import board_documents
@@ -27,21 +22,27 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.waiting import poll
 
+from ..alerts.causes import BACKLOG
+from ..failover.alerted import DEAD_DATABASE
+from ..failover.restoring import with_restore
+from ..failover.serving import ready
+from .checks.board_faults import BEFORE, DURING, judge_board
+
 _SERVICE = "questions"
 """Nothing else depends on it."""
-_CALM_S = 180.0
+_NOT_RED_S = 180.0
 _SHOWN_S = 180.0
 _POLL_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
-    """``trouble`` must turn a series of ``panel`` red. ``asked``: requests that only this service answers are sent."""
+class PanelFault:
+    """``fault`` must turn a series of ``panel`` red. ``needs_requests``: the panel shows nothing without traffic."""
 
     board: str
     panel: str
-    trouble: Callable[[ScenarioContext], AbstractContextManager[bool]]
-    asked: bool = False
+    fault: Callable[[ScenarioContext], AbstractContextManager[bool]]
+    needs_requests: bool = False
 
 
 def _kill(stage: ScenarioContext, *servers: str) -> Handle:
@@ -63,21 +64,21 @@ def _dead_alertmanager(stage: ScenarioContext) -> Handle:
     return _kill(stage, stage.rng.choice(stage.plan.of_kind("alertmanager")).name)
 
 
-def _see(stage: ScenarioContext, shown: Shown) -> None:
+def _run(stage: ScenarioContext, expected: PanelFault) -> None:
     """Wait until the panel has no red series, cause the fault, and wait until it has one."""
     prometheus = stage.servers.prometheus(stage.plan.of_kind("prometheus")[0].name)
-    board = next(b for name, b in board_documents(stage.topology).items() if name.endswith(f"-{shown.board}"))
-    panel = next((panel for panel in board["panels"] if panel["title"] == shown.panel), None)
+    board = next(b for name, b in board_documents(stage.topology).items() if name.endswith(f"-{expected.board}"))
+    panel = next((panel for panel in board["panels"] if panel["title"] == expected.panel), None)
     if panel is None:
         raise RigError(
-            f"{board['title']} has no panel {shown.panel!r}.", next_step="scrape the servers that it is about"
+            f"{board['title']} has no panel {expected.panel!r}.", next_step="scrape the servers that it is about"
         )
 
-    def look(phase: str, deadline_s: float, *, red: bool) -> None:
+    def record_panel(phase: str, deadline_s: float, *, red: bool) -> None:
         began_s = stage.clock.now_s()
 
         def read() -> Mapping[str, bool] | SimError:
-            if shown.asked:
+            if expected.needs_requests:
                 stage.servers.gateway().request("GET", KINDS[_SERVICE])
             try:
                 return _colours(stage, prometheus, panel, steady=not red)
@@ -91,15 +92,15 @@ def _see(stage: ScenarioContext, shown: Shown) -> None:
         after_s = round(stage.clock.now_s() - began_s, 3)
         name = f"{board['title']}: {panel['title']}"
         if isinstance(last, SimError):
-            stage.record(ops.PANEL, name, Outcome.UNSURE, phase=phase, message=last.what)
+            stage.record(ops.PANEL, name, Outcome.INDETERMINATE, phase=phase, message=last.what)
         else:
             series, bad = sorted(last), sorted(name for name, is_red in last.items() if is_red)
             stage.record(ops.PANEL, name, Outcome.OK, phase=phase, series=series, red=bad, after_s=after_s)
 
-    look(BEFORE, _CALM_S, red=False)
-    with shown.trouble(stage) as effective:
+    record_panel(BEFORE, _NOT_RED_S, red=False)
+    with expected.fault(stage) as effective:
         if effective:
-            look(DURING, _SHOWN_S, red=True)
+            record_panel(DURING, _SHOWN_S, red=True)
 
 
 def _colours(
@@ -117,14 +118,14 @@ def _colours(
     return found
 
 
-def _scenario(name: str, claim: str, shown: Shown, *needs: ServerKind) -> Scenario:
+def _scenario(name: str, claim: str, expected: PanelFault, *needs: ServerKind) -> Scenario:
     return with_restore(
         Scenario(
             name=f"observability/board-{name}",
             claim=claim,
             section="9",
             needs=("prometheus", *needs),
-            run=lambda stage: _see(stage, shown),
+            run=lambda stage: _run(stage, expected),
             judge=judge_board,
             essential=False,
             source="Chaos Toolkit, steady-state hypothesis",
@@ -139,32 +140,32 @@ SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "overview",
         "When a service dies the board of the whole shop shows that its requests fail.",
-        Shown("overview", "Failed requests by service", _dead_service, asked=True),
+        PanelFault("overview", "Failed requests by service", _dead_service, needs_requests=True),
         *_SHOP,
     ),
     _scenario(
         "services",
         "When a service loses its database the board of services shows that its requests fail.",
-        Shown("services", "Failed requests", _dead_database_of_service, asked=True),
+        PanelFault("services", "Failed requests", _dead_database_of_service, needs_requests=True),
         *_SHOP,
     ),
     _scenario(
         "rabbitmq",
         "When messages pile up the RabbitMQ board shows them beyond the limit of the documented alert.",
-        Shown("rabbitmq", f"Alert {BACKLOG.alert}", BACKLOG.trouble),
+        PanelFault("rabbitmq", f"Alert {BACKLOG.alert}", BACKLOG.trouble),
         "rabbitmq",
     ),
     _scenario(
         "mysql",
         "When a database dies the MySQL board shows which.",
-        Shown("mysql", f"Alert {DEAD_DATABASE.alert}", DEAD_DATABASE.trouble),
+        PanelFault("mysql", f"Alert {DEAD_DATABASE.alert}", DEAD_DATABASE.trouble),
         "mysql",
         "mysql-exporter",
     ),
     _scenario(
         "infrastructure",
-        "When a part of the monitoring dies the infrastructure board shows it, though no alert tells.",
-        Shown("infrastructure", "Targets that answer", _dead_alertmanager),
+        "When a part of the monitoring dies the infrastructure board shows it, although no alert fires.",
+        PanelFault("infrastructure", "Targets that answer", _dead_alertmanager),
         "alertmanager",
     ),
 )

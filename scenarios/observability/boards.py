@@ -1,13 +1,13 @@
-"""Asks Prometheus every question of the documented Grafana boards, as Grafana would."""
+"""Sends every query of the documented Grafana boards to Prometheus, as Grafana would."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
-from scenarios.observability.checks.boards import CONTROL, judge_boards
 from sim import operations as ops
 from sim.boards.asking import choice, questions, values_of
 from sim.boards.grafana import board_documents
@@ -17,6 +17,8 @@ from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.waiting import poll
+
+from .checks.boards import CONTROL, judge_boards
 
 # A rate needs two scrapes after the first request, and those are half a minute apart.
 _DEADLINE_S = 150.0
@@ -32,27 +34,36 @@ def _run(stage: ScenarioContext) -> None:
     panels = {f"{board['title']}: {panel['title']}": (board, panel) for board in documents for panel in board["panels"]}
     stage.record(ops.INTENT, prometheus.name, Outcome.OK, tries=[*panels, CONTROL])
 
-    waiting = dict(panels)
+    waiting = list(panels)
+
+    def without_data(names: Iterable[str]) -> list[str]:
+        return [name for name in names if _empty(prometheus, *panels[name])]
 
     def all_have_data() -> bool:
+        """In one pass over all: a later scrape may have failed, or added a pod that has no rate yet."""
+        nonlocal waiting
         _ask_every_service(stage)
         with suppress(SimError):
-            for name, (board, panel) in panels.items():
-                if name in waiting and not _empty(prometheus, board, panel):
-                    del waiting[name]
+            waiting = without_data(waiting) or without_data(panels)
         return not waiting
 
-    poll(all_have_data, stage.clock, deadline_s=_DEADLINE_S, poll_s=_POLL_S)
-    for name, (board, panel) in panels.items():
-        _record(stage, prometheus, name, board, panel)
+    complete = poll(all_have_data, stage.clock, deadline_s=_DEADLINE_S, poll_s=_POLL_S)
+
+    def last_seen(name: str) -> str:
+        """A complete pass is the evidence: another could meet the next gap."""
+        return "" if complete else _empty(prometheus, *panels[name])
+
+    for name, (_, panel) in panels.items():
+        _record(stage, name, panel, partial(last_seen, name))
     board, panel = next(iter(panels.values()))
-    _record(stage, prometheus, CONTROL, board, _misspelt(panel))
+    misspelt = _misspelt(panel)
+    _record(stage, CONTROL, misspelt, partial(_empty, prometheus, board, misspelt))
 
 
-def _record(stage: ScenarioContext, prometheus: MetricsServer, name: str, board: Panel, panel: Panel) -> None:
+def _record(stage: ScenarioContext, name: str, panel: Panel, empty: Callable[[], str]) -> None:
     unit = panel["fieldConfig"]["defaults"]["unit"]
     expressions = [target["expr"] for target in panel["targets"]]
-    ask(stage, ops.PANEL, name, lambda: _empty(prometheus, board, panel), unit=unit, expressions=expressions)
+    ask(stage, ops.PANEL, name, empty, unit=unit, expressions=expressions)
 
 
 def _misspelt(panel: Panel) -> Panel:

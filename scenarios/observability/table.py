@@ -1,13 +1,20 @@
-"""What section 9 promises to those who run the platform."""
+"""The scenarios of boards, traces, logs and pod metrics (the platform document's section 9), in running order."""
 
 from __future__ import annotations
 
-from scenarios.observability import board_faults, boards, logs, tracing
 from sim.scenario import Scenario
 
+from . import board_faults, boards, logs, pod_state, tracing
+
+_BOARD = {scenario.name.removeprefix("observability/board-"): scenario for scenario in board_faults.SCENARIOS}
+
+# A board scenario first waits until its panel has had no red series for a minute. So each one runs before the faults
+# that would turn its panel red, or late enough for the panel to recover.
 SCENARIOS: tuple[Scenario, ...] = (
     *boards.SCENARIOS,
-    *tracing.SCENARIOS,
+    *(_BOARD[name] for name in ("infrastructure", "mysql", "overview", "rabbitmq")),
     *logs.SCENARIOS,
-    *board_faults.SCENARIOS,
+    _BOARD["services"],
+    *tracing.SCENARIOS,
+    *pod_state.SCENARIOS,
 )

@@ -1,23 +1,10 @@
-"""Sends requests with a trace of their own, and reads back what the store of traces has of them."""
+"""Sends requests with known trace ids, and reads their spans back from the trace store."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from scenarios.observability.checks.tracing import (
-    ANSWERING,
-    SILENT,
-    SOON_S,
-    WholeTrace,
-    judge_broken_context,
-    judge_delay,
-    judge_failure,
-    judge_silent_collector,
-)
-from scenarios.platform.selling import Sale, done, until
-from scenarios.platform.shoppers import address, enrol, new_trace
-from scenarios.platform.shopping_journey import INVOLVED
 from sim import operations as ops
 from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
@@ -26,8 +13,23 @@ from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
-from sim.servers.trace_protocol import Trace, TraceServer
+from sim.servers.trace_protocol import Trace, TraceServer, orphans
 from sim.waiting import poll
+
+from ..platform.selling import Sale, done, until
+from ..platform.shoppers import address, enrol, new_trace
+from ..platform.shopping_journey import INVOLVED
+from .checks.delay import FOUND_WITHIN_S
+from .checks.tracing import (
+    ANSWERING,
+    SILENT,
+    WholeTrace,
+    judge_broken_context,
+    judge_delay,
+    judge_failure,
+    judge_silent_collector,
+)
+from .host_load import measure_host_load
 
 _ARRIVAL_S: Final = 20.0
 _SETTLED_S: Final = 30.0
@@ -54,32 +56,41 @@ def _order(stage: ScenarioContext) -> None:
         path = f"/api/orders/{document['order_id']}"
         until(stage, lambda: bool(done(shopper.ask("GET", path))["settled"]), _SETTLED_S)
     services = {stage.topology.gateway.name, *(stage.topology.services[key].name for key in INVOLVED)}
-    _look(stage, trace_id, caller, lambda trace: services <= set(trace.services))
+
+    def whole(trace: Trace) -> bool:
+        """Each service exports its spans in batches of its own, so a span may arrive before its parent."""
+        return services <= set(trace.services) and all(span.parent_id == caller for span in orphans(trace.spans))
+
+    _record_trace(stage, trace_id, caller, whole)
     sale.withdraw()
 
 
 def _broken_context(stage: ScenarioContext) -> None:
-    """Two requests of one trace. The second names a span that nobody recorded, as after a service that lost its own."""
+    """Two requests of one trace. The second has an unrecorded parent span, as if a service lost the context."""
     trace_id, caller = new_trace(stage)
     _, lost = new_trace(stage)
     for parent in (caller, lost):
         _ping(stage, trace_id, parent)
-    _look(stage, trace_id, caller, lambda trace: {caller, lost} <= {span.parent_id for span in trace.spans}, lost=lost)
+    _record_trace(
+        stage, trace_id, caller, lambda trace: {caller, lost} <= {span.parent_id for span in trace.spans}, lost=lost
+    )
 
 
 def _delay(stage: ScenarioContext) -> None:
-    """The first request is not counted: with it a service begins to export."""
+    """The first request is not counted: it makes each service load its exporter."""
     for number in range(1 + _TIMED):
         trace_id, caller = new_trace(stage)
         _ping(stage, trace_id, caller)
-        _look(stage, trace_id, caller, lambda trace: len(trace.services) > 1, counted=number > 0)
+        _record_trace(
+            stage, trace_id, caller, lambda trace: len(trace.services) > 1, counted=number > 0, limit_s=FOUND_WITHIN_S
+        )
 
 
 def _silent_collector(stage: ScenarioContext) -> None:
     """Windows of requests in pairs, all traced: one while the collector answers, one while it is frozen."""
     _window(stage, "warm-up", 0)
     for pair in range(_PAIRS):
-        # Each goes first in half of the pairs, so that a machine that slows down is held against neither.
+        # Each goes first in half of the pairs, so that a drift in machine speed affects both alike.
         for phase in (ANSWERING, SILENT) if pair % 2 == 0 else (SILENT, ANSWERING):
             if phase == ANSWERING:
                 _window(stage, phase, pair)
@@ -90,7 +101,7 @@ def _silent_collector(stage: ScenarioContext) -> None:
 
 
 def _failure(stage: ScenarioContext) -> None:
-    """Ask a service without its database until it says so; then look for the request's trace and log lines."""
+    """Kill a service's database and send requests until one fails; then look for the request's trace and log lines."""
     service, gateway = stage.topology.services[_FAILING], stage.topology.gateway.name
     database = stage.topology.databases[str(service.database)].deployment
     server, began_s = stage.servers.sql(database), stage.clock.now_s()
@@ -108,7 +119,7 @@ def _failure(stage: ScenarioContext) -> None:
             return
         trace_id, caller, reply = poll(ask, stage.clock, deadline_s=_ARRIVAL_S, satisfied=failed, poll_s=_POLL_S)
     stage.record(ops.CALL, _FAILING, reply.outcome, status=reply.status)
-    _look(
+    _record_trace(
         stage,
         trace_id,
         caller,
@@ -131,7 +142,8 @@ def _window(stage: ScenarioContext, phase: str, pair: int) -> None:
 
 def _ping(stage: ScenarioContext, trace_id: str, parent: str) -> tuple[float, bool]:
     """The lightest request that passes the gateway, the broker and a service."""
-    service = next(iter(stage.topology.services))
+    running = {server.app for server in stage.plan.of_kind("service")}
+    service = next(key for key, documented in stage.topology.services.items() if documented.name in running)
     headers = {"traceparent": f"00-{trace_id}-{parent}-01", "X-Forwarded-For": address(stage)}
     reply = stage.servers.gateway().request("GET", f"/api/{service}/ping", headers=headers)
     return reply.latency_s, reply.status == _ACCEPTED
@@ -142,22 +154,28 @@ def _store(stage: ScenarioContext) -> TraceServer:
     return found
 
 
-def _look(stage: ScenarioContext, trace_id: str, caller: str, whole: Callable[[Trace], bool], **detail: Any) -> None:
-    """Wait until the trace is there as expected, or the deadline; then record what there is."""
-    store, began_s = _store(stage), stage.clock.now_s()
+def _record_trace(
+    stage: ScenarioContext, trace_id: str, caller: str, whole: Callable[[Trace], bool], **detail: Any
+) -> None:
+    """Wait until the trace is complete or the deadline passes, and record the spans that were seen last.
 
-    def arrived() -> bool:
-        found = store.trace(trace_id)
+    It is not read once more: by then it may have grown by a span whose parent is still on its way.
+    """
+    store, began_s, busy_share = _store(stage), stage.clock.now_s(), measure_host_load(stage)
+
+    def arrived(found: Trace | None) -> bool:
         return found is not None and whole(found)
 
     try:
-        complete = until(stage, arrived, _ARRIVAL_S, poll_s=_POLL_S)
+        trace = poll(
+            lambda: store.trace(trace_id), stage.clock, deadline_s=_ARRIVAL_S, satisfied=arrived, poll_s=_POLL_S
+        )
         waited_s = round(stage.clock.now_s() - began_s, 3)
-        trace = store.trace(trace_id)
+        detail["host_busy_share"] = busy_share()
     except SimError as error:
-        stage.record(ops.SPANS, trace_id, Outcome.UNSURE, caller=caller, message=str(error), **detail)
+        stage.record(ops.SPANS, trace_id, Outcome.INDETERMINATE, caller=caller, message=str(error), **detail)
         return
-    spans = _rows(trace) if trace else []
+    complete, spans = arrived(trace), _rows(trace) if trace else []
     stage.record(
         ops.SPANS, trace_id, Outcome.OK, caller=caller, complete=complete, waited_s=waited_s, spans=spans, **detail
     )
@@ -202,7 +220,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="observability/tracing-delay",
-        claim=f"A request's spans are found within {SOON_S:g} s.",
+        claim=f"A request's spans are found within {FOUND_WITHIN_S:g} s.",
         section="9",
         needs=("gateway", "service", "jaeger"),
         run=_delay,
@@ -212,7 +230,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="observability/tracing-silent-collector",
-        claim="A collector that answers nobody slows no request.",
+        claim="A frozen trace collector slows no request.",
         section="9",
         needs=("gateway", "service", "jaeger"),
         run=_silent_collector,

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from scenarios.platform.buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER
-from scenarios.platform.walking import entrance
 from sim.checks.journey import Step
 
+from .buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER
+from .journey_runner import sign_in_steps
+
 AUTH = (
-    *entrance(CUSTOMER, ADMIN),
+    *sign_in_steps(CUSTOMER, ADMIN),
     Step(
         "the account as it is",
         "GET",
@@ -102,7 +103,7 @@ AUTH = (
 )
 
 ADDRESSES = (
-    *entrance(CUSTOMER, OTHER),
+    *sign_in_steps(CUSTOMER, OTHER),
     Step("a stranger keeps none", "GET", "/api/addresses", 401),
     Step(
         "keep an address",

@@ -13,10 +13,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from scenarios.broker_cleanup import PROBE_HEADER
-from scenarios.platform.checks.bad_messages import AFTER, ANSWERED, BEFORE, DEAD, PASSED_OVER, judge_flood
-from scenarios.platform.selling import until
-from scenarios.platform.shoppers import enrol
 from sim import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome, only
@@ -25,18 +21,22 @@ from sim.services.contract.events import EVENT_BY_NAME, EVENTS
 from sim.services.contract.message import DEADLINE, IDENTITY, METHOD, PATH, QUERY, REQUEST
 from sim.services.contract.queues import QueueSpec, dead_letter_queue, requests_queue, service_queues
 from sim.topology.model import Topology
+from sim.waiting import poll
+
+from ..broker_cleanup import PROBE_HEADER
+from .checks.bad_messages import AFTER, ANSWERED, BEFORE, DEAD, IGNORED, judge_flood
+from .selling import until
+from .shoppers import enrol
 
 _MESSAGES = 10_000
 _PUBLISHERS = 16
-_POURED_S = 600.0
+_PUBLISH_DEADLINE_S = 600.0
 _DRAINED_S = 180.0
 _DEAD_LETTERED_S = 30.0
 _ANSWERED_S = 60.0
-_COUNTED_EVERY_S = 2.0
-"""Longer than a service needs to handle one of these messages."""
-_WELL_S = 60.0
-_DEPTH = 20_000
-_HUGE = 60_000
+_SHOP_DEADLINE_S = 60.0
+_JSON_NESTING = 20_000
+_HUGE_BYTES = 60_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class _Message:
     is_request: bool = False
 
 
-def _malice(rng: random.Random, reply_to: str) -> Iterator[_Message]:
+def _malformed_messages(rng: random.Random, reply_to: str) -> Iterator[_Message]:
     """Endless malformed messages: each kind in turn, with new random content."""
     names = [event.name for event in EVENTS]
     while True:
@@ -59,26 +59,28 @@ def _malice(rng: random.Random, reply_to: str) -> Iterator[_Message]:
         yield _Message(rng.randbytes(rng.randrange(400)), {}, {})
         yield _Message(b"", {}, {"type": REQUEST})
         yield _Message(b"{}", {METHOD: rng.getrandbits(30), PATH: ["/", {"a": True}], QUERY: None}, asked)
-        yield _Message(b"{}", {METHOD: "GET", PATH: "/" + "x" * _HUGE}, asked)
-        yield _Message(b"[" * _DEPTH, {METHOD: "POST", PATH: ""}, asked, is_request=True)
-        yield _Message(b'{"a":' * _DEPTH, good, {**asked, "message_id": "sim-replayed"}, is_request=True)
+        yield _Message(b"{}", {METHOD: "GET", PATH: "/" + "x" * _HUGE_BYTES}, asked)
+        yield _Message(b"[" * _JSON_NESTING, {METHOD: "POST", PATH: ""}, asked, is_request=True)
+        yield _Message(b'{"a":' * _JSON_NESTING, good, {**asked, "message_id": "sim-replayed"}, is_request=True)
         yield _Message(rng.randbytes(64), {**good, IDENTITY: rng.randbytes(20).hex()}, asked)
         yield _Message(b"{}", {**good, DEADLINE: "tomorrow"}, asked)
         yield _Message(b"null", {**good, "traceparent": "00-" + "z" * 500}, {**asked, "message_id": "é" * 80})
         yield _Message(rng.randbytes(100), {}, {"type": rng.choice(names), "message_id": number, "app_id": "nobody"})
         yield _Message(b'{"order_id": 7, "lines": {}}', {}, {"type": rng.choice(names), "message_id": number})
-        yield _Message(json.dumps({"x": "y" * _HUGE}).encode(), {}, {"type": "no.such.event", "message_id": number})
+        yield _Message(
+            json.dumps({"x": "y" * _HUGE_BYTES}).encode(), {}, {"type": "no.such.event", "message_id": number}
+        )
 
 
-def _fate(queue: QueueSpec, message: _Message, heard: Mapping[str, frozenset[str]]) -> str:
-    """What the contract requires for this message in this queue. ``heard`` are the events of each queue's owner."""
+def _expected_result(queue: QueueSpec, message: _Message, subscriptions: Mapping[str, frozenset[str]]) -> str:
+    """What the contract requires for this message in this queue. ``subscriptions``: events by deployment."""
     if queue.name == requests_queue(queue.owner):
         return ANSWERED if message.is_request else DEAD
     event = EVENT_BY_NAME.get(message.properties.get("type", ""))
-    return PASSED_OVER if event is not None and event.name not in heard[queue.owner] else DEAD
+    return IGNORED if event is not None and event.name not in subscriptions[queue.owner] else DEAD
 
 
-def _heard(topology: Topology) -> Mapping[str, frozenset[str]]:
+def _subscriptions(topology: Topology) -> Mapping[str, frozenset[str]]:
     """Deployment → the events it subscribes to."""
     return {
         service.name: frozenset(event.name for event in EVENTS if key in event.subscribers)
@@ -86,7 +88,7 @@ def _heard(topology: Topology) -> Mapping[str, frozenset[str]]:
     }
 
 
-def _answers(mark: str) -> str:
+def _reply_queue(mark: str) -> str:
     """The name of the queue for replies."""
     return f"sim.answers-{mark}"
 
@@ -97,46 +99,46 @@ def _run(stage: ScenarioContext, messages: int) -> None:
     queues = service_queues(deployments)
     mark = f"{stage.rng.getrandbits(48):012x}"
     shopper = enrol(stage, stays=True)
-    answers = _answers(mark)
+    answers = _reply_queue(mark)
     stage.servers.broker().declare_queue(answers)
     try:
-        _see_pods(stage, pods, BEFORE)
-        _pour(stage, queues, messages, mark)
-        _see_drained(stage, [queue.name for queue in queues])
-        _see_answers(stage, answers)
+        _record_pods(stage, pods, BEFORE)
+        _publish_all(stage, queues, messages, mark)
+        _record_drained(stage, [queue.name for queue in queues])
+        _record_replies(stage, answers)
     finally:
         stage.servers.broker().delete_queue(answers)
     dead = _take_dead_letters(stage, [dead_letter_queue(d) for d in deployments.values()], mark)
     stage.record(ops.DRAINED, "dead letters", Outcome.OK, messages=0, dead=dead)
     for path in ("/api/auth/me", "/api/products?limit=1", "/api/baskets/current", "/api/orders?limit=1"):
-        answered = until(stage, lambda path=path: shopper.ask("GET", path).accepted, _WELL_S, poll_s=0.25)  # type: ignore[misc]
+        answered = until(stage, lambda path=path: shopper.ask("GET", path).accepted, _SHOP_DEADLINE_S, poll_s=0.25)  # type: ignore[misc]
         stage.record(ops.WELL, path, Outcome.OK if answered else Outcome.FAILED, actor="customer")
-    _see_pods(stage, pods, AFTER)
+    _record_pods(stage, pods, AFTER)
 
 
-def _pour(stage: ScenarioContext, queues: Sequence[QueueSpec], messages: int, mark: str) -> None:
+def _publish_all(stage: ScenarioContext, queues: Sequence[QueueSpec], messages: int, mark: str) -> None:
     """Publish all messages, with several publishers in parallel."""
     shares = [messages // _PUBLISHERS] * _PUBLISHERS
     shares[0] += messages - sum(shares)
     seeds = [stage.rng.getrandbits(32) for _ in shares]
     threads = [
-        threading.Thread(target=_flood, args=(stage, queues, share, seed, mark), daemon=True)
+        threading.Thread(target=_publish_share, args=(stage, queues, share, seed, mark), daemon=True)
         for share, seed in zip(shares, seeds, strict=True)
     ]
     for thread in threads:
         thread.start()
-    until(stage, lambda: not any(thread.is_alive() for thread in threads), _POURED_S, poll_s=0.25)
+    until(stage, lambda: not any(thread.is_alive() for thread in threads), _PUBLISH_DEADLINE_S, poll_s=0.25)
 
 
-def _flood(stage: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed: int, mark: str) -> None:
+def _publish_share(stage: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed: int, mark: str) -> None:
     rng = random.Random(seed)  # noqa: S311 - reproducible, not secret
     publisher = stage.servers.broker().publisher(seed)
-    malice, heard = _malice(rng, _answers(mark)), _heard(stage.topology)
+    malformed, subscriptions = _malformed_messages(rng, _reply_queue(mark)), _subscriptions(stage.topology)
     outcomes = dict.fromkeys(Outcome, 0)
-    fates = dict.fromkeys((DEAD, ANSWERED, PASSED_OVER), 0)
+    expected = dict.fromkeys((DEAD, ANSWERED, IGNORED), 0)
     try:
         for _ in range(count):
-            message, queue = next(malice), rng.choice(queues)
+            message, queue = next(malformed), rng.choice(queues)
             sent = publisher.publish(
                 "",
                 queue.name,
@@ -147,14 +149,14 @@ def _flood(stage: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed
             )
             outcomes[sent.outcome] += 1
             # Only confirmed messages have an expected result; unconfirmed ones may not have arrived.
-            fates[_fate(queue, message, heard)] += sent.outcome is Outcome.OK
+            expected[_expected_result(queue, message, subscriptions)] += sent.outcome is Outcome.OK
     finally:
         publisher.close()
         counts = {outcome.value.lower(): number for outcome, number in outcomes.items()}
-        stage.record(ops.FLOOD, "queues", Outcome.OK, actor="publisher", **counts, **fates)
+        stage.record(ops.FLOOD, "queues", Outcome.OK, actor="publisher", **counts, **expected)
 
 
-def _see_drained(stage: ScenarioContext, queues: list[str]) -> None:
+def _record_drained(stage: ScenarioContext, queues: list[str]) -> None:
     """Wait until every queue is empty, as reported by its leader, or until the deadline."""
     broker = stage.servers.broker()
     ends_s = stage.clock.now_s() + _DRAINED_S
@@ -170,7 +172,7 @@ def _see_drained(stage: ScenarioContext, queues: list[str]) -> None:
 
         until(stage, empty, max(0.0, ends_s - stage.clock.now_s()), poll_s=0.5)
         if isinstance(seen[0], SimError):
-            stage.record(ops.DRAINED, name, Outcome.UNSURE, message=str(seen[0]))
+            stage.record(ops.DRAINED, name, Outcome.INDETERMINATE, message=str(seen[0]))
         else:
             stage.record(ops.DRAINED, name, Outcome.OK, messages=seen[0])
 
@@ -181,39 +183,45 @@ def _take_dead_letters(stage: ScenarioContext, queues: Sequence[str], mark: str)
     Messages on their way from one queue to the other are counted in neither.
     """
     broker = stage.servers.broker()
-    owed = sum(int(o.detail.get(DEAD, 0)) for o in only(stage.history.of(stage.scenario), ops.FLOOD))
+    expected_dead = _expected_count(stage, DEAD)
     taken = [0]
 
     def complete() -> bool:
         taken[0] += sum(broker.take_marked(queue, PROBE_HEADER, mark) for queue in queues)
-        return taken[0] >= owed
+        return taken[0] >= expected_dead
 
     until(stage, complete, _DEAD_LETTERED_S, poll_s=0.5)
     return taken[0]
 
 
-def _see_answers(stage: ScenarioContext, answers: str) -> None:
-    """Record the number of replies once it no longer grows."""
-    seen = [-1, -2]
-
-    def complete() -> bool:
-        seen[:] = [stage.servers.broker().waiting(answers), seen[0]]
-        return seen[0] == seen[1]
-
+def _record_replies(stage: ScenarioContext, answers: str) -> None:
+    """Record the number of replies once all expected ones have arrived or the deadline passes."""
+    expected = _expected_count(stage, ANSWERED)
     try:
-        until(stage, complete, _ANSWERED_S, poll_s=_COUNTED_EVERY_S)
+        replies = poll(
+            lambda: stage.servers.broker().waiting(answers),
+            stage.clock,
+            deadline_s=_ANSWERED_S,
+            satisfied=lambda count: count >= expected,
+            poll_s=0.5,
+        )
     except SimError as error:
-        stage.record(ops.REPLIES, answers, Outcome.UNSURE, message=str(error))
+        stage.record(ops.REPLIES, answers, Outcome.INDETERMINATE, message=str(error))
     else:
-        stage.record(ops.REPLIES, answers, Outcome.OK, replies=seen[0])
+        stage.record(ops.REPLIES, answers, Outcome.OK, replies=replies)
 
 
-def _see_pods(stage: ScenarioContext, pods: list[str], phase: str) -> None:
+def _expected_count(stage: ScenarioContext, result: str) -> int:
+    """How many of the published messages must have that result."""
+    return sum(int(o.detail.get(result, 0)) for o in only(stage.history.of(stage.scenario), ops.FLOOD))
+
+
+def _record_pods(stage: ScenarioContext, pods: list[str], phase: str) -> None:
     for pod in pods:
         try:
             state = stage.control.state(pod)
         except SimError as error:
-            stage.record(ops.POD, pod, Outcome.UNSURE, phase=phase, message=str(error))
+            stage.record(ops.POD, pod, Outcome.INDETERMINATE, phase=phase, message=str(error))
             continue
         stage.record(
             ops.POD,
@@ -229,7 +237,8 @@ def _see_pods(stage: ScenarioContext, pods: list[str], phase: str) -> None:
 def bad_messages(messages: int = _MESSAGES) -> Scenario:
     return Scenario(
         name="platform/bad-messages",
-        claim=f"{messages:,} malformed messages are answered or set aside, nobody is restarted, and the shop goes on.",
+        claim=f"{messages:,} malformed messages are answered or dead-lettered, no pod restarts, and the shop "
+        "keeps working.",
         section="6",
         needs=("gateway", "service", "rabbitmq"),
         all_services=True,

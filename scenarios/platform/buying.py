@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from scenarios.platform.selling import Sale
-from scenarios.platform.shoppers import Shopper
 from sim.errors import SimError
 from sim.history import Outcome
+
+from .selling import Sale
+from .shoppers import Shopper
 
 
 @dataclass(slots=True)
@@ -55,6 +56,6 @@ def _buy(sale: Sale, crowd: Crowd, shopper: Shopper, address_id: str, number: in
         reply = sale.check_out(shopper, address_id, f"{sale.sku}-{number}-{turn}")
         if reply.accepted:
             crowd.accepted += 1
-        elif reply.outcome is Outcome.UNSURE:
+        elif reply.outcome is Outcome.INDETERMINATE:
             sale.stage.clock.sleep_s(0.1)
         sale.stage.clock.sleep_s(crowd.pause_s)

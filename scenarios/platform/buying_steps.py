@@ -10,7 +10,7 @@ SAGA_S = 20.0
 """The time an event's effects may take on a machine that runs fourteen services on two cores."""
 
 
-def goods(quantity: int = 10) -> tuple[Step, ...]:
+def product_steps(quantity: int = 10) -> tuple[Step, ...]:
     """The administrator creates a category and a product, and adds ``quantity`` items to its stock."""
     return (
         Step(
@@ -57,7 +57,7 @@ def fill_basket(quantity: int = 2) -> Step:
     )
 
 
-def keep_address(country: str = "FR") -> Step:
+def save_address(country: str = "FR") -> Step:
     where = {
         "FR": {"line1": "12 rue de la Paix", "postal_code": "75002", "city": "Paris"},
         "AQ": {"line1": "Concordia Station", "city": "Dome C"},

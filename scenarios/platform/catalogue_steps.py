@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import base64
 
-from scenarios.platform.buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, goods
-from scenarios.platform.walking import entrance
 from sim.checks.journey import ANY, Step
+
+from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps
+from .journey_runner import sign_in_steps
 
 _PIXEL = base64.b64encode(
     bytes.fromhex(
@@ -16,8 +17,8 @@ _PIXEL = base64.b64encode(
 ).decode()
 
 PRODUCTS = (
-    *entrance(CUSTOMER, ADMIN),
-    *goods(),
+    *sign_in_steps(CUSTOMER, ADMIN),
+    *product_steps(),
     Step(
         "the category again",
         "POST",
@@ -51,14 +52,7 @@ PRODUCTS = (
         ADMIN,
         body={"change": -11, "reason": "lost"},
     ),
-    Step(
-        "a price below nothing",
-        "PATCH",
-        "/api/products/{sku}",
-        422,
-        ADMIN,
-        body={"unit_price_cents": -1},
-    ),
+    Step("a price below nothing", "PATCH", "/api/products/{sku}", 422, ADMIN, body={"unit_price_cents": -1}),
     Step("anybody sees it", "GET", "/api/products/{sku}", 200, shows={"available": 10, "unit_price_cents": 1250}),
     Step("anybody finds it", "GET", "/api/products?q={mark}", 200, shows={"items.0.sku": "{sku}"}, within_s=5.0),
     Step(
@@ -103,19 +97,12 @@ PRODUCTS = (
 )
 
 BASKETS = (
-    *entrance(CUSTOMER, ADMIN),
-    *goods(),
+    *sign_in_steps(CUSTOMER, ADMIN),
+    *product_steps(),
     Step("a stranger has no basket", "GET", "/api/baskets/current", 401),
     Step("a new basket is empty", "GET", "/api/baskets/current", 200, CUSTOMER, shows={"lines": [], "total_cents": 0}),
     fill_basket(3),
-    Step(
-        "more than there are",
-        "PUT",
-        "/api/baskets/current/items/{sku}",
-        409,
-        CUSTOMER,
-        body={"quantity": 11},
-    ),
+    Step("more than there are", "PUT", "/api/baskets/current/items/{sku}", 409, CUSTOMER, body={"quantity": 11}),
     Step("none of it", "PUT", "/api/baskets/current/items/{sku}", 422, CUSTOMER, body={"quantity": 0}),
     Step(
         "of a product that does not exist",

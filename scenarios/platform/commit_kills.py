@@ -4,22 +4,23 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.platform.buying import Crowd, buying
-from scenarios.platform.checks.commit_kills import judge_commit_kills
-from scenarios.platform.selling import Sale, until
-from scenarios.platform.shoppers import enrol
 from sim import operations as ops
 from sim.errors import SimError
 from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
+from .buying import Crowd, buying
+from .checks.commit_kills import judge_commit_kills
+from .selling import Sale, until
+from .shoppers import enrol
+
 _POINTS = 20
 _MOST_KILLS = 80
 _SHOPPERS = 8
 _STOCK = 20_000
 _FOR_EACH_KILL_S = 20.0
-_LATEST_S = 0.04
+_LONGEST_DELAY_S = 0.04
 _SETTLED_S = 90.0
 _ORDERS = "orders"
 _OUTBOX = "outbox"
@@ -31,12 +32,12 @@ def _run(stage: ScenarioContext, points: int) -> None:
         shoppers = list(pool.map(lambda _: enrol(stage), range(_SHOPPERS)))
     addresses = [sale.equip(shopper) for shopper in shoppers]
     with buying(sale, list(zip(shoppers, addresses, strict=True))) as crowd:
-        _kill_again_and_again(stage, crowd, points)
+        _kill_repeatedly(stage, crowd, points)
     sale.see_ledger(shoppers, _SETTLED_S)
     sale.withdraw()
 
 
-def _kill_again_and_again(stage: ScenarioContext, crowd: Crowd, points: int) -> None:
+def _kill_repeatedly(stage: ScenarioContext, crowd: Crowd, points: int) -> None:
     """Kill the service after a random number of orders and a random delay; count unpublished events each time."""
     service = stage.topology.services[_ORDERS]
     database = stage.topology.databases[str(service.database)]
@@ -47,20 +48,20 @@ def _kill_again_and_again(stage: ScenarioContext, crowd: Crowd, points: int) -> 
             return
         wanted = crowd.accepted + stage.rng.randint(1, 6)
         until(stage, lambda wanted=wanted: crowd.accepted >= wanted, _FOR_EACH_KILL_S, poll_s=0.001)  # type: ignore[misc]
-        stage.clock.sleep_s(stage.rng.uniform(0.0, _LATEST_S))
+        stage.clock.sleep_s(stage.rng.uniform(0.0, _LONGEST_DELAY_S))
         endpoint = stage.servers.service(pod)
         with Kill(pod, ready=lambda endpoint=endpoint: endpoint.health("ready").accepted).inject(stage) as killed:  # type: ignore[misc]
-            left = _left_behind(stage, database.deployment, database.schema_name) if killed else None
+            left = _unpublished_events(stage, database.deployment, database.schema_name) if killed else None
         if left is None:
             stage.record(
-                ops.KILL, pod, Outcome.UNSURE, actor="fault", number=number, message="what it left was not seen"
+                ops.KILL, pod, Outcome.INDETERMINATE, actor="fault", number=number, message="what it left was not seen"
             )
             continue
         between += left > 0
         stage.record(ops.KILL, pod, Outcome.OK, actor="fault", number=number, left=left, accepted=crowd.accepted)
 
 
-def _left_behind(stage: ScenarioContext, database: str, schema: str) -> int | None:
+def _unpublished_events(stage: ScenarioContext, database: str, schema: str) -> int | None:
     """The number of committed but unpublished events in the database."""
     try:
         return stage.servers.sql(database).count(schema, _OUTBOX)
@@ -71,7 +72,8 @@ def _left_behind(stage: ScenarioContext, database: str, schema: str) -> int | No
 def orders_killed_at_commit(points: int = _POINTS) -> Scenario:
     return Scenario(
         name="platform/orders-killed-at-commit",
-        claim="Whenever the orders service dies, every order it accepted has exactly one delivery and one sale.",
+        claim="Whenever the orders service is killed, every order that it accepted has exactly one delivery "
+        "and one stock movement.",
         section="6",
         needs=("gateway", "service", "mysql"),
         all_services=True,

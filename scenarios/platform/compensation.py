@@ -2,28 +2,21 @@
 
 from __future__ import annotations
 
-from scenarios.platform.buying_steps import (
-    ADMIN,
-    CUSTOMER,
-    SAGA_S,
-    WITHDRAW,
-    fill_basket,
-    goods,
-    keep_address,
-)
-from scenarios.platform.journeys import begun
-from scenarios.platform.walking import entrance
 from sim.checks.journey import ANY, AtMost, Step, SumsTo, judge_journey
 from sim.scenario import Scenario, ScenarioContext
+
+from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps, save_address
+from .journey_runner import sign_in_steps
+from .journeys import start_journey
 
 _UNSERVED = "AQ"
 _SECOND_LOOK_S = 3.0
 
 _STOCK_BACK = {"on_hand": 10, "reserved": 0, "movements.*.quantity": SumsTo(10), "movements.#": AtMost(3)}
 STEPS = (
-    *entrance(CUSTOMER, ADMIN),
-    *goods(),
-    keep_address(_UNSERVED),
+    *sign_in_steps(CUSTOMER, ADMIN),
+    *product_steps(),
+    save_address(_UNSERVED),
     fill_basket(),
     Step(
         "check out",
@@ -44,15 +37,7 @@ STEPS = (
         shows={"state": "cancelled", "cancel_reason": ANY},
         within_s=SAGA_S,
     ),
-    Step(
-        "the stock is back",
-        "GET",
-        "/api/products/{sku}/stock",
-        200,
-        ADMIN,
-        shows=_STOCK_BACK,
-        within_s=SAGA_S,
-    ),
+    Step("the stock is back", "GET", "/api/products/{sku}/stock", 200, ADMIN, shows=_STOCK_BACK, within_s=SAGA_S),
     Step(
         "the delivery was refused",
         "GET",
@@ -79,7 +64,7 @@ LATER = (
 
 
 def _run(stage: ScenarioContext) -> None:
-    runner = begun(stage)
+    runner = start_journey(stage)
     runner.run(STEPS)
     # If something were done twice, it would happen shortly afterwards.
     stage.clock.sleep_s(_SECOND_LOOK_S)
@@ -88,12 +73,13 @@ def _run(stage: ScenarioContext) -> None:
 
 SCENARIO = Scenario(
     name="platform/compensation",
-    claim="An order to where no carrier goes is cancelled: its stock comes back once, and its customer is told once.",
+    claim="An order to a country without a carrier is cancelled: its stock is returned once, and its customer "
+    "is notified once.",
     section="3",
     needs=("gateway", "service"),
     all_services=True,
     needs_reset_after=True,
     run=_run,
-    judge=judge_journey((*STEPS, *LATER), "the order was undone, once"),
+    judge=judge_journey((*STEPS, *LATER), "the order was compensated exactly once"),
     source="Saga with compensating transactions (Garcia-Molina and Salem, 1987)",
 )

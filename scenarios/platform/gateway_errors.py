@@ -8,11 +8,6 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from scenarios.forged_tokens import forgeries
-from scenarios.platform.buying_steps import ADMIN, CUSTOMER, WITHDRAW, goods
-from scenarios.platform.checks.gateway_errors import Refusals
-from scenarios.platform.journeys import begun
-from scenarios.platform.walking import JourneyRunner, entrance
 from sim import operations as ops
 from sim.checks.journey import Step, judge_journey
 from sim.faults.pause import Pause
@@ -20,16 +15,22 @@ from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 
+from ..forged_tokens import forgeries
+from .buying_steps import ADMIN, CUSTOMER, WITHDRAW, product_steps
+from .checks.gateway_errors import Refusals
+from .journey_runner import JourneyRunner, sign_in_steps
+from .journeys import start_journey
+
 _BURST = 400
 _AT_ONCE = 16
-_DARK_ASKS = 8
-_DARK_TIMEOUT_S = 20.0
+_REQUESTS_WHILE_PAUSED = 8
+_PAUSED_TIMEOUT_S = 20.0
 _BACK_S = 40.0
 _SQL = "'; DROP TABLE users; -- \" OR 1=1 #"
 _MEGABYTE = 1_000_000
 
-OPEN = (
-    *entrance(CUSTOMER, ADMIN),
+BAD_REQUESTS = (
+    *sign_in_steps(CUSTOMER, ADMIN),
     Step("nothing there", "GET", "/api/nothing", 404),
     Step("nothing below a service either", "GET", "/api/products/a/b/c", 404),
     Step("what services ask each other is not published", "GET", "/api/auth/revocations", 404, CUSTOMER),
@@ -55,7 +56,7 @@ TOKENS = (
     Step("the true one opens all the same", "GET", "/api/auth/me", 200, CUSTOMER),
 )
 SQL = (
-    *goods(),
+    *product_steps(),
     Step("SQL in a search", "GET", "/api/products?q={sql_quoted}", 200, shows={"items.#": 0}),
     Step("SQL in a path", "GET", "/api/orders/{sql_quoted}", 404, CUSTOMER),
     Step("SQL in a password", "POST", "/api/auth/login", 401, body={"email": "{customer_email}", "password": _SQL}),
@@ -66,14 +67,14 @@ SQL = (
     Step("nothing was dropped", "GET", "/api/auth/me", 200, CUSTOMER, shows={"email": "{customer_email}"}),
     WITHDRAW,
 )  # fmt: skip
-STEPS = (*OPEN, *TOKENS, *SQL)
+STEPS = (*BAD_REQUESTS, *TOKENS, *SQL)
 _QUOTED_SQL = "%27%3B%20DROP%20TABLE%20orders%3B%20--%20"
 
 
 def _run(stage: ScenarioContext) -> None:
-    runner = begun(stage)
+    runner = start_journey(stage)
     runner.name(sql_quoted=_QUOTED_SQL)
-    runner.run(OPEN)
+    runner.run(BAD_REQUESTS)
     if "customer_token" in runner.memory:
         runner.memory |= forgeries(stage, str(runner.memory["customer_token"]))
     runner.run(TOKENS)
@@ -94,7 +95,7 @@ def _burst(stage: ScenarioContext) -> None:
         for _ in range(_BURST // _AT_ONCE):
             _record(stage, ops.BURST, gateway.request("GET", "/api/auth/me", headers={"X-Forwarded-For": address}))
 
-    _together([ask] * _AT_ONCE)
+    _run_in_parallel([ask] * _AT_ONCE)
 
 
 def _paused_service(stage: ScenarioContext, runner: JourneyRunner) -> None:
@@ -106,13 +107,13 @@ def _paused_service(stage: ScenarioContext, runner: JourneyRunner) -> None:
     gateway = stage.servers.gateway()
 
     def ask() -> None:
-        _record(stage, ops.DARK, gateway.request("GET", "/api/questions?limit=1", timeout_s=_DARK_TIMEOUT_S))
+        _record(stage, ops.DARK, gateway.request("GET", "/api/questions?limit=1", timeout_s=_PAUSED_TIMEOUT_S))
 
     if len(pods) != 1:
         return  # with several replicas, pausing one does not make the service unavailable
     with Pause(pods[0]).inject(stage) as paused:
         if paused:
-            _together([ask] * _DARK_ASKS)
+            _run_in_parallel([ask] * _REQUESTS_WHILE_PAUSED)
             for _ in range(3):
                 ask()
     runner.run([BACK])
@@ -125,7 +126,7 @@ def _record(stage: ScenarioContext, op: str, reply: HttpReply) -> None:
     stage.record(
         op,
         stage.servers.gateway().name,
-        reply.outcome if reply.answered else Outcome.UNSURE,
+        reply.outcome if reply.answered else Outcome.INDETERMINATE,
         actor="stranger",
         status=reply.status,
         content_type=reply.content_type,
@@ -135,7 +136,7 @@ def _record(stage: ScenarioContext, op: str, reply: HttpReply) -> None:
     )
 
 
-def _together(work: list[Any]) -> None:
+def _run_in_parallel(work: list[Any]) -> None:
     threads = [threading.Thread(target=one, daemon=True) for one in work]
     for thread in threads:
         thread.start()
@@ -145,12 +146,12 @@ def _together(work: list[Any]) -> None:
 
 SCENARIO = Scenario(
     name="platform/gateway-errors",
-    claim="The gateway refuses with the status that belongs to the reason, as a problem document, whatever is sent.",
+    claim="The gateway refuses each kind of bad request with the right status and a problem document (RFC 9457).",
     section="3",
     needs=("gateway", "service"),
     all_services=True,
     run=_run,
-    judge=Refusals(judge_journey((*STEPS, BACK), "each refused as it must be")),
+    judge=Refusals(judge_journey((*STEPS, BACK), "each request got the expected status")),
     source="RFC 9110, RFC 9457, RFC 6585, RFC 8725",
     parameters={"burst": float(_BURST), "steps": float(len(STEPS) + 1)},
 )

@@ -6,21 +6,29 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from scenarios.broker_cleanup import PROBE_HEADER
-from scenarios.platform import account_steps, catalogue_steps, order_steps, support_steps
-from scenarios.platform.buying_steps import ADMIN, CUSTOMER, OTHER
-from scenarios.platform.walking import JourneyRunner
 from sim.checks.journey import Step, judge_journey
 from sim.plan.model import ServerKind
 from sim.requirements import services
 from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.queues import dead_letter_queue
 
+from ..broker_cleanup import PROBE_HEADER
+from . import (
+    account_steps,
+    catalogue_steps,
+    dead_letter_steps,
+    newsletter_steps,
+    order_steps,
+    support_steps,
+)
+from .buying_steps import ADMIN, CUSTOMER, OTHER
+from .journey_runner import JourneyRunner
+
 _TOKEN = re.compile(r"(?<![\w-])[\w-]{43}(?![\w-])")
 _ACTORS = (CUSTOMER, OTHER, ADMIN)
 
 
-def begun(stage: ScenarioContext) -> JourneyRunner:
+def start_journey(stage: ScenarioContext) -> JourneyRunner:
     """A new journey with its actors and with names that are unique to this run."""
     runner = JourneyRunner(stage)
     runner.create_logins(*_ACTORS)
@@ -35,13 +43,13 @@ def asked_services(steps: Iterable[Step]) -> Iterator[str]:
 
 
 def _auth(stage: ScenarioContext) -> None:
-    runner = begun(stage)
+    runner = start_journey(stage)
     runner.name(given_roles=["administrator", "customer"])
     runner.run(account_steps.AUTH)
 
 
 def _sav(stage: ScenarioContext) -> None:
-    runner = begun(stage)
+    runner = start_journey(stage)
     runner.run(support_steps.SAV)
     if "download_url" in runner.memory:
         runner.memory["bare_url"] = str(runner.memory["download_url"]).partition("?")[0]
@@ -49,17 +57,17 @@ def _sav(stage: ScenarioContext) -> None:
 
 
 def _newsletters(stage: ScenarioContext) -> None:
-    runner = begun(stage)
-    runner.run(support_steps.NEWSLETTERS)
+    runner = start_journey(stage)
+    runner.run(newsletter_steps.NEWSLETTERS)
     token = _TOKEN.search(str(runner.memory.get("mail", "")))
     if token is not None:
         runner.memory["token"] = token[0]
-    runner.run(support_steps.NEWSLETTERS_CONFIRMED)
+    runner.run(newsletter_steps.NEWSLETTERS_CONFIRMED)
 
 
 def _messages_broker(stage: ScenarioContext) -> None:
-    runner = begun(stage)
-    runner.run(support_steps.MESSAGES_BROKER)
+    runner = start_journey(stage)
+    runner.run(dead_letter_steps.MESSAGES_BROKER)
     broker, mark = stage.servers.broker(), str(runner.memory["mark"])
     deployment = stage.topology.services["messages-broker"].name
     publisher = broker.publisher(stage.rng.getrandbits(32))
@@ -70,7 +78,7 @@ def _messages_broker(stage: ScenarioContext) -> None:
     finally:
         publisher.close()
     try:
-        runner.run(support_steps.MESSAGES_BROKER_DEAD)
+        runner.run(dead_letter_steps.MESSAGES_BROKER_DEAD)
     finally:
         broker.take_marked(dead_letter_queue(deployment), PROBE_HEADER, mark)
 
@@ -93,7 +101,7 @@ def _journey(
         needs=("gateway", "service", *needs),
         all_services=True,
         needs_reset_after=orders,
-        run=run or (lambda stage: begun(stage).run(steps)),
+        run=run or (lambda stage: start_journey(stage).run(steps)),
         judge=judge_journey(steps, claim, unnamed),
         requires=services(*dict.fromkeys(("auth", *asked_services(steps), *also))),
     )
@@ -102,52 +110,50 @@ def _journey(
 SCENARIOS = (
     _journey(
         "auth",
-        "People register, sign in, refresh and sign out; roles permit, and a used or ended token opens nothing.",
+        "Users register, sign in, refresh tokens and sign out; roles grant access, and a reused or revoked "
+        "token is refused.",
         *account_steps.AUTH,
         run=_auth,
         unnamed={"given_roles": ["customer", "support"]},
     ),
     _journey(
         "products",
-        "Anybody browses and searches the catalogue; staff alone change it, its stock and its images.",
+        "Anyone can browse and search the catalogue; only staff can change products, stock and images.",
         *catalogue_steps.PRODUCTS,
         needs=("object-store",),
     ),
     _journey(
         "baskets",
-        "A customer's basket holds what is for sale, at today's price.",
+        "A customer's basket holds only products that are for sale, at their current price.",
         *catalogue_steps.BASKETS,
     ),
     _journey(
         "orders",
-        "A basket becomes one order, seen by its customer alone, which can be cancelled with all its effects.",
+        "Checkout turns a basket into one order, hidden from other customers; cancelling it reverses its effects.",
         *order_steps.ORDERS,
         orders=True,
     ),
     _journey(
         "deliveries",
-        "An order's parcel is followed by its customer, and by its code without names.",
+        "A customer can follow their order's delivery; its tracking code shows the state without personal data.",
         *order_steps.DELIVERIES,
         orders=True,
     ),
     _journey(
         "addresses",
-        "A customer's addresses are validated, normalised and nobody else's.",
+        "A customer's addresses are validated, normalised and hidden from other customers.",
         *account_steps.ADDRESSES,
     ),
     _journey(
-        "websites",
-        "Staff configure several sites, each with its hosts; anybody reads them.",
-        *support_steps.WEBSITES,
+        "websites", "Staff configure several sites, each with its hosts; anyone can read them.", *support_steps.WEBSITES
     ),
     _journey(
-        "payments",
-        "Payments are planned: whoever may ask is told so (501).",
-        *support_steps.PAYMENTS,
+        "payments", "Payments are planned but not implemented: authorised requests get 501.", *support_steps.PAYMENTS
     ),
     _journey(
         "sav",
-        "Tickets carry messages and attachments, which travel by signed URL to a bucket closed to all others.",
+        "Support tickets have messages and attachments; attachments are transferred by pre-signed URL to a "
+        "private bucket.",
         *support_steps.SAV,
         *support_steps.SAV_CLOSED,
         run=_sav,
@@ -155,26 +161,27 @@ SCENARIOS = (
     ),
     _journey(
         "contacts",
-        "A stranger's form reaches staff, becomes a ticket when it asks for support, and is answered by mail.",
+        "An anonymous contact form reaches staff, becomes a ticket if it asks for support, and is acknowledged "
+        "by e-mail.",
         *support_steps.CONTACTS,
     ),
     _journey(
         "newsletters",
-        "Nobody is subscribed who did not confirm by the mail sent to them.",
-        *support_steps.NEWSLETTERS,
-        *support_steps.NEWSLETTERS_CONFIRMED,
+        "A newsletter subscription becomes active only once it is confirmed with the token sent by e-mail.",
+        *newsletter_steps.NEWSLETTERS,
+        *newsletter_steps.NEWSLETTERS_CONFIRMED,
         run=_newsletters,
     ),
     _journey(
         "questions",
-        "Anybody searches the questions, customers vote once, staff write them.",
+        "Anyone can search the questions, each customer has one vote, and only staff can write them.",
         *support_steps.QUESTIONS,
     ),
     _journey(
         "messages-broker",
-        "Coordinators see dead letters, and send them once more.",
-        *support_steps.MESSAGES_BROKER,
-        *support_steps.MESSAGES_BROKER_DEAD,
+        "Staff can inspect dead letters and requeue them.",
+        *dead_letter_steps.MESSAGES_BROKER,
+        *dead_letter_steps.MESSAGES_BROKER_DEAD,
         run=_messages_broker,
         needs=("rabbitmq",),
     ),

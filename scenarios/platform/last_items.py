@@ -5,10 +5,11 @@ from __future__ import annotations
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from scenarios.platform.selling import Sale
-from scenarios.platform.shoppers import Shopper, enrol
 from sim.checks.sales import judge_last_items
 from sim.scenario import Scenario, ScenarioContext
+
+from .selling import Sale
+from .shoppers import Shopper, enrol
 
 _SHOPPERS, _ITEMS = 100, 10
 _ENROLLING = 4
@@ -40,7 +41,8 @@ def _run(stage: ScenarioContext, shoppers: int, items: int) -> None:
 def last_items(shoppers: int = _SHOPPERS, items: int = _ITEMS) -> Scenario:
     return Scenario(
         name="platform/last-items",
-        claim=f"When {shoppers} people check out the last {items} at once, exactly {items} are sold and delivered.",
+        claim=f"When {shoppers} customers check out the last {items} items at once, exactly {items} are sold "
+        "and delivered.",
         section="3",
         needs=("gateway", "service"),
         all_services=True,

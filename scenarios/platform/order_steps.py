@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from scenarios.platform.buying_steps import (
+from sim.checks.journey import ANY, Step
+
+from .buying_steps import (
     ADMIN,
     CHECKOUT,
     CONFIRMED,
@@ -12,23 +14,17 @@ from scenarios.platform.buying_steps import (
     SAGA_S,
     WITHDRAW,
     fill_basket,
-    goods,
-    keep_address,
+    product_steps,
+    save_address,
 )
-from scenarios.platform.walking import entrance
-from sim.checks.journey import ANY, Step
+from .journey_runner import sign_in_steps
 
 ORDERS = (
-    *entrance(CUSTOMER, OTHER, ADMIN),
-    *goods(),
-    keep_address(),
+    *sign_in_steps(CUSTOMER, OTHER, ADMIN),
+    *product_steps(),
+    save_address(),
     Step(
-        "check out an empty basket",
-        "POST",
-        "/api/orders/checkout",
-        409,
-        CUSTOMER,
-        body={"address_id": "{address_id}"},
+        "check out an empty basket", "POST", "/api/orders/checkout", 409, CUSTOMER, body={"address_id": "{address_id}"}
     ),
     fill_basket(),
     Step(
@@ -52,14 +48,7 @@ ORDERS = (
     Step(
         "a customer may not move it", "POST", "/api/orders/{order_id}/state", 403, CUSTOMER, body={"state": "shipped"}
     ),
-    Step(
-        "staff may not close it yet",
-        "POST",
-        "/api/orders/{order_id}/state",
-        409,
-        ADMIN,
-        body={"state": "closed"},
-    ),
+    Step("staff may not close it yet", "POST", "/api/orders/{order_id}/state", 409, ADMIN, body={"state": "closed"}),
     Step(
         "the stock is sold",
         "GET",
@@ -92,9 +81,9 @@ ORDERS = (
 )
 
 DELIVERIES = (
-    *entrance(CUSTOMER, OTHER, ADMIN),
-    *goods(),
-    keep_address(),
+    *sign_in_steps(CUSTOMER, OTHER, ADMIN),
+    *product_steps(),
+    save_address(),
     fill_basket(),
     CHECKOUT,
     CONFIRMED,
@@ -141,22 +130,9 @@ DELIVERIES = (
         ADMIN,
         body={"state": "shipped"},
     ),
+    Step("to nowhere known", "POST", "/api/deliveries/{delivery_id}/events", 422, ADMIN, body={"state": "vanished"}),
     Step(
-        "to nowhere known",
-        "POST",
-        "/api/deliveries/{delivery_id}/events",
-        422,
-        ADMIN,
-        body={"state": "vanished"},
-    ),
-    Step(
-        "the order knows",
-        "GET",
-        "/api/orders/{order_id}",
-        200,
-        CUSTOMER,
-        shows={"state": "shipped"},
-        within_s=SAGA_S,
+        "the order knows", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "shipped"}, within_s=SAGA_S
     ),
     WITHDRAW,
 )

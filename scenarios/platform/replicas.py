@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from scenarios.platform.checks.replicas import judge_replicas
-from scenarios.platform.shoppers import address
 from sim import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
+
+from .checks.replicas import judge_replicas
+from .shoppers import address
 
 _FOR_EACH_REPLICA = 20
 
@@ -25,7 +26,7 @@ def _run(stage: ScenarioContext) -> None:
             stage.record(
                 ops.SHARE,
                 service.name,
-                Outcome.OK if reply.accepted else Outcome.UNSURE,
+                Outcome.OK if reply.accepted else Outcome.INDETERMINATE,
                 actor="stranger",
                 pod=said.get("pod", ""),
                 status=reply.status,

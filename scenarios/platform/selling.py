@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from scenarios.platform.shoppers import Shopper, administrator, sign_in
 from sim import operations as ops
 from sim.checks.sales import AFTER, BEFORE
 from sim.errors import Refused, Unreachable
@@ -14,6 +13,8 @@ from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.waiting import poll
+
+from .shoppers import Shopper, administrator, sign_in
 
 _POLL_S = 0.25
 _PAGE = 100
@@ -59,7 +60,7 @@ class Sale:
         self.stage.record(
             ops.CHECKOUT,
             shopper.gateway.name,
-            reply.outcome if reply.answered else Outcome.UNSURE,
+            reply.outcome if reply.answered else Outcome.INDETERMINATE,
             actor=shopper.user_id,
             call=call,
             status=reply.status,
@@ -69,6 +70,9 @@ class Sale:
         )
         return reply
 
+    def on_hand(self) -> int:
+        return int(done(self.staff.ask("GET", f"/api/products/{self.sku}/stock?limit=1"))["on_hand"])
+
     def see_stock(self, phase: str) -> None:
         """Record the available and reserved stock, with all movements."""
         movements: list[Mapping[str, Any]] = []
@@ -76,7 +80,7 @@ class Sale:
         after: str | None = ""
         while after is not None:
             path = f"/api/products/{self.sku}/stock?limit={_PAGE}" + (f"&after={after}" if after else "")
-            card = done(self._patiently(self.staff, path))
+            card = done(self._get_with_retries(self.staff, path))
             movements += [{k: m[k] for k in ("quantity", "kind", "reference")} for m in card["movements"]]
             after = card["next"]
         self.stage.record(
@@ -116,11 +120,11 @@ class Sale:
         after: str | None = ""
         while after is not None:
             where = f"{path}?limit={_PAGE}" + (f"&after={after}" if after else "")
-            page = done(self._patiently(shopper, where))
+            page = done(self._get_with_retries(shopper, where))
             yield from page["items"]
             after = page["next"]
 
-    def _patiently(self, shopper: Shopper, path: str) -> HttpReply:
+    def _get_with_retries(self, shopper: Shopper, path: str) -> HttpReply:
         """Retry a read request a few times while the platform recovers; reading changes nothing."""
         reply = shopper.ask("GET", path)
         for _ in range(_ATTEMPTS):

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
-from scenarios.platform.selling import done, until
-from scenarios.platform.shoppers import LOGIN, Shopper, enrol
 from sim import operations as ops
 from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.topology.names import cache_of
+
+from .checks.service_trouble import DURING, HEALED, Expected, judge_trouble
+from .selling import done, until
+from .shoppers import LOGIN, Shopper, enrol
 
 DATABASE, NODE, CACHE, STORE = "orders-database", "broker-node", "cache", "object-store"
 _AT_ONCE_S = 8.0
@@ -109,7 +110,7 @@ def _probe(stage: ScenarioContext, questions: _Questions, trouble: str, phase: s
         stage.record(
             ops.PROBE,
             stage.servers.gateway().name,
-            last.outcome if last.answered else Outcome.UNSURE,
+            last.outcome if last.answered else Outcome.INDETERMINATE,
             actor="customer",
             trouble=trouble,
             phase=phase,
@@ -123,7 +124,8 @@ def _probe(stage: ScenarioContext, questions: _Questions, trouble: str, phase: s
 
 SCENARIO = Scenario(
     name="platform/service-trouble",
-    claim="While a database, a broker node, the cache or the store is gone the rest goes on; then all recovers.",
+    claim="While a database, a broker node, Redis or the object store is down the rest keeps working; "
+    "afterwards everything recovers.",
     section="12",
     needs=("gateway", "service", "mysql", "rabbitmq", "redis", "object-store"),
     all_services=True,

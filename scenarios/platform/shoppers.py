@@ -70,7 +70,7 @@ def address(stage: ScenarioContext) -> str:
 
 
 def new_trace(stage: ScenarioContext) -> tuple[str, str]:
-    """The id of a new trace, and that of the span in which this rig calls."""
+    """The id of a new trace, and the id of the caller's span in it."""
     return f"{stage.rng.getrandbits(128) | 1:032x}", f"{stage.rng.getrandbits(64) | 1:016x}"
 
 

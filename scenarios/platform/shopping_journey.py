@@ -5,26 +5,27 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from scenarios.platform.buying_steps import (
+from sim import operations as ops
+from sim.checks.journey import ANY, Contains, Step, judge_journey
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.scenario import Scenario, ScenarioContext
+
+from .buying_steps import (
     ADMIN,
     CHECKOUT,
     CUSTOMER,
     SAGA_S,
     WITHDRAW,
     fill_basket,
-    goods,
-    keep_address,
+    product_steps,
+    save_address,
 )
-from scenarios.platform.checks.shopping_journey import Traced
-from scenarios.platform.journeys import begun
-from scenarios.platform.selling import until
-from scenarios.platform.shoppers import new_trace
-from scenarios.platform.walking import entrance
-from sim import operations as ops
-from sim.checks.journey import ANY, Contains, Step, judge_journey
-from sim.errors import SimError
-from sim.history import Outcome
-from sim.scenario import Scenario, ScenarioContext
+from .checks.shopping_journey import Traced
+from .journey_runner import sign_in_steps
+from .journeys import start_journey
+from .selling import until
+from .shoppers import new_trace
 
 INVOLVED = ("orders", "baskets", "addresses", "products", "deliveries", "newsletters")
 """The services involved in one checkout, directly or through its events."""
@@ -32,14 +33,14 @@ _SAGA = ("reserve-stock", "create-order", "commit-stock", "create-delivery", "cl
 _LOGS_S = 10.0
 
 BEFORE = (
-    *entrance(CUSTOMER, ADMIN),
-    *goods(),
+    *sign_in_steps(CUSTOMER, ADMIN),
+    *product_steps(),
     Step(
         "browse", "GET", "/api/products?category={slug}", 200, CUSTOMER, shows={"items.*.sku": ["{sku}"]}, within_s=5.0
     ),
     Step("look at it", "GET", "/api/products/{sku}", 200, CUSTOMER, shows={"available": 10}),
     fill_basket(),
-    keep_address(),
+    save_address(),
 )
 TRACED = Step(
     CHECKOUT.name,
@@ -121,7 +122,7 @@ AFTER = (
 
 
 def _run(stage: ScenarioContext) -> None:
-    runner = begun(stage)
+    runner = start_journey(stage)
     trace_id, caller = new_trace(stage)
     runner.name(trace_id=trace_id, caller=caller)
     runner.run((*BEFORE, TRACED, *AFTER))
@@ -136,7 +137,7 @@ def _find(stage: ScenarioContext, deployment: str, trace_id: str) -> None:
         until(stage, lambda: any(_lines(stage, pod, trace_id) for pod in pods), _LOGS_S, poll_s=0.5)
         lines = sum(_lines(stage, pod, trace_id) for pod in pods)
     except SimError as error:
-        stage.record(ops.TRACE, deployment, Outcome.UNSURE, message=str(error))
+        stage.record(ops.TRACE, deployment, Outcome.INDETERMINATE, message=str(error))
         return
     stage.record(ops.TRACE, deployment, Outcome.OK, lines=lines)
 
@@ -155,7 +156,8 @@ def _is_of(line: str, trace_id: str) -> bool:
 
 SCENARIO = Scenario(
     name="platform/shopping-journey",
-    claim="From registering to a ticket about what was delivered, everything works, and one trace leads through.",
+    claim="The whole journey works, from registration through delivery to a support ticket, and the checkout "
+    "has one trace across all services.",
     section="3",
     needs=("gateway", "service"),
     all_services=True,

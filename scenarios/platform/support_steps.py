@@ -1,29 +1,23 @@
-"""Steps of the journeys for websites, tickets, contact forms, newsletters, questions, payments and dead letters."""
+"""Steps of the journeys for websites, tickets, contact forms, questions and payments."""
 
 from __future__ import annotations
 
-from scenarios.platform.buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER, SAGA_S
-from scenarios.platform.walking import entrance
-from sim.checks.journey import ANY, Contains, Step
+from sim.checks.journey import Step
+
+from .buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER, SAGA_S
+from .journey_runner import sign_in_steps
 
 SITE = {"name": "Sim {mark}", "locale": "fr-FR", "currency": "EUR", "hosts": ["{slug}.example.com"]}
 
 WEBSITES = (
-    *entrance(CUSTOMER, ADMIN),
+    *sign_in_steps(CUSTOMER, ADMIN),
     Step("a site", "PUT", "/api/websites/{slug}", 201, ADMIN, body=SITE, shows={"site": "{slug}"}),
     Step("anybody sees it", "GET", "/api/websites/{slug}", 200, shows={"currency": "EUR", "maintenance": False}),
     Step("by its host", "GET", "/api/websites/by-host/{slug}.example.com", 200, shows={"site": "{slug}"}),
     Step("another site with its host", "PUT", "/api/websites/{slug}-2", 409, ADMIN, body=SITE),
     Step("a customer may not", "PUT", "/api/websites/{slug}", 403, CUSTOMER, body=SITE),
     Step("a stranger may not", "PUT", "/api/websites/{slug}", 401, body=SITE),
-    Step(
-        "a currency that is none",
-        "PATCH",
-        "/api/websites/{slug}",
-        422,
-        ADMIN,
-        body={"currency": "euro"},
-    ),
+    Step("a currency that is none", "PATCH", "/api/websites/{slug}", 422, ADMIN, body={"currency": "euro"}),
     Step(
         "close for maintenance",
         "PATCH",
@@ -33,21 +27,14 @@ WEBSITES = (
         body={"maintenance": True},
         shows={"maintenance": True},
     ),
-    Step(
-        "everybody knows at once",
-        "GET",
-        "/api/websites/{slug}",
-        200,
-        shows={"maintenance": True},
-        within_s=2.0,
-    ),
+    Step("everybody knows at once", "GET", "/api/websites/{slug}", 200, shows={"maintenance": True}, within_s=2.0),
     Step("remove it", "DELETE", "/api/websites/{slug}", 204, ADMIN),
     Step("it is gone", "GET", "/api/websites/{slug}", 404, within_s=2.0),
 )
 
 FILE = b"what is wrong with it, in words"
 SAV = (
-    *entrance(CUSTOMER, OTHER, ADMIN),
+    *sign_in_steps(CUSTOMER, OTHER, ADMIN),
     Step("a stranger opens none", "POST", "/api/sav", 401, body={"subject": "S", "message": "M"}),
     Step(
         "open a ticket",
@@ -135,7 +122,7 @@ FORM = {
     "topic": "support",
 }
 CONTACTS = (
-    *entrance(CUSTOMER, ADMIN),
+    *sign_in_steps(CUSTOMER, ADMIN),
     Step("send a form", "POST", "/api/contacts", 201, body=FORM, shows={"state": "open"}, keeps={"form_id": "form_id"}),
     Step("a form from nowhere", "POST", "/api/contacts", 422, body={**FORM, "email": "nowhere"}),
     Step("a stranger may not read it", "GET", "/api/contacts/{form_id}", 401),
@@ -171,59 +158,6 @@ CONTACTS = (
     Step("a form that does not exist", "GET", f"/api/contacts/{NOBODY}", 404, ADMIN),
 )
 
-NEWSLETTERS = (
-    *entrance(CUSTOMER, ADMIN),
-    Step("ask for the newsletter", "POST", "/api/newsletters/subscribers", 200, body={"email": "{other_email}"}),
-    Step("for nobody", "POST", "/api/newsletters/subscribers", 422, body={"email": "nobody"}),
-    Step(
-        "it is not confirmed yet",
-        "GET",
-        "/api/newsletters/subscribers?email={other_email}",
-        200,
-        ADMIN,
-        shows={"items.*.state": ["pending"]},
-        within_s=SAGA_S,
-    ),
-    Step("a customer may not see who", "GET", "/api/newsletters/subscribers", 403, CUSTOMER),
-    Step("a stranger neither", "GET", "/api/newsletters/subscribers", 401),
-    Step(
-        "the mail that asks to confirm",
-        "GET",
-        "/api/newsletters/messages?email={other_email}",
-        200,
-        ADMIN,
-        shows={"items.*.template": ["confirm-subscription"]},
-        hides={"mail": "items.0.text"},
-        within_s=SAGA_S,
-    ),
-    Step(
-        "confirm with a token that is none",
-        "POST",
-        "/api/newsletters/subscribers/confirm",
-        404,
-        body={"token": "A" * 43},
-    ),
-)
-# The token is taken from the e-mail.
-NEWSLETTERS_CONFIRMED = (
-    Step(
-        "confirm",
-        "POST",
-        "/api/newsletters/subscribers/confirm",
-        200,
-        body={"token": "{token}"},
-        shows={"state": "confirmed"},
-    ),
-    Step(
-        "it is confirmed",
-        "GET",
-        "/api/newsletters/subscribers?email={other_email}",
-        200,
-        ADMIN,
-        shows={"items.*.state": ["confirmed"]},
-    ),
-)
-
 _QUESTION = {
     "slug": "{slug}",
     "category": "sim",
@@ -232,7 +166,7 @@ _QUESTION = {
     "position": 1,
 }
 QUESTIONS = (
-    *entrance(CUSTOMER, ADMIN),
+    *sign_in_steps(CUSTOMER, ADMIN),
     Step(
         "add a question",
         "POST",
@@ -271,56 +205,9 @@ QUESTIONS = (
 )
 
 PAYMENTS = (
-    *entrance(CUSTOMER),
+    *sign_in_steps(CUSTOMER),
     Step("a stranger pays nothing", "POST", "/api/payments", 401, body={"order_id": NOBODY, "method": "card"}),
     Step("payments are planned", "POST", "/api/payments", 501, CUSTOMER, body={"order_id": NOBODY, "method": "card"}),
     Step("and none is there", "GET", f"/api/payments/{NOBODY}", 501, CUSTOMER),
     Step("refunds are for staff", "POST", f"/api/payments/{NOBODY}/refund", 403, CUSTOMER),
-)
-
-MESSAGES_BROKER = (
-    *entrance(CUSTOMER, ADMIN),
-    Step("a stranger sees no dead letters", "GET", "/api/messages-broker/dead-letters/messages-broker", 401),
-    Step("a customer neither", "GET", "/api/messages-broker/dead-letters/messages-broker", 403, CUSTOMER),
-    Step(
-        "every service's queues",
-        "GET",
-        "/api/messages-broker/topology",
-        200,
-        ADMIN,
-        shows={"items.#": ANY, "items.0.delivery_limit": 5},
-    ),
-    Step("a service that does not exist", "GET", "/api/messages-broker/dead-letters/nobody", 404, ADMIN),
-    Step("how full they are", "GET", "/api/messages-broker/queues", 200, ADMIN, shows={"items.#": ANY}),
-)
-# Before these steps an unintelligible message is published to the service's queue.
-MESSAGES_BROKER_DEAD = (
-    Step(
-        "the dead letter is shown",
-        "GET",
-        "/api/messages-broker/dead-letters/messages-broker?limit=100",
-        200,
-        ADMIN,
-        shows={"items.*.message_id": Contains("{message_id}")},
-        within_s=SAGA_S,
-    ),
-    Step(
-        "send it once more",
-        "POST",
-        "/api/messages-broker/dead-letters/messages-broker/requeue",
-        200,
-        ADMIN,
-        body={"message_ids": ["{message_id}"]},
-        shows={"requeued": 1},
-        within_s=5.0,
-    ),
-    Step(
-        "it died again",
-        "GET",
-        "/api/messages-broker/dead-letters/messages-broker?limit=100",
-        200,
-        ADMIN,
-        shows={"items.*.message_id": Contains("{message_id}")},
-        within_s=SAGA_S,
-    ),
 )

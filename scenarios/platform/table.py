@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from scenarios.platform import compensation, gateway_errors, journeys, replicas, service_trouble, shopping_journey
-from scenarios.platform.bad_messages import bad_messages
-from scenarios.platform.commit_kills import orders_killed_at_commit
-from scenarios.platform.last_items import last_items
+from . import compensation, gateway_errors, journeys, replicas, service_trouble, shopping_journey
+from .bad_messages import bad_messages
+from .commit_kills import orders_killed_at_commit
+from .last_items import last_items
 
 # Scenarios that only send requests come first, then many users at once, then faults.
 SCENARIOS = (

@@ -1,1 +1,1 @@
-"""Are the documented backups worth anything? Each is restored into an empty server, and judged by what was written."""
+"""Tests the documented backups: each is restored into an empty server, and compared with what was written."""

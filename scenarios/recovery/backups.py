@@ -1,4 +1,4 @@
-"""What the recovery scenarios share: backups in a corner of the documented bucket, restored into a spare server."""
+"""Shared by the recovery scenarios: backups under a prefix of the documented bucket, restored into a spare server."""
 
 from __future__ import annotations
 
@@ -18,27 +18,28 @@ from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.dump_protocol import DumpClient
 from sim.servers.ledger_store import LedgerStore
-from sim.topology.model import Database
+
+from ..failover.durability import running_databases
 
 _READINGS = 5
 _NO_TABLE = "1146"
 
 
 @dataclass(frozen=True, slots=True)
-class Book:
-    """A table of the scenario's own in a documented database."""
+class LedgerTable:
+    """A table that the scenario creates in a documented database, for the rows that it writes."""
 
     server: str
     schema: str
-    table: str
+    name: str
 
     def ledger_store(self, context: ScenarioContext) -> LedgerStore:
-        return context.servers.sql(self.server).ledger_store(self.schema, self.table)
+        return context.servers.sql(self.server).ledger_store(self.schema, self.name)
 
 
 @dataclass(frozen=True, slots=True)
 class Backups:
-    """The scenario's own backups, with a key of their own."""
+    """The scenario's backups, encrypted with a key that it generates."""
 
     context: ScenarioContext
     bucket: str
@@ -67,34 +68,34 @@ class Backups:
         return made
 
     def latest_s(self, backup: Manifest) -> int:
-        """The last second that the saved logs reach."""
+        """The last second that the saved binary logs cover."""
         return read_catalogue(self.place, self.key).latest_s(backup.servers)
 
-    def restore(self, backup: Manifest, book: Book, before_s: int | None = None) -> None:
-        """Restore ``book``'s server into a spare one, and record what is there. None: the backup's own instant."""
+    def restore(self, backup: Manifest, table: LedgerTable, before_s: int | None = None) -> None:
+        """Restore ``table``'s server into a spare one, and record its rows. ``before_s`` None: as of the backup."""
         context, began_s = self.context, self.context.clock.now_s()
-        with context.control.spare_database(book.server) as spare:
+        with context.control.spare_database(table.server) as spare:
             catalogue = read_catalogue(self.place, self.key)
-            saved = [one for one in backup.servers if one.server == book.server]
-            clients: Mapping[str, DumpClient] = {book.server: spare}
+            saved = [one for one in backup.servers if one.server == table.server]
+            clients: Mapping[str, DumpClient] = {table.server: spare}
             dump_alone: list[str] = []
             try:
                 recoveries = catalogue.recoveries(backup, saved, before_s)
                 verify(recoveries, clients, self.place, self.key)
             except BadInput as error:
-                context.record(ops.RESTORE, book.server, Outcome.FAILED, message=str(error), before_unix_s=before_s)
+                context.record(ops.RESTORE, table.server, Outcome.FAILED, message=str(error), before_unix_s=before_s)
                 return
             restore(
                 recoveries,
                 clients,
                 self.place,
                 self.key,
-                loaded=lambda _: dump_alone.extend(sorted(_entries(spare, book))),
+                loaded=lambda _: dump_alone.extend(sorted(_entries(spare, table))),
             )
-            found = _entries(spare, book)
+            found = _entries(spare, table)
             context.record(
                 ops.RESTORE,
-                book.server,
+                table.server,
                 Outcome.OK,
                 before_unix_s=before_s,
                 took_s=round(context.clock.now_s() - began_s, 3),
@@ -104,9 +105,9 @@ class Backups:
             )
 
 
-def _entries(server: DumpClient, book: Book) -> Mapping[str, bool]:
+def _entries(server: DumpClient, table: LedgerTable) -> Mapping[str, bool]:
     try:
-        return server.read_ledger(book.schema, book.table)
+        return server.read_ledger(table.schema, table.name)
     except Refused as refusal:
         if refusal.code == _NO_TABLE:
             return {}
@@ -115,7 +116,7 @@ def _entries(server: DumpClient, book: Book) -> Mapping[str, bool]:
 
 @contextmanager
 def own_backups(context: ScenarioContext) -> Iterator[Backups]:
-    """Nothing of them is left, and a bucket that was not there before is gone."""
+    """Backups under a new prefix, removed afterwards; the bucket is removed too if it had to be created."""
     documented = context.topology.backups
     if documented is None:
         raise RigError("The topology has no section for backups.")
@@ -133,18 +134,17 @@ def own_backups(context: ScenarioContext) -> Iterator[Backups]:
             store.remove_bucket(bucket)
 
 
-def chosen_books(context: ScenarioContext, count: int) -> Sequence[Book]:
+def choose_tables(context: ScenarioContext, count: int) -> Sequence[LedgerTable]:
     """Tables in that many databases, chosen by the seed."""
-    running = {server.name for server in context.plan.of_kind("mysql")}
-    databases: list[Database] = [d for d in context.topology.databases.values() if d.deployment in running]
+    databases = running_databases(context)
     if len(databases) < count:
         raise RigError(f"The scenario needs {count} databases.", next_step="start more services")
     table = f"sim_ledger_{context.rng.getrandbits(48):012x}"
-    return [Book(d.deployment, d.schema_name, table) for d in context.rng.sample(databases, count)]
+    return [LedgerTable(d.deployment, d.schema_name, table) for d in context.rng.sample(databases, count)]
 
 
 def record_server_time(context: ScenarioContext, server: str) -> None:
-    """Relate the server's clock to the history's. The quickest of several answers is the most exact."""
+    """Record the server's clock against the history's, from the fastest of several queries: it is the most exact."""
     sql = context.servers.sql(server)
     readings = []
     for _ in range(_READINGS):

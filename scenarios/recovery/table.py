@@ -1,8 +1,9 @@
-"""Backups are worth what was restored from them: each scenario restores one, and compares it with what was written."""
+"""Tests the documented backups: each is restored into an empty server, and compared with what was written."""
 
 from __future__ import annotations
 
-from scenarios.recovery import keeping, point_in_time
 from sim.scenario import Scenario
 
-SCENARIOS: tuple[Scenario, ...] = (*keeping.SCENARIOS, *point_in_time.SCENARIOS)
+from . import backup_storage, point_in_time
+
+SCENARIOS: tuple[Scenario, ...] = (*backup_storage.SCENARIOS, *point_in_time.SCENARIOS)

@@ -1,4 +1,4 @@
-"""Reads the secrets store as each service, all of it, and looks for its content where that must not stand."""
+"""Tries every entry of the secrets store as each service, reads the audit log, and searches pods for secrets."""
 
 from __future__ import annotations
 
@@ -6,48 +6,48 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from scenarios.secrets.checks.access import OPERATOR
 from sim import operations as ops
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
-from sim.servers.secrets_protocol import SecretsSession, SecretsStore
+from sim.servers.secrets_protocol import SecretsSession
 from sim.servers.vault.client import ENTRIES, LOGIN
-from sim.servers.vault.entries import Entry, entries, login_secret
+from sim.servers.vault.entries import Entry, all_entries, entries
 from sim.topology.names import deployment_names
+from sim.undo import UndoStep
 from sim.waiting import poll
+
+from .checks.access import OPERATOR
+from .sessions import as_operator, as_service, undone, vault
 
 _FORBIDDEN = "403"
 _WRITTEN_S = 5.0
-
-
-def vault(stage: ScenarioContext) -> ServerSpec:
-    return stage.plan.of_kind("vault")[0]
-
-
-def as_service(stage: ScenarioContext, service: str) -> SecretsSession:
-    store: SecretsStore = stage.servers.client(vault(stage).name)
-    return store.log_in(service, stage.servers.secret(login_secret(service)))
-
-
-def as_operator(stage: ScenarioContext) -> SecretsSession:
-    store: SecretsStore = stage.servers.client(vault(stage).name)
-    return store.session(stage.servers.secret(vault(stage).facts["token_secret"]))
+_WILDCARD = "database/*"
 
 
 def read_everything(stage: ScenarioContext) -> None:
-    """The operator first: an entry that is not there would be refused to the services as well."""
-    held = entries(stage.topology)
-    _try_all(stage, OPERATOR, as_operator(stage), held)
+    """The operator first: a missing entry would be refused to the services as well."""
+    stored = all_entries(stage.topology, stage.plan.secret_names)
+    _try_all(stage, OPERATOR, as_operator(stage), stored)
     for service in deployment_names(stage.topology):
-        _try_all(stage, service, as_service(stage, service), held)
+        _try_all(stage, service, as_service(stage, service), stored)
 
 
-def _try_all(stage: ScenarioContext, actor: str, session: SecretsSession, held: tuple[Entry, ...]) -> None:
-    values = {entry.path: entry.filled(stage.servers.secret) for entry in held}
+def widen_a_policy(stage: ScenarioContext) -> None:
+    """Try every entry while one service's policy has a wildcard for all databases, and again without it."""
+    service, stored = stage.topology.gateway.name, entries(stage.topology)
+    own = tuple(entry.path for entry in stored if service in entry.readers)
+    with undone(stage, "wide policy", [UndoStep("access", vault(stage).name, ("policy", service, *own))]):
+        as_operator(stage).set_policy(service, (*own, _WILDCARD))
+        stage.record(ops.POLICY_WIDENED, vault(stage).name, Outcome.OK, actor=service, path=_WILDCARD)
+        _try_all(stage, service, as_service(stage, service), stored)
+    _try_all(stage, service, as_service(stage, service), stored)
+
+
+def _try_all(stage: ScenarioContext, actor: str, session: SecretsSession, stored: tuple[Entry, ...]) -> None:
+    values = {entry.path: entry.filled(stage.servers.secret) for entry in stored}
     found = {path: _unless_forbidden(session.read, path) for path in values}
-    own = next((entry.path for entry in held if actor in entry.readers), held[0].path)
+    own = next((entry.path for entry in stored if actor in entry.readers), stored[0].path)
     beyond = {
         "change its entries": _unless_forbidden(session.write, own, values[own]),
         "list entries": _unless_forbidden(session.names, own.partition("/")[0]),
@@ -75,14 +75,14 @@ def _unless_forbidden(attempt: Callable[..., Any], *arguments: Any) -> Any:
 
 
 def audit(stage: ScenarioContext) -> None:
-    """Each service logs in, reads an entry of its own and tries one that is nobody's."""
-    server, held, began_s = vault(stage).name, entries(stage.topology), stage.clock.now_s()
-    (nobodys, *_) = (entry.path for entry in held if not entry.readers)
+    """Each service logs in, reads an entry of its own and tries one that no service may read."""
+    server, stored, began_s = vault(stage).name, entries(stage.topology), stage.clock.now_s()
+    (unowned, *_) = (entry.path for entry in stored if not entry.readers)
     asked: list[tuple[str, str, bool]] = []
     for service in deployment_names(stage.topology):
         session = as_service(stage, service)
         asked.append((service, LOGIN, True))
-        for path in (next(entry.path for entry in held if service in entry.readers), nobodys):
+        for path in (next(entry.path for entry in stored if service in entry.readers), unowned):
             allowed = _unless_forbidden(session.read, path) is not None
             asked.append((service, f"{ENTRIES}/data/{path}", allowed))
     lines = poll(
@@ -91,7 +91,7 @@ def audit(stage: ScenarioContext) -> None:
         deadline_s=_WRITTEN_S,
         satisfied=lambda found: len(list(_answers(found))) >= len(asked),
     )
-    known = {name: stage.servers.secret(name) for entry in held for name in entry.secrets}
+    known = {name: stage.servers.secret(name) for entry in stored for name in entry.secrets}
     stage.record(
         ops.AUDIT,
         server,
@@ -103,7 +103,7 @@ def audit(stage: ScenarioContext) -> None:
 
 
 def _answers(lines: list[str]) -> Iterator[tuple[str, str, bool]]:
-    """(service, path, allowed) of each answer in the audit log, which shares the server's output with its other log."""
+    """(service, path, allowed) of each response in the audit log, which shares stdout with the server log."""
     for text in lines:
         line: Mapping[str, Any] = json.loads(text) if text.startswith("{") else {}
         if line.get("type") == "response":
@@ -112,7 +112,7 @@ def _answers(lines: list[str]) -> Iterator[tuple[str, str, bool]]:
 
 
 def exposed(stage: ScenarioContext) -> None:
-    """Whoever may inspect a pod sees its environment and its command line."""
+    """Search each pod's environment and command line, which anyone who may inspect the pod can read."""
     values = {name: stage.servers.secret(name) for name in stage.plan.secret_names}
     for server in stage.plan.servers:
         found = stage.control.exposed(server.name, values)

@@ -1,12 +1,9 @@
-"""Seals the secrets store, then takes it away, while customers buy."""
+"""Seals the secrets store, then stops it, while customers buy and a new pod waits for its Secret."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from dataclasses import dataclass
 
-from scenarios.secrets.access import as_operator, as_service, vault
-from scenarios.secrets.checks.purchases import AFTER, AWAY, BEFORE, SEALED, UNANSWERED
-from scenarios.secrets.shopping import let_pass, shopping
 from sim import operations as ops
 from sim.errors import Refused, Unreachable
 from sim.faults.terminate import Terminate
@@ -14,32 +11,86 @@ from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.vault.entries import entries
 from sim.servers.vault.plan import unseal_script
-from sim.undo import ActiveFault, UndoStep
+from sim.servers.vault.sync import SecretSync
+from sim.undo import UndoStep
+from sim.waiting import poll
 
-_LASTS_S = 3.0
+from .checks.outage import AWAY, SEALED, UNANSWERED
+from .checks.purchases import AFTER, BEFORE
+from .rollout import READY_S, extra_pod
+from .sessions import as_operator, as_service, recorded_undo, secret_sync, vault
+from .shopping import shopping
+
+
+@dataclass(slots=True)
+class _Consumers:
+    """``existing`` has a Secret from before the outage; ``new`` has none yet, and ``pod`` needs it to start.
+
+    ``now_s`` is the syncs' time, which advances by one refresh interval in each phase.
+    """
+
+    stage: ScenarioContext
+    existing: SecretSync
+    new: SecretSync
+    pod: str
+    now_s: float = 0.0
+    started: bool = False
+
+    def record(self, phase: str) -> None:
+        self.now_s += self.existing.external.refresh_s
+        before = self.existing.secret
+        self.existing.reconcile(self.now_s)
+        self.new.reconcile(self.now_s)
+        waiting = self._start_pod()
+        stage = self.stage
+        stage.record(
+            ops.SECRET_CONSUMERS,
+            self.pod,
+            Outcome.OK,
+            phase=phase,
+            kept=before is not None and self.existing.secret == before,
+            reason=self.new.reason,
+            message=self.new.message,
+            waiting=waiting,
+            ready=self.started and poll(lambda: stage.control.ready(self.pod), stage.clock, deadline_s=READY_S),
+        )
+
+    def _start_pod(self) -> str:
+        """Returns why the pod has to wait; empty when it runs."""
+        try:
+            variables = self.new.variables()
+        except Refused as refusal:
+            return f"{refusal.code}: {refusal.what}"
+        if not self.started:
+            self.stage.control.add(self.pod, variables)
+            self.started = True
+        return ""
 
 
 def take_away(stage: ScenarioContext) -> None:
-    """A new start opens it again: it unseals itself."""
-    server = vault(stage)
-    undo = UndoStep("inside", server.name, ("sh", "-c", unseal_script(server.port("http").number)))
-    held = ActiveFault("seal", (server.name,), (undo,), datetime.now(UTC).isoformat(timespec="seconds"))
-    with shopping(stage):
-        _ask(stage, BEFORE)
-        stage.control.record_fault(held)
-        as_operator(stage).seal()
-        _ask(stage, SEALED)
-        let_pass(stage, _LASTS_S)
-        with Terminate(server.name, lambda: stage.control.ready(server.name)).inject(stage):
-            _ask(stage, AWAY)
-            let_pass(stage, _LASTS_S)
-        stage.control.clear_fault(held)
-        _ask(stage, AFTER)
+    """The store unseals itself when it starts again."""
+    server, service = vault(stage), stage.topology.services["orders"].name
+    unseal = UndoStep("inside", server.name, ("sh", "-c", unseal_script(server.port("http").number)))
+    stage.record(ops.INTENT, server.name, Outcome.OK, tries=[ops.SECRET_CONSUMERS])
+    with shopping(stage) as shop, extra_pod(stage, service) as pod:
+        consumers = _Consumers(stage, secret_sync(stage, service), secret_sync(stage, service), pod)
+        consumers.existing.reconcile(0.0)
+        _read_as(stage, service, BEFORE)
+        with recorded_undo(stage, "seal", (unseal,)):
+            as_operator(stage).seal()
+            _read_as(stage, service, SEALED)
+            consumers.record(SEALED)
+            shop.wait_for_orders()
+            with Terminate(server.name, lambda: stage.control.ready(server.name)).inject(stage):
+                _read_as(stage, service, AWAY)
+                consumers.record(AWAY)
+                shop.wait_for_orders()
+        _read_as(stage, service, AFTER)
+        consumers.record(AFTER)
 
 
-def _ask(stage: ScenarioContext, phase: str) -> None:
-    """Log in as a service and read one of its entries."""
-    service = stage.topology.services["orders"].name
+def _read_as(stage: ScenarioContext, service: str, phase: str) -> None:
+    """Log in as the service and read one of its entries."""
     path = next(entry.path for entry in entries(stage.topology) if service in entry.readers)
     code = ""
     try:

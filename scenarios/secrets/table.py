@@ -1,24 +1,37 @@
-"""The secrets store: isolation between services, the audit log, rotation and outages."""
+"""The secrets store: isolation between services, the audit log, the sync, rotation and outages."""
 
 from __future__ import annotations
 
-from scenarios.secrets import access, outage, rotation
-from scenarios.secrets.checks import access as access_checks
-from scenarios.secrets.checks import purchases
 from sim.scenario import Scenario
+
+from . import access, outage, rotation, sync
+from .checks import access as access_checks
+from .checks import rotation as rotation_checks
+from .checks.outage import judge_outage
+from .checks.sync import judge_sync
 
 _SHOP = ("vault", "gateway", "service", "mysql", "rabbitmq", "redis", "object-store")
 
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="secrets/own-only",
-        claim="Each service reads its own credentials in the secrets store, as servers take them, and nobody else's.",
+        claim="Each service reads its own credentials in the secrets store, with the values in use, and nobody else's.",
         section="10",
         needs=("vault",),
         run=access.read_everything,
         judge=access_checks.judge_own_secrets,
         essential=False,
         source="Vault documentation, Policies and AppRole",
+    ),
+    Scenario(
+        name="secrets/wide-policy",
+        claim="A policy that lets a service read others' credentials is caught.",
+        section="10",
+        needs=("vault",),
+        run=access.widen_a_policy,
+        judge=access_checks.judge_wide_policy,
+        essential=False,
+        source="Negative control",
     ),
     Scenario(
         name="secrets/audit-log",
@@ -38,6 +51,15 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=access.exposed,
         judge=access_checks.judge_exposed,
         all_services=True,
+    ),
+    Scenario(
+        name="secrets/sync",
+        claim="The store holds every credential; each service's Secret has its own, and follows a change on refresh.",
+        section="10",
+        needs=("vault", "gateway", "service"),
+        run=sync.sync_all,
+        judge=judge_sync,
+        all_services=True,
         essential=False,
     ),
     Scenario(
@@ -45,19 +67,40 @@ SCENARIOS: tuple[Scenario, ...] = (
         claim="While a database's password is rotated every order succeeds, and afterwards the old one is refused.",
         section="10",
         needs=_SHOP,
-        run=rotation.rotate,
-        judge=purchases.judge_rotation,
+        run=rotation.rotate_database,
+        judge=rotation_checks.judge_database,
         needs_reset_after=True,
         essential=False,
         source="MySQL 8.0 manual, Dual Password Support; External Secrets Operator documentation",
     ),
     Scenario(
+        name="secrets/rotation-shared",
+        claim="While RabbitMQ, Redis and S3 credentials are rotated every order succeeds; then the old are refused.",
+        section="10",
+        needs=_SHOP,
+        run=rotation.rotate_shared,
+        judge=rotation_checks.judge_shared,
+        needs_reset_after=True,
+        essential=False,
+    ),
+    Scenario(
+        name="secrets/rotation-without-grace",
+        claim="When old credentials are revoked before the pods have new ones, logins are refused and requests fail.",
+        section="10",
+        needs=_SHOP,
+        run=rotation.rotate_without_grace,
+        judge=rotation_checks.judge_without_grace,
+        needs_reset_after=True,
+        essential=False,
+        source="Negative control",
+    ),
+    Scenario(
         name="secrets/store-away",
-        claim="While the secrets store is sealed or away services go on, and afterwards it opens again by itself.",
+        claim="While the secrets store is sealed or away services go on and new pods wait; then it unseals itself.",
         section="10",
         needs=_SHOP,
         run=outage.take_away,
-        judge=purchases.judge_outage,
+        judge=judge_outage,
         needs_reset_after=True,
         essential=False,
         source="Vault documentation, Seal/Unseal",

@@ -7,16 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
-from scenarios.throughput.checks.autoscaling_live import (
-    LOAD,
-    QUIET,
-    controller_for,
-    documented_row,
-    judge_autoscaling,
-    seen_by,
-)
-from scenarios.throughput.crowd import people_for, shoppers
-from scenarios.throughput.recording import record
 from sim import operations as ops
 from sim.autoscaling.controller import Controller
 from sim.autoscaling.model import Phase, Timing
@@ -27,6 +17,17 @@ from sim.load.open_loop import Segment
 from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.names import chosen_environment
+
+from .checks.autoscaling_live import (
+    LOAD,
+    QUIET,
+    controller_for,
+    documented_row,
+    judge_autoscaling,
+    seen_by,
+)
+from .recording import record
+from .shop_load import people_for, shoppers
 
 SERVICE = "products"
 MIX = {"browse": 70.0, "search": 30.0}
@@ -104,11 +105,11 @@ class _Fleet:
             pod.started_s = self.now_s()
         self.stage.record(ops.POD, name, Outcome.OK, what=f"{what}d")
 
-    def look(self) -> list[dict[str, Any]]:
+    def read_metrics(self) -> list[dict[str, Any]]:
         """The state and usage of every pod, as reported by its kubelet and the metrics server."""
-        return list(self.pool.map(self._look, list(self.pods.values())))
+        return list(self.pool.map(self._read_pod, list(self.pods.values())))
 
-    def _look(self, pod: _Pod) -> dict[str, Any]:
+    def _read_pod(self, pod: _Pod) -> dict[str, Any]:
         cpu_micro = memory_bytes = window_s = None
         if pod.started_s is not None:
             ready = self.stage.control.ready(pod.name)
@@ -146,7 +147,7 @@ def _described(pod: _Pod, cpu_micro: int | None, memory_bytes: int | None, windo
 
 
 @dataclass(slots=True)
-class _Watch:
+class _ControlLoop:
     """The control loop of one autoscaler; each sync is a timed action of the load generator."""
 
     stage: ScenarioContext
@@ -162,9 +163,9 @@ class _Watch:
         )
 
     def _sync(self, phase: str) -> None:
-        looked = self.fleet.look()
+        readings = self.fleet.read_metrics()
         at_s = round(self.fleet.now_s(), 6)
-        sync: dict[str, Any] = {"at_s": at_s, "current": self.current, "pods": looked, "phase": phase}
+        sync: dict[str, Any] = {"at_s": at_s, "current": self.current, "pods": readings, "phase": phase}
         pods, usage = seen_by(sync, self.conditions)
         decision = self.controller.sync(at_s, self.current, pods, usage)
         self.stage.record(
@@ -195,9 +196,9 @@ def run(stage: ScenarioContext) -> None:
             for name in running:
                 fleet.adopt(name)
             engine.play(Segment("warm-up", LOAD_PER_S, 2.0))
-            fleet.look()
+            fleet.read_metrics()
             record(stage, engine.name, gateway, engine.play(Segment("measured", LOAD_PER_S, MEASURED_S)))
-            busy_cores = sum(p["cpu_micro"] or 0 for p in fleet.look()) / _MICRO
+            busy_cores = sum(p["cpu_micro"] or 0 for p in fleet.read_metrics()) / _MICRO
             conditions: dict[str, Any] = {
                 "service": SERVICE,
                 "deployment": app,
@@ -210,15 +211,15 @@ def run(stage: ScenarioContext) -> None:
                 or 0,
             }
             stage.record(ops.CONDITIONS, app, Outcome.OK, **conditions)
-            watch = _Watch(
+            loop = _ControlLoop(
                 stage, fleet, controller_for(topology, SERVICE, TIME_SCALE), conditions, current=len(running)
             )
             load = Segment(LOAD, LOAD_PER_S, LOAD_S)
-            record(stage, engine.name, gateway, engine.play(load, watch.actions(LOAD, LOAD_S)))
+            record(stage, engine.name, gateway, engine.play(load, loop.actions(LOAD, LOAD_S)))
             quiet_s, waited_s = QUIET_S, 0.0
-            while waited_s < LONGEST_S and watch.current > (row.min_replicas if waited_s else 0):
+            while waited_s < LONGEST_S and loop.current > (row.min_replicas if waited_s else 0):
                 quiet = Segment(f"quiet-{waited_s:.0f}", QUIET_PER_S, quiet_s)
-                record(stage, engine.name, gateway, engine.play(quiet, watch.actions(QUIET, quiet_s)))
+                record(stage, engine.name, gateway, engine.play(quiet, loop.actions(QUIET, quiet_s)))
                 quiet_s, waited_s = LONGER_S, waited_s + quiet_s
     finally:
         stage.control.release_pods(app)
@@ -226,7 +227,8 @@ def run(stage: ScenarioContext) -> None:
 
 AUTOSCALING_LIVE = Scenario(
     name="throughput/autoscaling-live",
-    claim="Replicas follow the documented autoscaler up and down, share the work, and lose no request on the way.",
+    claim="Replicas scale up and down as the documented autoscaler specifies, share the load, and no request "
+    "fails meanwhile.",
     section="12",
     needs=("gateway", "service", "mysql", "rabbitmq"),
     needs_reset_after=True,

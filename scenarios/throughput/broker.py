@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.throughput.checks.broker import CONTROL, MEASURED, WARM_UP, judge_throughput
 from sim import operations as ops
 from sim.errors import RigError, SimError
 from sim.faults.pause import Pause
@@ -13,6 +11,9 @@ from sim.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.waiting import poll
+
+from ..broker_cleanup import SELF_REMOVAL
+from .checks.broker import CONTROL, MEASURED, WARM_UP, judge_throughput
 
 RATE_PER_S = 200.0
 MODELLED_RATE_PER_S = 25.0
@@ -49,7 +50,7 @@ def run(stage: ScenarioContext) -> None:
 
 def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment: Segment) -> int:
     """Publish and record one segment. Returns how many of its messages were confirmed."""
-    letters = PublishSpec(
+    spec = PublishSpec(
         _OPS[segment.name],
         queue,
         segment.name,
@@ -58,10 +59,10 @@ def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment:
         window=WINDOW,
         body_bytes=BODY_BYTES,
     )
-    with pipelining(stage, broker.pipeline(stage.rng.getrandbits(32)), letters) as progress:
+    with pipelining(stage, broker.pipeline(stage.rng.getrandbits(32)), spec) as progress:
         if segment.name == CONTROL:
             _stall(stage, broker, queue)
-        _pass_time(stage, progress.began_s + segment.duration_s - stage.clock.now_s())
+        stage.clock.sleep_s(progress.began_s + segment.duration_s - stage.clock.now_s())
         ended_s = stage.clock.now_s()
     if progress.failure:
         raise RigError(f"The load generator failed: {progress.failure}.")
@@ -71,7 +72,7 @@ def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment:
         ops.SEGMENT,
         queue,
         Outcome.OK,
-        actor=letters.actor,
+        actor=spec.actor,
         name=segment.name,
         engine=_ENGINE,
         body_bytes=BODY_BYTES,
@@ -91,16 +92,11 @@ def _stall(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
 
     If the queue has no leader, it confirms nothing anyway, which the measured segment already shows.
     """
-    _pass_time(stage, STALL_S)
+    stage.clock.sleep_s(STALL_S)
     leader = str((broker.queue(queue) or {}).get("leader", ""))
     if leader:
         with Pause(leader).inject(stage):
-            _pass_time(stage, STALL_S)
-
-
-def _pass_time(stage: ScenarioContext, seconds: float) -> None:
-    """Let a part of the schedule pass, without waiting for a condition."""
-    stage.clock.sleep_s(seconds)
+            stage.clock.sleep_s(STALL_S)
 
 
 def _count_stored(stage: ScenarioContext, broker: BrokerCluster, queue: str, confirmed: int) -> None:
@@ -114,14 +110,15 @@ def _count_stored(stage: ScenarioContext, broker: BrokerCluster, queue: str, con
             retry=SimError,
         )
     except SimError as error:
-        stage.record(ops.STORED, queue, Outcome.UNSURE, message=str(error))
+        stage.record(ops.STORED, queue, Outcome.INDETERMINATE, message=str(error))
     else:
         stage.record(ops.STORED, queue, Outcome.OK, messages=stored)
 
 
 BROKER = Scenario(
     name="throughput/broker",
-    claim="A quorum queue confirms a steady stream of messages, all of them, 99 % within a second of when due.",
+    claim="A quorum queue confirms every message at a steady publish rate, 99 % within a second of their "
+    "scheduled time.",
     section="6",
     needs=("rabbitmq",),
     run=run,

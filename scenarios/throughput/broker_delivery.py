@@ -8,21 +8,19 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 
-from scenarios.broker_cleanup import SELF_REMOVAL
-from scenarios.throughput.checks.direct import judge_broker_delivery
-from scenarios.throughput.crowd import inject_until_closed
-from scenarios.throughput.direct import CONTROL_S, MEASURED_S, STALL_S, usual_segments
-from scenarios.throughput.recording import record
 from sim.errors import RigError, Unreachable
-from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.load.direct import DirectLoad
 from sim.load.open_loop import Segment
-from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, Consumer, Publisher
 from sim.statistics.load_history import CONTROL
 from sim.waiting import poll
+
+from ..broker_cleanup import SELF_REMOVAL
+from .checks.direct import judge_broker_delivery
+from .direct import CONTROL_S, MEASURED_S, STALL_S, stall_actions, usual_segments
+from .recording import record
 
 RATE_PER_S = 60.0
 # The in-memory model has a processing time per message, and runs many times faster than real time.
@@ -31,7 +29,7 @@ PUBLISHERS = 4
 PREFETCH = 100
 BODY_BYTES = 1024
 _WAIT_S = 0.05
-_FAREWELL_S = 10.0
+_JOIN_TIMEOUT_S = 10.0
 _LEADER_DEADLINE_S = 30.0
 
 
@@ -96,10 +94,7 @@ def _drive(
     workers = [partial(_publish, publisher, queue, delivery) for publisher in publishers]
     engine = DirectLoad(workers, stage.clock, stage.rng, modelled=stage.servers.modelled, arrived_s=delivery.arrived_s)
     with ExitStack() as fault:
-        stall = (
-            TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(leader), stage)),
-            TimedAction(2 * STALL_S, fault.close),
-        )
+        stall = stall_actions(stage, fault, leader)
         for segment in segments:
             delivery.begin(segment.name)
             report = engine.play(segment, stall if segment.name == CONTROL else ())
@@ -128,7 +123,7 @@ def _consuming(delivery: _Delivery, *, modelled: bool) -> Iterator[None]:
     finally:
         delivery.stop.set()
         if not modelled:
-            thread.join(_FAREWELL_S)
+            thread.join(_JOIN_TIMEOUT_S)
         delivery.consumer.close()
 
 
@@ -144,7 +139,8 @@ def _leader(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> str:
 
 BROKER_DELIVERY = Scenario(
     name="throughput/broker-delivery",
-    claim="A quorum queue delivers a steady stream from publisher to consumer, 99 % within a second of when due.",
+    claim="A quorum queue delivers messages from publisher to consumer at a steady rate, 99 % within a second "
+    "of their scheduled time.",
     section="6",
     needs=("rabbitmq",),
     run=run,

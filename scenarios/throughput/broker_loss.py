@@ -10,11 +10,6 @@ from __future__ import annotations
 from contextlib import ExitStack
 from dataclasses import replace
 
-from scenarios.throughput.checks.broker_loss import KNEE_SHARE, LOADED, RECOVERY_BOUND_S, STEADY, judge_broker_loss
-from scenarios.throughput.climbed import carried_rates, take_over_steps
-from scenarios.throughput.crowd import inject_until_closed, shoppers
-from scenarios.throughput.knee import WARM_UP_S, Ladder
-from scenarios.throughput.recording import record
 from sim.errors import SimError, Unreachable
 from sim.faults.kill import Kill
 from sim.load.open_loop import Segment
@@ -24,6 +19,12 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.services.contract.queues import requests_queue
 from sim.statistics.load_history import WARM_UP
+
+from .checks.broker_loss import KNEE_SHARE, LOADED, RECOVERY_BOUND_S, STEADY, judge_broker_loss
+from .knee import WARM_UP_S, Ladder
+from .knee_steps import carried_rates, take_over_steps
+from .recording import record
+from .shop_load import inject_until_closed, shoppers
 
 LADDER = Ladder((20.0, 40.0, 70.0, 110.0, 160.0, 220.0, 300.0), step_s=5.0, refinements=0)
 STEADY_S = 8.0
@@ -51,14 +52,15 @@ def broker_loss(ladder: Ladder = LADDER) -> Scenario:
             segment = Segment(LOADED, rate_per_s, STEADY_S + OUTAGE_S)
             victim = _busiest(stage)
             broker = stage.servers.broker()
-            death = Kill(victim, ready=lambda: _serves(broker, victim))
+            kill = Kill(victim, ready=lambda: _serves(broker, victim))
             with ExitStack() as fault:
-                actions = (TimedAction(STEADY_S, lambda: inject_until_closed(fault, death, stage)),)
+                actions = (TimedAction(STEADY_S, lambda: inject_until_closed(fault, kill, stage)),)
                 record(stage, engine.name, gateway, engine.play(segment, actions))
 
     return Scenario(
         name="throughput/broker-loss",
-        claim="At 70 % of the knee, service is as promised again half a minute after a broker node has died.",
+        claim="At 70 % of the maximum load (the knee), the objectives are met again within 30 s after a broker "
+        "node is killed.",
         section="6",
         needs=("gateway", "service", "rabbitmq"),
         needs_reset_after=True,

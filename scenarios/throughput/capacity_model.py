@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from scenarios.throughput.checks.capacity_model import TOLERANCE, judge_capacity_model
-from scenarios.throughput.climbed import take_over_steps
-from scenarios.throughput.crowd import shoppers
-from scenarios.throughput.knee import STANDARD, Ladder
-from scenarios.throughput.metering import Meter, write_levels_of
-from scenarios.throughput.readings import METERED, REST_S, rest
 from sim import operations as ops
 from sim.capacity.stack_model import LOW_SHARE
 from sim.capacity.stations import MANY_THREADS, ONE_THREAD
 from sim.history import Outcome
-from sim.load.journeys import JOURNEYS, MIX
+from sim.load.journeys import JOURNEYS, MIX, supported
 from sim.scenario import Scenario, ScenarioContext
 
-_NAPS, _NAP_S = 40, 0.0005
+from .checks.capacity_model import TOLERANCE, judge_capacity_model
+from .knee import STANDARD, Ladder
+from .knee_steps import take_over_steps
+from .metering import Meter, write_levels_of
+from .readings import METERED, REST_S, rest
+from .shop_load import shoppers
+
+_SLEEPS, _SLEEP_S = 40, 0.0005
 _CALM_S = 4.0
-_ONE_THREADED = frozenset({"gateway", "service", "redis"})
+_SINGLE_THREADED = frozenset({"gateway", "service", "redis"})
 
 
 def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
@@ -39,7 +40,8 @@ def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
     return Scenario(
         name="throughput/capacity-model",
         needs_reset_after=True,
-        claim="The platform's knee is where its parts' measured costs say, within a quarter: nothing else holds it.",
+        claim="The measured maximum load (the knee) is within 25 % of what the components' CPU costs predict: "
+        "there is no other bottleneck.",
         section="12",
         needs=("gateway", "service", "mysql", "rabbitmq"),
         run=run,
@@ -59,14 +61,15 @@ def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
 
 def _record_visits(stage: ScenarioContext) -> None:
     """Record the average visit of the request mix: its number of requests and the pauses between them."""
-    whole = sum(MIX.values())
-    asks = {name: JOURNEYS[name].asks for name in MIX}
+    mix = supported(MIX, stage.topology.services)
+    whole = sum(mix.values())
+    asks = {name: JOURNEYS[name].asks for name in mix}
     stage.record(
         ops.MIX,
         "",
         Outcome.OK,
-        requests=round(sum(MIX[n] * sum(not ask.uploads for ask in asks[n]) for n in MIX) / whole, 6),
-        think_s=round(sum(MIX[n] * sum(ask.think_s for ask in asks[n]) for n in MIX) / whole, 6),
+        requests=round(sum(mix[n] * sum(not ask.uploads for ask in asks[n]) for n in mix) / whole, 6),
+        think_s=round(sum(mix[n] * sum(ask.think_s for ask in asks[n]) for n in mix) / whole, 6),
     )
 
 
@@ -76,10 +79,10 @@ def _record_clock(stage: ScenarioContext) -> None:
     If an accelerated clock runs faster than the machine can follow, the results reflect the machine, not the model.
     """
     began_s = stage.clock.now_s()
-    for _ in range(_NAPS):
-        stage.clock.sleep_s(_NAP_S)
+    for _ in range(_SLEEPS):
+        stage.clock.sleep_s(_SLEEP_S)
     took_s = stage.clock.now_s() - began_s
-    stage.record(ops.CLOCK, "", Outcome.OK, asked_s=_NAP_S, took_s=round(took_s / _NAPS, 6))
+    stage.record(ops.CLOCK, "", Outcome.OK, asked_s=_SLEEP_S, took_s=round(took_s / _SLEEPS, 6))
 
 
 def _record_limits(stage: ScenarioContext) -> None:
@@ -92,6 +95,6 @@ def _record_limits(stage: ScenarioContext) -> None:
             Outcome.OK,
             deployment=app,
             pods=len(pods),
-            threads=ONE_THREAD if server.kind in _ONE_THREADED else MANY_THREADS,
+            threads=ONE_THREAD if server.kind in _SINGLE_THREADED else MANY_THREADS,
             limit_cores=stage.control.state(pods[0].name).cpu_limit_cores,
         )

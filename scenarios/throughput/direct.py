@@ -6,8 +6,6 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from typing import Generic, Protocol, TypeVar
 
-from scenarios.throughput.crowd import inject_until_closed
-from scenarios.throughput.recording import record
 from sim.errors import SimError
 from sim.faults.pause import Pause
 from sim.load.direct import DirectLoad, Worker
@@ -15,6 +13,9 @@ from sim.load.open_loop import Segment
 from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
 from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
+
+from .recording import record
+from .shop_load import inject_until_closed
 
 WARM_UP_S = 2.0
 MEASURED_S = 15.0
@@ -60,13 +61,14 @@ def load_server(stage: ScenarioContext, server: str, workers: Sequence[Worker], 
     engine = DirectLoad(workers, stage.clock, stage.rng, modelled=stage.servers.modelled)
     with ExitStack() as fault:
         for segment in segments:
-            actions: Sequence[TimedAction] = ()
-            if segment.name == CONTROL:
-                actions = (
-                    TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(server), stage)),
-                    TimedAction(2 * STALL_S, fault.close),
-                )
+            actions = stall_actions(stage, fault, server) if segment.name == CONTROL else ()
             record(stage, engine.name, server, engine.play(segment, actions))
+
+
+def stall_actions(stage: ScenarioContext, fault: ExitStack, server: str) -> tuple[TimedAction, ...]:
+    """The control: pause the server for :data:`STALL_S` during a segment. ``fault`` resumes it in any case."""
+    pause = TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(server), stage))
+    return pause, TimedAction(2 * STALL_S, fault.close)
 
 
 def usual_segments(rate_per_s: float, measured_s: float = MEASURED_S) -> tuple[Segment, ...]:

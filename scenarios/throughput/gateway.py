@@ -4,44 +4,34 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from scenarios.throughput.checks.gateway import judge_gateway
-from scenarios.throughput.crowd import inject_until_closed, shoppers
-from scenarios.throughput.recording import record
-from sim.faults.pause import Pause
 from sim.load.open_loop import Segment
-from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
+
+from .checks.gateway import judge_gateway
+from .direct import CONTROL_S, STALL_S, stall_actions
+from .recording import record
+from .shop_load import shoppers
 
 RATE_PER_S = 20.0
 WARM_UP_S = 4.0
 MEASURED_S = 30.0
-CONTROL_S = 4.0
-STALL_S = 1.0
 
 
 def run(stage: ScenarioContext) -> None:
     gateway = stage.servers.gateway().name
 
-    # The control: pause the gateway for a while during a separate segment.
     with shoppers(stage, RATE_PER_S) as engine, ExitStack() as fault:
         record(stage, engine.name, gateway, engine.play(Segment(WARM_UP, RATE_PER_S, WARM_UP_S)))
         record(stage, engine.name, gateway, engine.play(Segment(MEASURED, RATE_PER_S, MEASURED_S)))
-        actions = (
-            TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(gateway), stage)),
-            TimedAction(2 * STALL_S, fault.close),
-        )
-        record(
-            stage,
-            engine.name,
-            stage.servers.gateway().name,
-            engine.play(Segment(CONTROL, RATE_PER_S, CONTROL_S), actions),
-        )
+        stall = stall_actions(stage, fault, gateway)
+        record(stage, engine.name, gateway, engine.play(Segment(CONTROL, RATE_PER_S, CONTROL_S), stall))
 
 
 GATEWAY = Scenario(
     name="throughput/gateway",
-    claim="At a steady rate of shoppers, 99 % of answers come within a second of when they were due, 99 % are good.",
+    claim="At a steady rate of shoppers, 99 % of requests succeed and 99 % are answered within a second of "
+    "their scheduled time.",
     section="9",
     needs=("gateway", "service"),
     all_services=True,

@@ -6,11 +6,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from scenarios.throughput import scraping
-from scenarios.throughput.checks.knee import judge_knee
-from scenarios.throughput.crowd import shoppers
-from scenarios.throughput.recording import record
-from scenarios.throughput.sampling import Sampler
 from sim.load.open_loop import Segment
 from sim.load.samples import LoadReport
 from sim.load.shop_engine import ShopEngine
@@ -18,6 +13,12 @@ from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.statistics.load_history import WARM_UP, Load, loads
 from sim.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
+
+from . import scraping
+from .checks.knee import judge_knee
+from .recording import record
+from .sampling import Sampler
+from .shop_load import shoppers
 
 RATES_PER_S = (20.0, 40.0, 70.0, 110.0, 160.0, 220.0, 300.0, 400.0)
 STEP_S = 7.0
@@ -124,7 +125,8 @@ def knee(ladder: Ladder = STANDARD) -> Scenario:
 
     return Scenario(
         name="throughput/knee",
-        claim="Raised step by step, the load shows how much is carried as promised, and what keeps it from more.",
+        claim="Raising the load step by step finds the highest rate that meets the objectives (the knee), and "
+        "the bottleneck there.",
         section="9",
         needs=("gateway", "service", "rabbitmq", "prometheus"),
         needs_reset_after=True,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from scenarios.throughput.readings import METERED, UsageReading, machine_busy_s, read
 from sim import operations as ops
 from sim.histogram import Latencies
 from sim.history import Observation, Outcome, only
@@ -13,6 +12,8 @@ from sim.load.samples import LoadReport
 from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
 from sim.statistics.load_history import Load, loads
+
+from .readings import METERED, UsageReading, machine_busy_s, read
 
 
 @dataclass(slots=True)
@@ -95,7 +96,7 @@ def _step_of(step: Load) -> _Step:
 def _write(stage: ScenarioContext, step: _Step, metered: tuple[float, Mapping[str, float], float | None]) -> None:
     """``metered`` is (duration in seconds, busy cores by Deployment, busy cores of the whole machine)."""
     seconds, cores, machine_cores = metered
-    told = step.latencies
+    latencies = step.latencies
     stage.record(
         ops.LEVEL,
         step.name,
@@ -107,10 +108,10 @@ def _write(stage: ScenarioContext, step: _Step, metered: tuple[float, Mapping[st
         cores={app: round(busy, 6) for app, busy in sorted(cores.items())},
         generator_cores=round(step.generator_cpu_s / seconds, 6),
         machine_cores=None if machine_cores is None else round(machine_cores, 6),
-        mean_s=round(told.mean_s, 6) if told.count else 0.0,
-        p50_s=_quantile_s(told, 0.5),
-        p95_s=_quantile_s(told, 0.95),
-        p99_s=_quantile_s(told, 0.99),
+        mean_s=round(latencies.mean_s, 6) if latencies.count else 0.0,
+        p50_s=_quantile_s(latencies, 0.5),
+        p95_s=_quantile_s(latencies, 0.95),
+        p99_s=_quantile_s(latencies, 0.99),
     )
 
 

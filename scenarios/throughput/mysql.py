@@ -7,13 +7,14 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-from scenarios.throughput.checks.direct import judge_mysql
-from scenarios.throughput.direct import CONTROL_S, MEASURED_S, STALL_S, ReconnectingSession, load_server, usual_segments
 from sim import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import SqlSession
+
+from .checks.direct import judge_mysql
+from .direct import CONTROL_S, MEASURED_S, STALL_S, ReconnectingSession, load_server, usual_segments
 
 RATE_PER_S = 45.0
 CONNECTIONS = 4
@@ -98,14 +99,15 @@ def _count(stage: ScenarioContext, server: str, schema: str, table: str) -> None
     try:
         rows = stage.servers.sql(server).count(schema, table)
     except SimError as error:
-        stage.record(ops.ROWS, server, Outcome.UNSURE, message=str(error))
+        stage.record(ops.ROWS, server, Outcome.INDETERMINATE, message=str(error))
         return
     stage.record(ops.ROWS, server, Outcome.OK, rows=rows, wanted=TABLE_ROWS)
 
 
 MYSQL = Scenario(
     name="throughput/mysql",
-    claim="A database carries a steady rate of transactions, 99 % within a second of when due, none half done.",
+    claim="A database sustains a steady rate of transactions, 99 % within a second of their scheduled time, "
+    "none partly applied.",
     section="5",
     needs=("mysql",),
     run=run,

@@ -5,13 +5,18 @@ from __future__ import annotations
 import random
 from functools import partial
 
-from scenarios.throughput.checks.direct import judge_object_store
-from scenarios.throughput.direct import CONTROL_S, MEASURED_S, STALL_S, load_server, usual_segments
 from sim.errors import Refused
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import ObjectAnswer, ObjectStore
 
-RATE_PER_S = 45.0
+from .checks.direct import judge_object_store
+from .direct import CONTROL_S, STALL_S, load_server, usual_segments
+
+RATE_PER_S = 25.0
+"""The document names no rate. At its CPU limit of 200m the stand-in serves about 60 a second on two cores; a rate near
+that would fail whenever the machine is a little slower."""
+MEASURED_S = 25.0
+"""Two periods of the twelve seconds that bring 299 samples at this rate, plus one."""
 CONNECTIONS = 6
 BODY_BYTES = 64 * 1024
 SHARES = {"GET": 60, "PUT": 30, "DELETE": 10}
@@ -30,7 +35,7 @@ def run(stage: ScenarioContext) -> None:
             for key in pool:
                 _good("PUT", store.put(bucket, key, body))
         workers = [partial(_one, store, bucket, pool, body) for pool in pools]
-        load_server(stage, store.name, workers, usual_segments(RATE_PER_S))
+        load_server(stage, store.name, workers, usual_segments(RATE_PER_S, MEASURED_S))
     finally:
         for pool in pools:
             for key in pool:
@@ -65,7 +70,8 @@ def _good(kind: str, answer: ObjectAnswer) -> None:
 
 OBJECT_STORE = Scenario(
     name="throughput/object-store",
-    claim="The object store carries a steady mix of reads, writes and deletions, 99 % within a second of when due.",
+    claim="The object store sustains a steady mix of reads, writes and deletes, 99 % within a second of their "
+    "scheduled time.",
     section="7",
     needs=("object-store",),
     run=run,

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from functools import partial
 
-from scenarios.throughput.checks.direct import PIPELINED, judge_redis
-from scenarios.throughput.direct import CONTROL_S, MEASURED_S, STALL_S, WARM_UP_S, ReconnectingSession, load_server
 from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import CacheServer, CacheSession
 from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
+
+from .checks.direct import PIPELINED, judge_redis
+from .direct import CONTROL_S, MEASURED_S, STALL_S, WARM_UP_S, ReconnectingSession, load_server
 
 RATE_PER_S = 100.0
 PIPELINE = 16
@@ -53,7 +54,8 @@ def _clear(cache: CacheServer, prefix: str) -> None:
 
 REDIS = Scenario(
     name="throughput/redis",
-    claim="The cache carries a steady rate of round trips, of one command or many, 99 % within a second of when due.",
+    claim="Redis sustains a steady rate of single and pipelined commands, 99 % within a second of their "
+    "scheduled time.",
     section="8",
     needs=("redis",),
     run=run,

@@ -7,14 +7,15 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from scenarios.throughput.asks import ProbeRequest, RequestSender, asks_of, ping_of
-from scenarios.throughput.checks.requests import ALONE, TOGETHER, judge_requests
-from scenarios.throughput.readings import UsageReading, read
 from sim import operations as ops
 from sim.history import Outcome
 from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
+
+from .checks.requests import ALONE, TOGETHER, judge_requests
+from .read_requests import ProbeRequest, RequestSender, ping_of, read_requests_for
+from .readings import UsageReading, read
 
 NAME = "throughput/requests"
 WARM_UP, MEASURED_ALONE, MEASURED_TOGETHER = 30, 120, 180
@@ -44,15 +45,15 @@ def requests_of(deployments: frozenset[str] = frozenset()) -> Scenario:
         named = {key: service.name for key, service in stage.topology.services.items() if service.name in apps}
         keys = tuple(key for key, app in named.items() if app in deployments) or tuple(named)
         metered = deployments or frozenset(named[key] for key in keys)
-        asks, asker = asks_of(stage, keys)
+        asks, sender = read_requests_for(stage, keys)
         beside = [ping_of(key) for key in named if key not in keys][:1]
-        _one_after_the_other(stage, asker, _drawn(stage, asks, WARM_UP))
+        _send_in_sequence(stage, sender, _drawn(stage, asks, WARM_UP))
         before = read(stage)
         beside_apps = frozenset(s.app for kind in _OURS for s in stage.plan.of_kind(kind)) - metered
         for number in range(_STRETCHES):
             drawn = _drawn(stage, asks, MEASURED_ALONE // (1 + len(beside)) // _STRETCHES)
             began = read(stage, _OURS)
-            _one_after_the_other(stage, asker, [one for ask in drawn for one in (ask, *beside)])
+            _send_in_sequence(stage, sender, [one for ask in drawn for one in (ask, *beside)])
             ended = read(stage, _OURS)
             stage.record(
                 ops.STRETCH,
@@ -64,12 +65,13 @@ def requests_of(deployments: frozenset[str] = frozenset()) -> Scenario:
             )
         for phase, connections, count in ((ALONE, 1, MEASURED_ALONE), (TOGETHER, CONNECTIONS, MEASURED_TOGETHER)):
             drawn = _drawn(stage, asks, count // (1 + len(beside)))
-            _phase(stage, asker, phase, connections, [(ask, *beside) for ask in drawn])
+            _phase(stage, sender, phase, connections, [(ask, *beside) for ask in drawn])
         _write_costs(stage, before, read(stage), metered)
 
     return Scenario(
         name=NAME,
-        claim="Asked one thing after the other, the services answer well within a second; what it costs is on record.",
+        claim="The services answer sequential requests within a second (95th percentile), and the CPU time per "
+        "request is recorded.",
         section="9",
         needs=("gateway", "service"),
         run=run,
@@ -95,7 +97,7 @@ def _drawn(stage: ScenarioContext, asks: Sequence[ProbeRequest], count: int) -> 
 
 def _phase(
     stage: ScenarioContext,
-    asker: RequestSender,
+    sender: RequestSender,
     phase: str,
     connections: int,
     turns: Sequence[tuple[ProbeRequest, ...]],
@@ -103,11 +105,11 @@ def _phase(
     """``turns`` are groups of requests for one connection: a request, followed by the one to the neighbour."""
     began_s, began_cpu_s = stage.clock.now_s(), time.process_time()
     if connections == 1 or stage.servers.modelled:
-        sent = _one_after_the_other(stage, asker, [ask for turn in turns for ask in turn])
+        sent = _send_in_sequence(stage, sender, [ask for turn in turns for ask in turn])
     else:
         with ThreadPoolExecutor(connections) as pool:
             shares = pool.map(
-                lambda n: _one_after_the_other(stage, asker, [ask for turn in turns[n::connections] for ask in turn]),
+                lambda n: _send_in_sequence(stage, sender, [ask for turn in turns[n::connections] for ask in turn]),
                 range(connections),
             )
             sent = sorted((one for share in shares for one in share), key=lambda one: one.at_s)
@@ -140,8 +142,8 @@ def _phase(
     )
 
 
-def _one_after_the_other(stage: ScenarioContext, asker: RequestSender, asks: Sequence[ProbeRequest]) -> list[_Sent]:
-    return [_Sent(ask, stage.clock.now_s(), asker.send(ask, number)) for number, ask in enumerate(asks)]
+def _send_in_sequence(stage: ScenarioContext, sender: RequestSender, asks: Sequence[ProbeRequest]) -> list[_Sent]:
+    return [_Sent(ask, stage.clock.now_s(), sender.send(ask, number)) for number, ask in enumerate(asks)]
 
 
 def _write_costs(stage: ScenarioContext, before: UsageReading, after: UsageReading, metered: frozenset[str]) -> None:

@@ -21,8 +21,8 @@ from sim.scenario import HostLoad, ScenarioContext, Usage
 from sim.servers.exposition import total
 from sim.services.contract.queues import requests_queue
 
-_SIGHTS = 8
-_FEWEST_LOOKS = 2
+_PARALLEL_READS = 8
+_FEWEST_READINGS = 2
 _HANDLED = "service_request_duration_seconds"
 _ANSWERED = "gateway_http_request_duration_seconds"
 
@@ -42,25 +42,25 @@ class Sampler:
     """Call :meth:`begin`, run a load step with the actions of :meth:`actions`, then call :meth:`write`."""
 
     stage: ScenarioContext
-    looks: list[tuple[float, HostLoad]] = field(default_factory=list)
+    host_readings: list[tuple[float, HostLoad]] = field(default_factory=list)
     under_way: dict[str, list[float]] = field(default_factory=dict)
     connections: dict[str, float] = field(default_factory=dict)
     depths: dict[str, int] = field(default_factory=dict)
     _before: _Counters | None = None
 
     def begin(self) -> None:
-        self.looks, self.under_way, self.connections, self.depths = [], {}, {}, {}
+        self.host_readings, self.under_way, self.connections, self.depths = [], {}, {}, {}
         self._before = self._counters()
 
     def actions(self, duration_s: float) -> Sequence[TimedAction]:
         """Timed actions: read the host's load every second, and queues and connection pools shortly before the end."""
-        looks = [TimedAction(at_s + 1.0, self._look) for at_s in range(int(duration_s) - 1)]
-        return (*looks, TimedAction(max(0.0, duration_s - 1.0), self._gauges))
+        host_readings = [TimedAction(at_s + 1.0, self._read_host) for at_s in range(int(duration_s) - 1)]
+        return (*host_readings, TimedAction(max(0.0, duration_s - 1.0), self._gauges))
 
-    def _look(self) -> None:
+    def _read_host(self) -> None:
         host = self.stage.control.host()
         if host is not None:
-            self.looks.append((self.stage.clock.now_s(), host))
+            self.host_readings.append((self.stage.clock.now_s(), host))
 
     def write(self, report: LoadReport) -> None:
         """Record everything measured since :meth:`begin`, under the name of the step."""
@@ -105,15 +105,15 @@ class Sampler:
                 return None
 
         # The in-memory model does not support parallel requests.
-        sights = 1 if self.stage.servers.modelled else _SIGHTS
-        with ThreadPoolExecutor(sights) as pool:
+        threads = 1 if self.stage.servers.modelled else _PARALLEL_READS
+        with ThreadPoolExecutor(threads) as pool:
             found = list(pool.map(one, names))
         return {name: value for name, value in zip(names, found, strict=True) if value is not None}
 
     def _write_cores(self, step: str, server: ServerSpec, span: tuple[_Counters, _Counters], seconds: float) -> None:
         was, now = (counters.usages.get(server.name) for counters in span)
         if was is None or now is None:
-            self.stage.record(ops.CORES, server.name, Outcome.UNSURE, step=step, kind=server.kind)
+            self.stage.record(ops.CORES, server.name, Outcome.INDETERMINATE, step=step, kind=server.kind)
             return
         periods = now.periods - was.periods
         limit_bytes = server.limits.memory_bytes or 0
@@ -132,7 +132,7 @@ class Sampler:
 
     def _write_host(self, step: str, was: HostLoad | None, now: HostLoad | None, seconds: float) -> None:
         if was is None or now is None:
-            self.stage.record(ops.HOST, "host", Outcome.UNSURE, step=step)
+            self.stage.record(ops.HOST, "host", Outcome.INDETERMINATE, step=step)
             return
         cores_s = seconds * now.cpus
         self.stage.record(
@@ -144,15 +144,17 @@ class Sampler:
             cpus=now.cpus,
             busy_share=round((now.busy_s - was.busy_s) / cores_s, 4),
             disk_share=round((now.waiting_for_disk_s - was.waiting_for_disk_s) / cores_s, 4),
-            run_queue=round(sum(host.running for _, host in self.looks) / len(self.looks), 2) if self.looks else 0.0,
+            run_queue=round(sum(host.running for _, host in self.host_readings) / len(self.host_readings), 2)
+            if self.host_readings
+            else 0.0,
             loaded_share=self._loaded_share(),
         )
 
     def _loaded_share(self) -> float:
         """The share of busy cores from the first to the last reading, without the time before and after the load."""
-        if len(self.looks) < _FEWEST_LOOKS:
+        if len(self.host_readings) < _FEWEST_READINGS:
             return 0.0
-        (began_s, was), (ended_s, now) = self.looks[0], self.looks[-1]
+        (began_s, was), (ended_s, now) = self.host_readings[0], self.host_readings[-1]
         return round((now.busy_s - was.busy_s) / (max(ended_s - began_s, 1e-6) * now.cpus), 4)
 
     def _write_handling(self, step: str, key: str, app: str, span: tuple[_Counters, _Counters]) -> None:
@@ -160,13 +162,13 @@ class Sampler:
         pods = [s.name for s in self.stage.plan.of_kind("service") if s.app == app]
         if not pods:
             return
-        count, taken_s = (_grown(span, pods, f"{_HANDLED}_{part}") for part in ("count", "sum"))
+        count, taken_s = (_increase(span, pods, f"{_HANDLED}_{part}") for part in ("count", "sum"))
         gateways = [s.name for s in self.stage.plan.of_kind("gateway")]
-        asked, waited_s = (_grown(span, gateways, f"{_ANSWERED}_{part}", service=key) for part in ("count", "sum"))
+        asked, waited_s = (_increase(span, gateways, f"{_ANSWERED}_{part}", service=key) for part in ("count", "sum"))
         self.stage.record(
             ops.HANDLING,
             app,
-            Outcome.OK if count > 0 else Outcome.UNSURE,
+            Outcome.OK if count > 0 else Outcome.INDETERMINATE,
             step=step,
             service=key,
             pods=len(pods),
@@ -181,14 +183,14 @@ class Sampler:
         self.stage.record(
             ops.DEPTH,
             requests_queue(app),
-            Outcome.OK if depth is not None else Outcome.UNSURE,
+            Outcome.OK if depth is not None else Outcome.INDETERMINATE,
             step=step,
             app=app,
             messages=depth or 0,
         )
 
 
-def _grown(span: tuple[_Counters, _Counters], pods: list[str], name: str, **labels: str) -> float:
+def _increase(span: tuple[_Counters, _Counters], pods: list[str], name: str, **labels: str) -> float:
     was, now = span
     return sum(
         total(now.pages[pod], name, **labels) - total(was.pages[pod], name, **labels)

@@ -30,7 +30,7 @@ def write(stage: ScenarioContext, before: Mapping[str, tuple[float, float]]) -> 
     name = next((server.name for server in stage.plan.of_kind("prometheus")), "")
     after = totals(stage)
     if not after:
-        stage.record(ops.SCRAPED, name, Outcome.UNSURE, message="Prometheus had nothing to tell")
+        stage.record(ops.SCRAPED, name, Outcome.INDETERMINATE, message="Prometheus had nothing to tell")
     for service, (count, seconds) in sorted(after.items()):
         was_count, was_s = before.get(service, (0.0, 0.0))
         if count > was_count:

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from scenarios.throughput.autoscaling_live import AUTOSCALING_LIVE
-from scenarios.throughput.broker import BROKER
-from scenarios.throughput.broker_delivery import BROKER_DELIVERY
-from scenarios.throughput.broker_loss import broker_loss
-from scenarios.throughput.capacity_model import capacity_model
-from scenarios.throughput.gateway import GATEWAY
-from scenarios.throughput.knee import knee
-from scenarios.throughput.mysql import MYSQL
-from scenarios.throughput.object_store import OBJECT_STORE
-from scenarios.throughput.redis import REDIS
-from scenarios.throughput.requests import REQUESTS
 from sim.scenario import Scenario
+
+from .autoscaling_live import AUTOSCALING_LIVE
+from .broker import BROKER
+from .broker_delivery import BROKER_DELIVERY
+from .broker_loss import broker_loss
+from .capacity_model import capacity_model
+from .gateway import GATEWAY
+from .knee import knee
+from .mysql import MYSQL
+from .object_store import OBJECT_STORE
+from .redis import REDIS
+from .requests import REQUESTS
 
 # Single servers first, then the whole platform, and the test with a fault last. The results depend on the machine as
 # well, so no other scenario may run at the same time.

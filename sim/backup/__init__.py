@@ -1,1 +1,1 @@
-"""Backups of the databases, and their restore to any second that their binary logs reach."""
+"""Database backups, and point-in-time recovery from their binary logs."""

@@ -28,29 +28,30 @@ _CLOCK_DEADLINE_S = 10.0
 def back_up(
     servers: Sequence[DumpClient], place: Place, key: BackupKey, clock: Clock, *, stack: str, logs_only: bool = False
 ) -> Manifest:
-    """Back up ``servers`` while others write to them. ``logs_only`` saves only what was logged since the last backup.
+    """Back up ``servers`` while clients write to them. ``logs_only`` saves only what was logged since the last backup.
 
-    Nothing is left of a backup that fails or is interrupted. Raises BadInput when ``logs_only`` has nothing to follow.
+    Nothing is left of a backup that fails or is interrupted. Raises BadInput when ``logs_only`` has no earlier full
+    backup to continue.
     """
     work = _Backup(new_backup_id(servers[0].now_s()), place, key, read_catalogue(place, key), clock, Event())
     by_name = {server.name: server for server in servers}
     try:
         done = at_once(work.follow if logs_only else work.dump, servers, work.stop)
-        # Dumps taken one after another show different instants. The logs lead all of them on to this one.
+        # Dumps taken one after another show different instants. Replaying the binary logs brings all to this one.
         instant_s = math.ceil(max(one.dumped_s for one in done))
         done = at_once(lambda one: work.save_logs(by_name[one.server], one, instant_s), done, work.stop)
         manifest = Manifest(work.id, stack, __version__, key.name, instant_s, done)
         write_manifest(place, key, manifest)
     except BaseException:
         work.stop.set()
-        with suppress(SimError):  # a place that failed says so once, with the cause
+        with suppress(SimError):  # an error here would hide the original one
             place.remove(f"{work.id}/")
         raise
     return manifest
 
 
 def new_backup_id(now_s: float) -> str:
-    """Sorts by time, and differs from that of a backup in the same second."""
+    """An id that sorts by time and is unique within a second."""
     return f"{datetime.fromtimestamp(now_s, UTC):%Y%m%dT%H%M%SZ}-{token_hex(2)}"
 
 
@@ -83,7 +84,7 @@ class _Backup:
     def save_logs(self, server: DumpClient, done: ServerBackup, instant_s: int) -> ServerBackup:
         """Add the binary logs that no earlier backup has, up to ``instant_s`` at least.
 
-        The current one is closed, so that it is complete.
+        The current log is rotated, so that it is complete.
         """
         if done.dump and not done.position:
             return done

@@ -1,4 +1,4 @@
-"""What backups there are in one place, and which of their files restore a server to a given second."""
+"""Lists the backups in one bucket or folder, and selects the files that restore a server to a given second."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ class Catalogue:
 
 
 def read_catalogue(place: Place, key: BackupKey) -> Catalogue:
-    """Everything in ``place``; what is damaged there, or has another key, is no obstacle to the rest."""
+    """Read every backup in ``place``. One that is damaged or has another key does not affect the others."""
 
     def manifest(backup_id: str) -> Manifest | None:
         try:

@@ -1,4 +1,4 @@
-"""Stores a stream of any length in encrypted parts, and reads it back only as it was written."""
+"""Stores a stream of any length in encrypted parts, and verifies it when it is read back."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _PART_BYTES = 8 * 2**20
 
 @dataclass(frozen=True, slots=True)
 class Content:
-    """``name`` is its place in the backup. Size and checksum are those of the whole before it was compressed."""
+    """``name`` is its path in the backup. Size and checksum are those of the uncompressed stream."""
 
     name: str
     parts: int
@@ -35,7 +35,7 @@ def store(place: Place, key: BackupKey, name: str, chunks: Iterable[bytes]) -> C
 
 
 def read(place: Place, key: BackupKey, content: Content) -> Iterator[bytes]:
-    """Raises BadInput with the name of the first part that is missing or not what was written."""
+    """Raises BadInput with the name of the first part that is missing or altered."""
     for number in range(content.parts):
         name = _part_name(content.name, number)
         encrypted = place.read(name)

@@ -29,11 +29,11 @@ class BackupKey:
 
     @property
     def name(self) -> str:
-        """Tells keys apart without revealing them."""
+        """A fingerprint that identifies the key without revealing it."""
         return sha256(b"name of a backup key" + self.secret).hexdigest()[:12]
 
     def encrypt(self, content: bytes, label: str) -> bytes:
-        """AES-256-GCM; only the same ``label`` decrypts it, so no part can be taken for another."""
+        """AES-256-GCM with ``label`` as associated data, so that parts cannot be swapped."""
         nonce = token_bytes(_NONCE_BYTES)
         return nonce + AESGCM(self.secret).encrypt(nonce, content, label.encode())
 
@@ -65,14 +65,14 @@ def read_key(path: Path) -> BackupKey:
 
 
 def own_key(path: Path) -> BackupKey:
-    """The key at ``path``; generated when there is none, for its owner's eyes only."""
+    """The key at ``path``; generated when there is none, readable only by its owner."""
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         draft = path.with_name(f".{path.name}.{token_hex(4)}")
         descriptor = os.open(draft, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
         with os.fdopen(descriptor, "w") as file:
             file.write(f"{new_key().secret.hex()}\n")
-        # A link never replaces a key that another process has made in the meantime.
+        # Unlike a rename, a hard link never replaces a key that another process has created in the meantime.
         with suppress(FileExistsError):
             path.hardlink_to(draft)
         draft.unlink()

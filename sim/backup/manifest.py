@@ -1,4 +1,4 @@
-"""What a backup holds, signed: without its manifest, which is written last, a backup does not exist."""
+"""The signed list of a backup's contents. It is written last: a backup without a manifest is incomplete."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ _FILE = "/manifest.json"
 class ServerBackup:
     """One server's part. Times are Unix times by the server's clock.
 
-    ``dump`` is None where only binary logs were saved. ``position`` is where they go on after the dump, None for a
-    server that keeps none. ``dumped_s``: the dump's instant was earlier. ``logged_until_s``: all that was committed
-    earlier is in ``logs`` (file → content) or in those of earlier backups.
+    ``dump`` is None where only binary logs were saved. ``position`` is the binary log position of the dump, None for a
+    server that keeps none. ``dumped_s`` is an upper bound of the dump's instant. ``logged_until_s``: everything that
+    was committed earlier is in ``logs`` (file → content) or in those of earlier backups.
     """
 
     server: str
@@ -74,7 +74,7 @@ def backup_ids(keys: Iterable[str]) -> tuple[str, ...]:
 
 
 def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
-    """Raises BadInput when there is no such backup, it was altered, or another key belongs to it."""
+    """Raises BadInput when there is no such backup, it was altered, or it was made with another key."""
     text = place.read(f"{backup_id}{_FILE}")
     if text is None:
         known = backup_ids(place.keys())

@@ -46,7 +46,7 @@ class BucketPlace:
     def write(self, key: str, content: bytes) -> None:
         answer = self._store.put(self._bucket, self._prefix + key, content)
         if not answer.accepted:
-            raise Refused(f"{self._store.name} did not take a backup ({answer.code}).", answer.code, evidence=key)
+            raise Refused(f"{self._store.name} did not store a backup ({answer.code}).", answer.code, evidence=key)
 
     def read(self, key: str) -> bytes | None:
         answer = self._store.get(self._bucket, self._prefix + key)

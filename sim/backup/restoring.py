@@ -16,7 +16,7 @@ from sim.servers.dump_protocol import DumpClient
 
 
 class RestoreFailedError(RigError):
-    """Says in which state each server is. Those whose databases are incomplete are closed to their clients."""
+    """Lists each server's state. Servers with incomplete databases stay closed to their clients."""
 
     def __init__(self, states: Mapping[str, str], cause: BaseException) -> None:
         told = "; ".join(f"{server}: {state}" for server, state in states.items())
@@ -34,14 +34,14 @@ def verify(recoveries: Sequence[Recovery], servers: Mapping[str, DumpClient], pl
             servers[recovery.server].require_replay()
         for content in recovery.contents:
             for _ in until_stopped(read(place, key, content), stop):
-                """Reading is the check."""
+                """Reading verifies every part."""
 
     at_once(check, recoveries, stop)
 
 
 @contextmanager
 def closed_to_clients(servers: Collection[DumpClient]) -> Iterator[None]:
-    """Disconnect and admit no client from here on: what they wrote would be overwritten. Undone after an error."""
+    """Disconnect all clients and refuse new ones, whose writes would be overwritten. Undone after an error."""
     try:
         for server in servers:
             server.close_to_clients()
@@ -66,7 +66,9 @@ def restore(
     *,
     loaded: Callable[[str], None] = lambda _: None,
 ) -> None:
-    """Replace the databases of each server. ``loaded`` is called with its name once its dump is in, before its logs.
+    """Replace the databases of each server.
+
+    ``loaded`` is called with its name after its dump is loaded, before its logs are replayed.
 
     A server is closed to its clients meanwhile, and stays closed when its restore fails. Raises RestoreFailedError,
     also on an interrupt, with the state of each server.
@@ -90,7 +92,7 @@ def restore(
                 server.replay(logs, recovery.position, recovery.before_s, lambda chunks: until_stopped(chunks, stop))
             server.open_to_clients()
             states[name] = _RESTORED
-        except SimError as error:  # no reason to leave the others half done
+        except SimError as error:  # the other servers are still restored
             failures.append(error)
 
     try:

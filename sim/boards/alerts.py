@@ -49,7 +49,7 @@ def _limit(condition: Condition) -> Limit:
 
 
 def _worst(condition: Condition, name: str) -> Query:
-    """An alert may look at each server by itself; more lines than these nobody can tell apart."""
+    """An alert may look at each server by itself; more lines than these would be unreadable."""
     if re.match(r"(sum|min|max|avg|count)\b(?! by)|histogram_quantile\b", condition.value):
         return Query(condition.value, name)
     function = "bottomk" if _limit(condition).below else "topk"

@@ -1,4 +1,4 @@
-"""What a board asks Prometheus, read from its file as Grafana would: expressions with variables filled in, and colours.
+"""A board's queries, read from its file as Grafana would: expressions with variables filled in, and colours.
 
 Pure functions of Grafana's JSON model, so what is checked and drawn is what is deployed.
 """
@@ -23,7 +23,7 @@ def filled(expression: str, chosen: Mapping[str, Sequence[str]] | None = None, i
     """The expression as Grafana sends it. ``chosen``: variable → the selected values."""
     expression = expression.replace("$__rate_interval", f"{_SCRAPES * interval_s:.0f}s")
     for name, values in (chosen or {}).items():
-        # One backslash for the regular expression, and one for the string that it stands in.
+        # One backslash for the regular expression, and one for the string that contains it.
         escaped = [_SPECIAL.sub(r"\\\\\1", value) for value in values]
         expression = expression.replace(f"${name}", escaped[0] if len(escaped) == 1 else f"({'|'.join(escaped)})")
     return expression

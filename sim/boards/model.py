@@ -27,7 +27,7 @@ class Limit:
 
 @dataclass(frozen=True, slots=True)
 class Panel:
-    """``latest``: show the latest value alone, instead of its course over time."""
+    """``latest``: show the latest value alone, instead of a time series."""
 
     title: str
     description: str

@@ -13,7 +13,7 @@ _FAILED = 'status=~"5.."'
 _CALLED = "exported_service"
 
 FAILED_REQUESTS = "Failed requests by service"
-"""The panel that is there for every request that failed."""
+"""The panel that is shown with every failed request."""
 
 
 def overview(topology: Topology) -> Board:

@@ -102,7 +102,7 @@ def parse_calibration(text: str, source: str) -> Calibration:
         raise BadInput(f"{source}: no calibration ({_first_problem(error)}).", next_step=_AGAIN) from error
     if found.schema != SCHEMA:
         raise BadInput(f"{source}: its schema is {found.schema}; this sim reads {SCHEMA}.", next_step=_AGAIN)
-    wrong = _nonsense(found)
+    wrong = _inconsistency(found)
     if wrong:
         raise BadInput(f"{source}: no calibration ({wrong}).", next_step=_AGAIN)
     return found
@@ -115,7 +115,7 @@ def _first_problem(error: ValidationError | RecursionError) -> str:
     return f"{'.'.join(map(str, problem['loc']))}: {problem['msg']}".lstrip(": ")
 
 
-def _nonsense(found: Calibration) -> str:
+def _inconsistency(found: Calibration) -> str:
     if not found.visits or not any(v.weight > 0 for v in found.visits.values()):
         return "no visits with a weight"
     for name, visit in found.visits.items():

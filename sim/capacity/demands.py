@@ -27,7 +27,7 @@ from sim.history import Observation, Outcome, only
 from sim.operations import LEVEL
 
 BEYOND = 1.5
-"""How much more a CPU second may answer above the measured rates, if they are far below the knee."""
+"""The most that efficiency may rise above the measured rates, if they are far below the knee."""
 NOISE_SHARE = 0.25
 """Of the idle usage, which varies. A smaller increase is not attributed to requests."""
 
@@ -72,18 +72,18 @@ class Level:
 class Demands:
     """``whole_cpu_s`` is the cost of a single request without other load, platform and generator together.
 
-    ``shares`` are by deployment. ``sparing``: with each additional request per second, a CPU second answers this share
-    more of them, up to ``most_spared`` times as many as without other load.
+    ``shares`` are by deployment. ``efficiency_slope``: with each additional request per second, the requests per CPU
+    second grow by this share, up to ``most_efficiency`` times as many as without other load.
     """
 
     whole_cpu_s: float
     shares: Mapping[str, float]
-    sparing: float
-    most_spared: float
+    efficiency_slope: float
+    most_efficiency: float
 
     def cpu_s_at(self, rate_per_s: float) -> float:
         """The CPU time of one request at this rate, platform and generator together."""
-        return self.whole_cpu_s / min(self.most_spared, 1 + self.sparing * rate_per_s)
+        return self.whole_cpu_s / min(self.most_efficiency, 1 + self.efficiency_slope * rate_per_s)
 
 
 def demands_of(levels: Sequence[Level], idle_cores: Mapping[str, float], *, beyond: float = BEYOND) -> Demands:
@@ -103,9 +103,9 @@ def demands_of(levels: Sequence[Level], idle_cores: Mapping[str, float], *, beyo
         at_rest = len(spent) * idle_cores.get(name, 0.0)
         busy = sum(level.cores.get(name, 0.0) for level, _ in spent) - at_rest
         shares[name] = busy / whole if busy > NOISE_SHARE * at_rest else 0.0
-    sparing = gain / lone_per_cpu_s
-    most_spared = beyond * (1 + sparing * spent[-1][0].answered_per_s)
-    return Demands(1 / lone_per_cpu_s, shares, sparing, most_spared)
+    efficiency_slope = gain / lone_per_cpu_s
+    most_efficiency = beyond * (1 + efficiency_slope * spent[-1][0].answered_per_s)
+    return Demands(1 / lone_per_cpu_s, shares, efficiency_slope, most_efficiency)
 
 
 def _line(points: Sequence[tuple[Level, float]]) -> tuple[float, float]:

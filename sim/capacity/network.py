@@ -22,18 +22,18 @@ _HALVINGS = 50
 class Load:
     """The CPU seconds that one request costs a station, and the cores that are busy without requests.
 
-    ``cpu_s`` is the cost without other load. ``sparing``: with each additional request per second, a CPU second answers
-    this share more of them, down to a cost of ``least_cpu_s``.
+    ``cpu_s`` is the cost without other load. ``efficiency_slope``: with each additional request per second, the
+    requests per CPU second grow by this share, down to a cost of ``least_cpu_s``.
     """
 
     station: Station
     cpu_s: float
     idle_cores: float = 0.0
-    sparing: float = 0.0
+    efficiency_slope: float = 0.0
     least_cpu_s: float = 0.0
 
     def cpu_s_at(self, rate_per_s: float) -> float:
-        return max(self.least_cpu_s, self.cpu_s / (1 + self.sparing * rate_per_s))
+        return max(self.least_cpu_s, self.cpu_s / (1 + self.efficiency_slope * rate_per_s))
 
     def busy_cores(self, rate_per_s: float) -> float:
         """The cores used by requests alone."""
@@ -45,7 +45,7 @@ class Load:
     def ceiling_per_s(self) -> float:
         """The rate that uses all cores; infinite if requests cost nothing or their cost falls fast enough."""
         left = max(0.0, self.station.cores - self.idle_cores)
-        dearer = self.cpu_s - left * self.sparing
+        dearer = self.cpu_s - left * self.efficiency_slope
         falling = left / dearer if dearer > 0 else math.inf
         return min(falling, left / self.least_cpu_s) if self.least_cpu_s > 0 else falling
 

@@ -23,7 +23,7 @@ CARRIED_SHARE = 0.8
 MOST_UNEVEN = 20.0
 """Longer waits are caused by a stall, not by the rate."""
 LOW_SHARE = 2 / 3
-"""Rates up to this share of the lowest one that broke are low: nothing is short yet, and waits are ordinary."""
+"""Rates up to this share of the lowest failed rate count as low: no resource is saturated yet."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class StackModel:
         return replace(self.network, loads=loads)
 
     def cores_at(self, rate_per_s: float, deployment: str | None = None) -> float:
-        """What the low rates foretell: the cores that platform and generator, or one deployment, use, idle included."""
+        """The cores that platform and generator, or one deployment, use by the low rates' costs, idle included."""
         cores = rate_per_s * self.low_demands.cpu_s_at(rate_per_s)
         if deployment is None:
             return cores + sum(self.idle_cores.values())
@@ -93,8 +93,8 @@ def _cheaper(low: Level, carried: Sequence[Level], idle_cores: Mapping[str, floa
     """The rates above the low ones at which a request costs less than there.
 
     On a machine that is nearly full, requests wait together and are then handled together, above all by the broker: in
-    seven runs a request cost 5 to 33 % less than at two thirds of the knee, which no low rate foretells. A higher cost
-    is left out: it comes from contention, and would explain away the very thing that holds the platform back.
+    seven runs a request cost 5 to 33 % less than at two thirds of the knee, which the low rates do not predict. A
+    higher cost is left out: it comes from contention, and would hide the bottleneck that the model is meant to reveal.
     """
     idle = sum(idle_cores.values())
     most_cpu_s = low.request_cpu_s(idle)
@@ -137,7 +137,7 @@ def _network(
 
 def _load(station: Station, demands: Demands, share: float, idle_cores: float) -> Load:
     cpu_s = share * demands.whole_cpu_s
-    return Load(station, cpu_s, idle_cores, demands.sparing, cpu_s / demands.most_spared)
+    return Load(station, cpu_s, idle_cores, demands.efficiency_slope, cpu_s / demands.most_efficiency)
 
 
 def _carried(level: Mapping[str, Any]) -> bool:

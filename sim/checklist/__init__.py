@@ -1,1 +1,1 @@
-"""The document's checklists for going live, ticked by evidence."""
+"""The document's go-live checklists, with each item checked against evidence."""

@@ -29,7 +29,7 @@ class Manifests:
 
 @dataclass(frozen=True, slots=True)
 class ByHand:
-    """Only people can tell: ``who`` ticks it, and ``how`` they find out."""
+    """A manual check: ``who`` is responsible, and ``how`` to verify it."""
 
     who: str
     how: str

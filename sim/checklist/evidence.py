@@ -19,13 +19,13 @@ class State(StrEnum):
     SHOWN = "shown"
     BROKEN = "broken"
     OPEN = "open"
-    """Nothing shows it yet, or not all of it, or too long ago."""
+    """The evidence is missing, incomplete or too old."""
     BY_HAND = "by hand"
 
 
 @dataclass(frozen=True, slots=True)
 class Ticked:
-    """``why`` is the evidence, or what to do for some."""
+    """``why`` is the evidence, or how to get it."""
 
     box: Box
     state: State
@@ -55,7 +55,7 @@ def tick(box: Box, evidence: Evidence) -> Ticked:
 
 
 def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
-    """The latest result of each scenario counts; any that fails breaks the box."""
+    """The latest result of each scenario counts; one failure fails the box."""
     wanted = evidence.scenarios(patterns)
     if not wanted:
         return State.OPEN, "this topology has nothing to try it on"

@@ -50,9 +50,11 @@ def judge_alerted(alert: str, *, clears: bool = True, shown: Shown | None = None
                 missed += _check_state(seen, alert, name, phase, findings)
         route = _route(evidence.topology, alert)
         for status in statuses:
-            missed += _check_told(seen, route, alert, status, findings)
+            # An alert that goes on firing is not notified again.
+            if status != FIRING or not _fired_before(seen, alert):
+                missed += _check_channels(seen, route, alert, status, findings)
         if is_owed(ops.NOTIFIED, {ops.NOTIFIED}, seen):
-            _check_notified(seen, route, alert, findings)
+            _check_sent_once(seen, route, alert, findings)
         findings.numbers["lost"] = float(missed)
         findings.numbers["rpo_ms"] = 0.0
         findings.numbers["rto_ms"] = findings.numbers.get("cleared_after_ms", 0.0)
@@ -60,8 +62,8 @@ def judge_alerted(alert: str, *, clears: bool = True, shown: Shown | None = None
         def holds(numbers: Mapping[str, float]) -> str:
             fired = f"{alert} fired {numbers['fired_after_ms'] / 1000:.0f} s after {found[0].name} of {found[0].target}"
             if not clears:
-                return f"{fired}, and was told"
-            return f"{fired}, was told, and cleared {numbers['cleared_after_ms'] / 1000:.0f} s after that was healed"
+                return f"{fired}, and its notifications were sent"
+            return f"{fired}, was notified, and resolved {numbers['cleared_after_ms'] / 1000:.0f} s after healing"
 
         return findings.verdict(holds)
 
@@ -73,12 +75,12 @@ def slow_answers(seen: Sequence[Observation], findings: Findings) -> None:
     for phase, wanted in ((DURING, "slow"), (AFTER, "quick")):
         took_s = [float(o.detail["latency_s"]) for o in only(seen, ops.ANSWER) if o.detail.get("phase") == phase]
         if not took_s:
-            findings.inconclusive.append(f"nobody asked the API {phase} the fault")
+            findings.inconclusive.append(f"no request was sent to the API {phase} the fault")
             continue
-        middle_s = statistics.median(took_s)
-        findings.numbers[f"answers_{phase}_p50_ms"] = round(1000 * middle_s, 1)
-        if (middle_s > SLOW_S) is not (phase == DURING):
-            half = f"half of its answers took {middle_s:.2f} s"
+        median_s = statistics.median(took_s)
+        findings.numbers[f"answers_{phase}_p50_ms"] = round(1000 * median_s, 1)
+        if (median_s > SLOW_S) is not (phase == DURING):
+            half = f"its median response time was {median_s:.2f} s"
             findings.inconclusive.append(f"the API was not {wanted} {phase} the fault: {half}")
 
 
@@ -92,7 +94,7 @@ def prometheus_names(topology: Topology, seen: tuple[Observation, ...]) -> tuple
 def _check_state(seen: tuple[Observation, ...], alert: str, name: str, phase: str, findings: Findings) -> int:
     """Returns 1 if the alert should have fired and did not."""
     asked = [o for o in _about(seen, ops.ALERT, alert) if o.target == name and o.detail.get("phase") == phase]
-    if not asked or asked[-1].outcome is Outcome.UNSURE:
+    if not asked or asked[-1].outcome is Outcome.INDETERMINATE:
         findings.inconclusive.append(f"{name}: {alert} was not seen {phase} the fault")
         return 0
     last = asked[-1]
@@ -103,10 +105,15 @@ def _check_state(seen: tuple[Observation, ...], alert: str, name: str, phase: st
             findings.numbers[label] = max(findings.numbers.get(label, 0.0), round(took_s * 1000, 1))
         return 0
     if phase == BEFORE:
-        findings.inconclusive.append(f"{name}: {alert} was {state} before anything broke")
+        findings.inconclusive.append(f"{name}: {alert} was {state} before the fault was injected")
         return 0
-    findings.failures.append(f"{name}: {alert} was {state} {took_s:.0f} s into the time {phase} the fault")
+    findings.failures.append(f"{name}: {alert} was {state} {took_s:.0f} s into the phase {phase} the fault")
     return int(phase == DURING)
+
+
+def _fired_before(seen: Sequence[Observation], alert: str) -> bool:
+    before = (o for o in _about(seen, ops.ALERT, alert) if o.detail.get("phase") == BEFORE)
+    return any(o.detail.get("state") == FIRING for o in before)
 
 
 def _about(seen: Sequence[Observation], op: str, alert: str) -> list[Observation]:
@@ -119,28 +126,28 @@ def _route(topology: Topology, alert: str) -> AlertRoute:
     return next(route for route in topology.monitoring.alertmanager.routes if route.severity == severity)
 
 
-def _check_told(seen: Sequence[Observation], route: AlertRoute, alert: str, status: str, findings: Findings) -> int:
+def _check_channels(seen: Sequence[Observation], route: AlertRoute, alert: str, status: str, findings: Findings) -> int:
     """Returns 1 if a documented channel received no notification."""
-    heard = [o for o in _about(seen, ops.TOLD, alert) if o.detail.get("status") == status]
-    if not heard or heard[-1].outcome is Outcome.UNSURE:
-        findings.inconclusive.append(f"who was told that {alert} is {status} was not seen")
+    recorded = [o for o in _about(seen, ops.TOLD, alert) if o.detail.get("status") == status]
+    if not recorded or recorded[-1].outcome is Outcome.INDETERMINATE:
+        findings.inconclusive.append(f"the notifications that {alert} is {status} were not observed")
         return 0
-    silent = sorted(set(route.channels) - set(heard[-1].detail["channels"]))
+    silent = sorted(set(route.channels) - set(recorded[-1].detail["channels"]))
     if silent:
-        findings.failures.append(f"{', '.join(silent)} was never told that {alert} is {status}")
+        findings.failures.append(f"{', '.join(silent)} got no notification that {alert} is {status}")
     return int(bool(silent))
 
 
-def _check_notified(seen: Sequence[Observation], route: AlertRoute, alert: str, findings: Findings) -> None:
+def _check_sent_once(seen: Sequence[Observation], route: AlertRoute, alert: str, findings: Findings) -> None:
     """Each notification must have been sent once, and to the documented receiver alone."""
-    heard = _about(seen, ops.NOTIFIED, alert)
-    if not heard or heard[-1].outcome is Outcome.UNSURE:
-        findings.inconclusive.append(f"how often it was told that {alert} fires was not seen")
+    recorded = _about(seen, ops.NOTIFIED, alert)
+    if not recorded or recorded[-1].outcome is Outcome.INDETERMINATE:
+        findings.inconclusive.append(f"the number of notifications that {alert} fires was not observed")
         return
-    for (channel, receiver, title), times in Counter(map(tuple, heard[-1].detail["sent"])).items():
+    for (channel, receiver, title), times in Counter(map(tuple, recorded[-1].detail["sent"])).items():
         if receiver != route.receiver or channel not in route.channels:
             findings.failures.append(
-                f"{receiver} was told by {channel} that {alert} fires; {route.severity} is for {route.receiver}"
+                f"{receiver} was notified by {channel} that {alert} fires; {route.severity} is for {route.receiver}"
             )
         elif times > 1:
-            findings.failures.append(f"{receiver} was told {times} times by {channel}: {title}")
+            findings.failures.append(f"{receiver} was notified {times} times by {channel}: {title}")

@@ -64,11 +64,13 @@ def judge_blast_radius(limits: BlastLimits) -> Callable[[Evidence], Verdict]:
         found = outages(seen, findings)
         _check_sales(seen, found, findings)
         if found:
-            tied = {service for outage in found for service in dependent_services(evidence.topology, outage.target)}
-            _check_kinds(seen, found, tied, limits, findings, kinds=probed_services(evidence.topology))
+            dependent = {
+                service for outage in found for service in dependent_services(evidence.topology, outage.target)
+            }
+            _check_services(seen, found, dependent, limits, findings, kinds=probed_services(evidence.topology))
             if limits.budget:
                 _check_budget(seen, found[0].from_s, evidence.topology, findings)
-        return findings.verdict(lambda numbers: _holds(numbers, found))
+        return findings.verdict(lambda numbers: _pass_reason(numbers, found))
 
     return judge
 
@@ -82,14 +84,16 @@ def dependent_services(topology: Topology, server: str) -> frozenset[str]:
     if server.startswith(topology.gateway.name):
         return frozenset(topology.services)
     owned = {key for key, database in topology.databases.items() if database.deployment == server}
-    tied = {
+    dependent = {
         key
         for key, service in topology.services.items()
         if service.database in owned or re.fullmatch(rf"{re.escape(service.name)}(-\d+)?", server)
     }
-    while asking := {key for key, routes in ASKS.items() if key not in tied and any(r.service in tied for r in routes)}:
-        tied |= asking
-    return frozenset(tied)
+    while callers := {
+        key for key, routes in ASKS.items() if key not in dependent and any(r.service in dependent for r in routes)
+    }:
+        dependent |= callers
+    return frozenset(dependent)
 
 
 def _check_sales(seen: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
@@ -102,8 +106,8 @@ def _check_sales(seen: Sequence[Observation], found: Sequence[Outage], findings:
     fault_s = found[0].struck_s(only(seen, ops.CHECKOUT)) if found else math.inf
     accepted_s = {str(o.detail["order_id"]): o.t_s for o in only(seen, ops.CHECKOUT) if o.outcome is Outcome.OK}
     earliest_s = min((accepted_s[order] for order in lost), default=fault_s)
-    cut_short = ledger.unsure + sum(ledger.refused.values())
-    findings.failures += faults_of(ledger, may_stay_reserved=cut_short)
+    interrupted = ledger.unsure + sum(ledger.refused.values())
+    findings.failures += faults_of(ledger, may_stay_reserved=interrupted)
     findings.numbers.update(
         {
             **ledger.numbers(),
@@ -119,27 +123,27 @@ def _lost(ledger: Sales) -> tuple[str, ...]:
     return tuple(order for order in ledger.accepted if order not in ledger.states)
 
 
-def _check_kinds(
+def _check_services(
     seen: Sequence[Observation],
     found: Sequence[Outage],
-    tied: set[str],
+    dependent: set[str],
     limits: BlastLimits,
     findings: Findings,
     *,
     kinds: Iterable[str],
 ) -> None:
-    """Checks that every service recovered, and that only those in ``tied`` had an outage."""
+    """Checks that every service recovered, and that only those in ``dependent`` had an outage."""
     from_s, to_s = found[0].from_s, max(o.to_s for o in found)
     ended = {o.target for o in only(seen, ops.LOAD) if o.detail.get("of") == ops.CALL and o.outcome is Outcome.OK}
     calls: dict[str, list[Observation]] = {kind: [] for kind in kinds}
     for o in only(seen, ops.CALL):
         calls.setdefault(o.target, []).append(o)
-    suffered, worst = [], (0.0, 0.0)
+    affected, worst = [], (0.0, 0.0)
     for kind, asked in calls.items():
         good_s = [o.t_s for o in asked if o.outcome is Outcome.OK]
         measured = recovery(asked, from_s, to_s)
         if kind not in ended or measured is None:
-            findings.inconclusive.append(f"{kind} was not asked from before the fault to the end")
+            findings.inconclusive.append(f"{kind} was not probed from before the fault to the end")
             continue
         if share_confirmed(o for o in asked if o.t_s < from_s) < STEADY_SHARE:
             findings.inconclusive.append(f"{kind} was in no steady state before the fault")
@@ -151,16 +155,17 @@ def _check_kinds(
         findings.numbers.update(measured.numbers(kind))
         # On an overloaded machine probes are sent late, so gaps up to five times the usual one are noise.
         if measured.outage_s > max(limits.bound_s, 5 * measured.baseline_s):
-            suffered.append(kind)
-            if kind not in tied:
+            affected.append(kind)
+            if kind not in dependent:
                 findings.failures.append(
-                    f"{kind} had no good answer for {measured.outage_s:.2f} s, and the document does not tie it to "
-                    f"{found[0].target}"
+                    f"{kind} had no successful response for {measured.outage_s:.2f} s, though by the document "
+                    f"it does not depend on {found[0].target}"
                 )
     findings.numbers["rto_ms"], findings.numbers["rto_resolution_ms"] = map(to_ms, worst)
-    findings.numbers["services_that_suffered"] = float(len(suffered))
+    findings.numbers["services_that_suffered"] = float(len(affected))
     findings.notes.append(
-        f"suffered: {', '.join(suffered) or 'nobody'}; tied to {found[0].target}: {', '.join(sorted(tied)) or 'nobody'}"
+        f"affected: {', '.join(affected) or 'none'}; dependent on {found[0].target}: "
+        f"{', '.join(sorted(dependent)) or 'none'}"
     )
 
 
@@ -168,9 +173,9 @@ def _check_unrecovered(kind: str, asked: Sequence[Observation], from_s: float, f
     """FAIL if requests continued until the recovery deadline, else UNKNOWN."""
     tried_s = max(o.t_s for o in asked) - from_s
     if tried_s >= RECOVERY_DEADLINE_S:
-        findings.failures.append(f"{kind} had no good answer again within {RECOVERY_DEADLINE_S:g} s")
+        findings.failures.append(f"{kind} did not recover within {RECOVERY_DEADLINE_S:g} s")
     else:
-        findings.inconclusive.append(f"{kind} had no good answer again, asked for {tried_s:.1f} s only")
+        findings.inconclusive.append(f"{kind} did not recover, but was probed for only {tried_s:.1f} s")
 
 
 def _check_budget(seen: Sequence[Observation], from_s: float, topology: Topology, findings: Findings) -> None:
@@ -180,14 +185,13 @@ def _check_budget(seen: Sequence[Observation], from_s: float, topology: Topology
     share = 1.0 - share_confirmed(asked) if asked else 0.0
     findings.numbers["error_share_percent"] = round(100 * share, 3)
     if share > allowed:
-        findings.failures.append(
-            f"{share:.2%} of {len(asked)} questions came to nothing, the objective allows {allowed:.2%}"
-        )
+        findings.failures.append(f"{share:.2%} of {len(asked)} requests failed, the objective allows {allowed:.2%}")
 
 
-def _holds(numbers: Mapping[str, float], found: Sequence[Outage]) -> str:
+def _pass_reason(numbers: Mapping[str, float], found: Sequence[Outage]) -> str:
     return (
-        f"{numbers.get('accepted', 0):.0f} orders accepted, each with one delivery and one movement of stock; "
-        f"{numbers.get('services_that_suffered', 0):.0f} services felt {found[0].name} of {found[0].target}, the worst "
+        f"{numbers.get('accepted', 0):.0f} orders accepted, each with one delivery and one stock movement; "
+        f"{numbers.get('services_that_suffered', 0):.0f} services affected by {found[0].name} of "
+        f"{found[0].target}, the worst "
         f"for {lasted(numbers.get('rto_ms', 0.0))}"
     )

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from sim.checks.findings import first_and_count
 from sim.errors import Refused, SimError
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence, ScenarioContext
@@ -44,7 +45,7 @@ def ask(stage: ScenarioContext, op: str, target: str, question: Callable[[], Any
         stage.record(op, target, Outcome.FAILED, code=refusal.code, message=str(refusal), **detail)
         return None
     except SimError as error:
-        stage.record(op, target, Outcome.UNSURE, message=str(error), **detail)
+        stage.record(op, target, Outcome.INDETERMINATE, message=str(error), **detail)
         return None
     stage.record(op, target, Outcome.OK, value=as_json(answer), **detail)
     return answer
@@ -102,7 +103,7 @@ class Fact:
 
     def _check(self, evidence: Evidence, observation: Observation, documented: Any, findings: _Findings) -> None:
         target, detail = observation.target, observation.detail
-        if observation.outcome is Outcome.UNSURE:
+        if observation.outcome is Outcome.INDETERMINATE:
             findings.inconclusive.append(f"{target}: no answer to {self.op}: {detail.get('message', '')}")
             return
         if observation.outcome is Outcome.FAILED:
@@ -142,10 +143,20 @@ class _Findings:
             return Verdict(
                 Status.PASS, holds, tuple(self.as_documented), {"as_documented": float(len(self.as_documented))}
             )
-        more = f", and {len(lines) - 1} more" if len(lines) > 1 else ""
         status = Status.FAIL if self.failures else Status.UNKNOWN
         only_beyond = not self.failures and not self.inconclusive
-        return Verdict(status, f"{lines[0]}{more}", lines, numbers, beyond_fidelity=only_beyond)
+        return Verdict(status, first_and_count(lines), lines, numbers, beyond_fidelity=only_beyond)
+
+
+def combine(*verdicts: Verdict) -> Verdict:
+    """The worst status decides; the evidence and numbers of all are kept."""
+    status = worst(v.status for v in verdicts)
+    decisive = [v for v in verdicts if v.status is status]
+    reason = "; ".join(v.reason for v in (decisive if status is Status.PASS else decisive[:1]))
+    lines = tuple(line for v in verdicts for line in v.evidence)
+    numbers = {name: number for v in verdicts for name, number in v.numbers.items()}
+    beyond = status is Status.UNKNOWN and all(v.beyond_fidelity for v in decisive)
+    return Verdict(status, reason, lines, numbers, beyond_fidelity=beyond)
 
 
 def every(*judges: Judge) -> Judge:
@@ -153,13 +164,8 @@ def every(*judges: Judge) -> Judge:
 
     def judge(evidence: Evidence) -> Verdict:
         verdicts = [one(evidence) for one in judges]
-        status = worst(v.status for v in verdicts)
-        decisive = [v for v in verdicts if v.status is status]
-        reason = "; ".join(v.reason for v in (decisive if status is Status.PASS else decisive[:1]))
-        lines = tuple(line for v in verdicts for line in v.evidence)
-        beyond = status is Status.UNKNOWN and all(v.beyond_fidelity for v in decisive)
-        numbers = {"as_documented": sum(v.numbers.get("as_documented", 0.0) for v in verdicts)}
-        return Verdict(status, reason, lines, numbers, beyond_fidelity=beyond)
+        as_documented = sum(v.numbers.get("as_documented", 0.0) for v in verdicts)
+        return dataclasses.replace(combine(*verdicts), numbers={"as_documented": as_documented})
 
     return judge
 
@@ -185,7 +191,7 @@ def running(section: str, expected: Callable[[Evidence], Mapping[str, Any]]) -> 
     def problem(observed: Any, documented: Any) -> str:
         if observed["state"] == documented:
             return ""
-        killed = " and was killed for want of memory" if observed["oom_killed"] else ""
+        killed = " and was OOM-killed" if observed["oom_killed"] else ""
         return f"its container is {observed['state']} (exit code {observed['exit_code']}){killed}"
 
     return Fact("engine-state", section, expected, problem, "the container runs")
@@ -251,7 +257,7 @@ def accepted(observed: Any, _documented: Any) -> str:
 def refused(observed: Any, documented: Any) -> str:
     """The server must have refused the client with one of the documented codes; another code has another cause."""
     if observed["accepted"]:
-        return "let in, documented refused"
+        return "accepted, documented refused"
     if observed["code"] not in documented:
         said = f"{observed['code']}: {observed['message']}"
         return Inconclusive(f"refused, but for another reason ({said}) than {' or '.join(documented)}")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.verdict import Status, Verdict
@@ -25,11 +25,12 @@ class Findings:
         """``holds`` builds the sentence for a PASS from the numbers."""
         lines = (*self.failures, *self.inconclusive, *self.notes)
         if self.failures and not self.measurement_invalid:
-            return Verdict(Status.FAIL, _summed(self.failures), lines, self.numbers)
+            return Verdict(Status.FAIL, first_and_count(self.failures), lines, self.numbers)
         if self.inconclusive:
-            return Verdict(Status.UNKNOWN, _summed(self.inconclusive), lines, self.numbers)
+            return Verdict(Status.UNKNOWN, first_and_count(self.inconclusive), lines, self.numbers)
         return Verdict(Status.PASS, holds(self.numbers), lines, self.numbers)
 
 
-def _summed(lines: list[str]) -> str:
+def first_and_count(lines: Sequence[str]) -> str:
+    """The first line and the number of others, as a verdict's reason."""
     return lines[0] + (f", and {len(lines) - 1} more" if len(lines) > 1 else "")

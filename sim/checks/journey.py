@@ -13,20 +13,21 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim import operations as ops
+from sim.checks.findings import first_and_count
 from sim.checks.intents import is_owed
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict, failed, passed, unknown
 
 PROBLEM = "application/problem+json"
-STRANGER = ""
+ANONYMOUS = ""
 ANY: Any = object()
 """The field must be present, with any value."""
 
 _NAME = re.compile(r"\{([a-z_]+)\}")
-_WHOLE = re.compile(r"\{([a-z_]+)\}\Z")
+_ONLY_NAME = re.compile(r"\{([a-z_]+)\}\Z")
 _CLIENT_ERROR = 400
-_WRONG, _OPEN, _RIGHT = "wrong", "open", "right"
+_FAILED, _INCONCLUSIVE, _PASSED = "wrong", "open", "right"
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +74,7 @@ class Step:
     method: str
     path: str
     status: int
-    who: str = STRANGER
+    who: str = ANONYMOUS
     body: Any = None
     shows: Mapping[str, Any] = field(default_factory=dict)
     keeps: Mapping[str, str] = field(default_factory=dict)
@@ -90,7 +91,7 @@ class Step:
 def filled(value: Any, memory: Mapping[str, Any]) -> Any:
     """``value`` with each ``{name}`` replaced by the saved value. Raises KeyError for an unknown name."""
     if isinstance(value, str):
-        whole = _WHOLE.match(value)
+        whole = _ONLY_NAME.match(value)
         if whole:
             return memory[whole[1]]
         return _NAME.sub(lambda match: str(memory[match[1]]), value)
@@ -150,28 +151,28 @@ def judge_journey(
         if memory:
             memory = {**(unnamed or {}), **memory}
         owed = [step for step in steps if step.name in answers or is_owed(step.name, added, evidence.observations)]
-        wrong: list[str] = []
-        open_: list[str] = []
-        right: list[str] = []
-        places = {_WRONG: wrong, _OPEN: open_, _RIGHT: right}
+        failures: list[str] = []
+        inconclusive: list[str] = []
+        successes: list[str] = []
+        places = {_FAILED: failures, _INCONCLUSIVE: inconclusive, _PASSED: successes}
         for step in owed:
             answer = answers.get(step.name)
             if answer is None:
-                open_.append(f"{step.name}: not tried")
+                inconclusive.append(f"{step.name}: not tried")
                 continue
             memory |= answer.detail.get("kept", {})
             place, line = _check(step, answer, memory)
             places[place].append(f"{step.name}: {line}")
-        numbers = {"steps": float(len(owed)), "as_they_must_be": float(len(right))}
+        numbers = {"steps": float(len(owed)), "as_they_must_be": float(len(successes))}
         latencies_s = [float(o.detail["latency_s"]) for o in answers.values() if o.detail.get("latency_s")]
         if latencies_s:
             numbers["slowest_ms"] = round(1000 * max(latencies_s), 1)
-        lines = (*wrong, *open_)
-        if wrong:
-            return failed(_summed(wrong), *lines, numbers=numbers)
-        if open_ or not right:
-            return unknown(_summed(open_ or ["no step"]), *lines, numbers=numbers)
-        return passed(f"{len(right)} steps: {holds}", *right, numbers=numbers)
+        lines = (*failures, *inconclusive)
+        if failures:
+            return failed(first_and_count(failures), *lines, numbers=numbers)
+        if inconclusive or not successes:
+            return unknown(first_and_count(inconclusive or ["no step"]), *lines, numbers=numbers)
+        return passed(f"{len(successes)} steps: {holds}", *successes, numbers=numbers)
 
     return judge
 
@@ -180,23 +181,18 @@ def _check(step: Step, answer: Observation, memory: Mapping[str, Any]) -> tuple[
     """The result of one step, with its explanation."""
     status, detail = int(answer.detail.get("status", 0)), answer.detail
     if status == 0:
-        return _OPEN, f"no answer: {detail.get('message', '')}"
+        return _INCONCLUSIVE, f"no answer: {detail.get('message', '')}"
     if status != step.status:
-        return _WRONG, f"{status}, not {step.status}: {detail.get('said', '')}"
+        return _FAILED, f"{status}, not {step.status}: {detail.get('said', '')}"
     try:
         lines = differences(step, detail.get("seen", {}), memory)
     except KeyError as missing:
-        return _OPEN, f"nothing was kept as {missing}"
+        return _INCONCLUSIVE, f"no earlier step saved {missing}"
     if status >= _CLIENT_ERROR and not step.follows and detail.get("content_type") != PROBLEM:
-        lines.append(f"it is {detail.get('content_type') or 'nothing'}, not {PROBLEM}")
-    return (_WRONG, "; ".join(lines)) if lines else (_RIGHT, str(status))
+        lines.append(f"the content type is {detail.get('content_type') or 'nothing'}, not {PROBLEM}")
+    return (_FAILED, "; ".join(lines)) if lines else (_PASSED, str(status))
 
 
 def _brief(value: Any) -> str:
     text = json.dumps(value, ensure_ascii=False, sort_keys=True, default=str)
     return text if len(text) <= 120 else f"{text[:119]}…"
-
-
-def _summed(lines: Sequence[str]) -> str:
-    more = len(lines) - 1
-    return f"{lines[0]}, and {more} more" if more else lines[0]

@@ -16,5 +16,5 @@ def as_known_contradiction(verdict: Verdict, topology: Topology, contradiction: 
     stated = next((c.what for c in topology.contradictions if c.id == contradiction), "")
     if verdict.status is not Status.FAIL or not stated:
         return verdict
-    lines = (*verdict.evidence, f"as contradiction {contradiction} of the document has it: {stated}")
+    lines = (*verdict.evidence, f"this is contradiction {contradiction} of the document: {stated}")
     return replace(verdict, evidence=lines, contradiction=contradiction)

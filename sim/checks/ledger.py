@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from sim.history import Observation, Outcome
 
-_RANK = {Outcome.FAILED: 0, Outcome.UNSURE: 1, Outcome.OK: 2}
+_RANK = {Outcome.FAILED: 0, Outcome.INDETERMINATE: 1, Outcome.OK: 2}
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,13 +48,13 @@ class Ledger:
 
 def outcomes_by_id(attempts: Iterable[Observation]) -> Mapping[str, Outcome]:
     """Id → the most certain outcome of its attempts; each observation's ``detail`` contains the ``id``."""
-    fates: dict[str, Outcome] = {}
+    outcomes: dict[str, Outcome] = {}
     for attempt in attempts:
-        thing = str(attempt.detail["id"])
-        known = fates.get(thing)
+        item_id = str(attempt.detail["id"])
+        known = outcomes.get(item_id)
         if known is None or _RANK[attempt.outcome] > _RANK[known]:
-            fates[thing] = attempt.outcome
-    return fates
+            outcomes[item_id] = attempt.outcome
+    return outcomes
 
 
 def ledger(publishes: Iterable[Observation], consumes: Iterable[Observation]) -> Ledger:
@@ -62,29 +62,29 @@ def ledger(publishes: Iterable[Observation], consumes: Iterable[Observation]) ->
     return balance(outcomes_by_id(publishes), (str(consume.detail["id"]) for consume in consumes))
 
 
-def balance(fates: Mapping[str, Outcome], found: Iterable[str]) -> Ledger:
+def balance(outcomes: Mapping[str, Outcome], found: Iterable[str]) -> Ledger:
     """Compares the attempts with what was found, by id."""
-    taken = Counter(found)
-    acknowledged = tuple(message for message, fate in fates.items() if fate is Outcome.OK)
+    found_counts = Counter(found)
+    acknowledged = tuple(message for message, outcome in outcomes.items() if outcome is Outcome.OK)
     return Ledger(
-        attempted=tuple(fates),
+        attempted=tuple(outcomes),
         acknowledged=acknowledged,
-        consumed=tuple(taken),
-        lost=tuple(message for message in acknowledged if message not in taken),
-        unexpected=tuple(message for message in taken if message not in fates),
-        duplicated=tuple(message for message, times in taken.items() if times > 1),
-        recovered=tuple(m for m in taken if m in fates and fates[m] is not Outcome.OK),
-        indeterminate=tuple(message for message, fate in fates.items() if fate is Outcome.UNSURE),
+        consumed=tuple(found_counts),
+        lost=tuple(message for message in acknowledged if message not in found_counts),
+        unexpected=tuple(message for message in found_counts if message not in outcomes),
+        duplicated=tuple(message for message, times in found_counts.items() if times > 1),
+        recovered=tuple(m for m in found_counts if m in outcomes and outcomes[m] is not Outcome.OK),
+        indeterminate=tuple(message for message, outcome in outcomes.items() if outcome is Outcome.INDETERMINATE),
     )
 
 
-def rpo_s(books: Ledger, publishes: Iterable[Observation], fault_s: float) -> float:
+def rpo_s(result: Ledger, publishes: Iterable[Observation], fault_s: float) -> float:
     """How long before the fault the oldest lost item was acknowledged; 0 when none is lost.
 
     RPO is "the point in time, prior to a disruption, to which data can be recovered", NIST SP 800-34 rev. 1, section
     3.2.1; this is the observed time from that point to the fault.
     """
-    lost = set(books.lost)
+    lost = set(result.lost)
     acknowledged_s = [o.t_s for o in publishes if o.outcome is Outcome.OK and str(o.detail["id"]) in lost]
     return max(0.0, fault_s - min(acknowledged_s, default=fault_s))
 

@@ -48,14 +48,14 @@ def outages(
             (h for h in healed if h.target == o.target and h.detail.get("name") == name and h.t_s >= o.t_s), None
         )
         if o.outcome is not Outcome.OK:
-            missed = f"the fault was not seen to work on {o.target}: {evidence}"
+            missed = f"the fault had no observed effect on {o.target}: {evidence}"
             (findings.notes if may_miss else findings.inconclusive).append(missed)
             if heal is not None:
                 healed.remove(heal)
             continue
         findings.notes.append(f"{name} of {o.target} at {o.t_s:.2f} s: {evidence}")
         if heal is None:
-            findings.inconclusive.append(f"nothing tells of {name} of {o.target} being healed")
+            findings.inconclusive.append(f"the healing of {name} of {o.target} was not recorded")
         else:
             healed.remove(heal)
             if heal.outcome is not Outcome.OK:
@@ -63,5 +63,5 @@ def outages(
         effect_s = o.t_s + float(o.detail.get("effect_after_s", 0.0))
         found.append(Outage(name, o.target, o.t_s, effect_s, math.inf if heal is None else heal.t_s))
     if found and len(found) < wanted:
-        findings.inconclusive.append(f"only {len(found)} of {wanted} faults were in force")
+        findings.inconclusive.append(f"only {len(found)} of {wanted} faults took effect")
     return tuple(sorted(found, key=lambda outage: outage.from_s))

@@ -19,7 +19,7 @@ RECOVERY_DEADLINE_S = 60.0
 """Our limit for the drills, not the document's: it promises recovery without intervention but no time for it."""
 STEADY_SHARE = 0.9
 """The share of operations that must succeed for a steady state."""
-_CLEAR = 2.0
+_OUTAGE_FACTOR = 2.0
 """Longer than this many times the longest stall without a fault is an outage; below, only the excess counts."""
 
 
@@ -77,7 +77,7 @@ class OperationTimeline:
 
     def around(self, injected_s: float, heal_s: float) -> Recovery:
         """The effect of one fault, from its injection to the start of its healing."""
-        rto_s, resolution_s = self._away(injected_s, heal_s)
+        rto_s, resolution_s = self._downtime(injected_s, heal_s)
         last_s = self.good_s[-1]
         endless = [math.inf] * (last_s <= injected_s or (last_s <= heal_s and self.done_s[-1] > last_s))
         gaps = [*self._gaps(injected_s, heal_s), *endless]
@@ -97,16 +97,18 @@ class OperationTimeline:
         first = max(1, bisect_right(self.good_s, since_s))
         return range(first, min(len(self.good_s), bisect_right(self.good_s, until_s) + 1))
 
-    def _away(self, injected_s: float, heal_s: float) -> tuple[float, float]:
-        worst_s, blur_s, hidden_s = 0.0, 0.0, 0.0
+    def _downtime(self, injected_s: float, heal_s: float) -> tuple[float, float]:
+        worst_s, uncertainty_s, hidden_s = 0.0, 0.0, 0.0
         for end in self._ends(injected_s, heal_s):
             least_s, most_s = self.bounds(end, injected_s)
             hidden_s = max(hidden_s, most_s)
             if least_s >= 0 and least_s + most_s > 2 * worst_s:
-                worst_s, blur_s = (least_s + most_s) / 2, (most_s - least_s) / 2
-        if worst_s > _CLEAR * self.stall_s:
-            return worst_s, blur_s
-        return max(0.0, worst_s - self.stall_s), max(blur_s, self.stall_s) if worst_s > self.stall_s else hidden_s
+                worst_s, uncertainty_s = (least_s + most_s) / 2, (most_s - least_s) / 2
+        if worst_s > _OUTAGE_FACTOR * self.stall_s:
+            return worst_s, uncertainty_s
+        return max(0.0, worst_s - self.stall_s), max(
+            uncertainty_s, self.stall_s
+        ) if worst_s > self.stall_s else hidden_s
 
     def bounds(self, end: int, not_before_s: float) -> tuple[float, float]:
         """The shortest and longest time the service can have been away in the gap that response ``end`` ends.
@@ -133,7 +135,7 @@ class OperationTimeline:
 
         The request that waited longest need not be answered first or soon: after a recovery the server has a backlog.
         """
-        until_s = self.good_s[end] + max(_CLEAR * self.usual_s, gap_s)
+        until_s = self.good_s[end] + max(_OUTAGE_FACTOR * self.usual_s, gap_s)
         while end < len(self.good) and self.good_s[end] <= until_s:
             yield self.due_s[self.good[end]]
             end += 1
@@ -150,10 +152,10 @@ def operation_timeline(operations: Iterable[Observation], calm_until_s: float) -
     was_good = [o.outcome is Outcome.OK for o in tried]
     good = array("q", [place for place, one_was_good in enumerate(was_good) if one_was_good])
     good_s = array("d", [done_s[place] for place in good])
-    calm = bisect_right(good_s, calm_until_s)
-    if calm < 2:
+    baseline_count = bisect_right(good_s, calm_until_s)
+    if baseline_count < 2:
         return None
-    usual_s = statistics.median([took_s[place] for place in good[:calm]])
+    usual_s = statistics.median([took_s[place] for place in good[:baseline_count]])
     due_s = array(
         "d",
         [
@@ -162,10 +164,10 @@ def operation_timeline(operations: Iterable[Observation], calm_until_s: float) -
         ],
     )
     found = OperationTimeline(done_s, due_s, good, good_s, usual_s)
-    stalls = (found.bounds(end, -math.inf) for end in range(1, calm))
+    stalls = (found.bounds(end, -math.inf) for end in range(1, baseline_count))
     return replace(
         found,
-        baseline_s=max(b - a for a, b in pairwise(good_s[:calm])),
+        baseline_s=max(b - a for a, b in pairwise(good_s[:baseline_count])),
         stall_s=max((least_s + most_s) / 2 if least_s >= 0 else 0.0 for least_s, most_s in stalls),
     )
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim import operations as ops
+from sim.checks.findings import first_and_count
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
@@ -62,7 +63,7 @@ def sales(observations: Sequence[Observation]) -> Sales | str:
     stock = {str(o.detail.get("phase")): o for o in only(observations, ops.STOCK) if o.outcome is Outcome.OK}
     listed = {op: only(observations, op) for op in (ops.ORDERS, ops.DELIVERIES)}
     if not checkouts:
-        return "nobody checked out"
+        return "no checkout was attempted"
     for op, seen in listed.items():
         if not seen or any(o.outcome is not Outcome.OK for o in seen):
             return f"the {op} were not seen"
@@ -71,7 +72,7 @@ def sales(observations: Sequence[Observation]) -> Sales | str:
     moved = list(stock[AFTER].detail["movements"])
     return Sales(
         accepted=tuple(str(o.detail["order_id"]) for o in checkouts if o.outcome is Outcome.OK),
-        unsure=sum(o.outcome is Outcome.UNSURE for o in checkouts),
+        unsure=sum(o.outcome is Outcome.INDETERMINATE for o in checkouts),
         refused=Counter(int(o.detail["status"]) for o in checkouts if o.outcome is Outcome.FAILED),
         states={str(i["order_id"]): str(i["state"]) for o in listed[ops.ORDERS] for i in o.detail["items"]},
         deliveries=Counter(str(i["order_id"]) for o in listed[ops.DELIVERIES] for i in o.detail["items"]),
@@ -106,11 +107,15 @@ def faults_of(found: Sales, *, may_stay_reserved: int = 0) -> list[str]:
     lines += [f"{what} of an order that does not exist: {o}" for what, o in _orphans(found)]
     extra = len(set(found.states) - set(found.accepted))
     if extra > found.unsure:
-        lines.append(f"{extra} orders nobody was told of, and only {found.unsure} checkouts without an answer")
+        lines.append(
+            f"{extra} orders without an accepted checkout, and only {found.unsure} checkouts without an answer"
+        )
     twice = [order for order, times in Counter(found.accepted).items() if times > 1]
     lines += [f"order {o} was accepted for two checkouts" for o in twice]
     if found.reserved_after > may_stay_reserved:
-        lines.append(f"{found.reserved_after} are still reserved, and {may_stay_reserved} checkouts were cut short")
+        lines.append(
+            f"{found.reserved_after} items are still reserved, and {may_stay_reserved} checkouts were interrupted"
+        )
     return lines
 
 
@@ -126,17 +131,13 @@ def _orphans(found: Sales) -> list[tuple[str, str]]:
 def verdict_of(
     faults: Sequence[str], doubts: Sequence[str], holds: str, numbers: Mapping[str, float], *evidence: str
 ) -> Verdict:
-    """FAIL for a fault, UNKNOWN for a doubt, else PASS."""
+    """FAIL if there is a fault, else UNKNOWN if there is a doubt (missing or unclear evidence), else PASS."""
     lines = (*faults[:_MOST_NAMED], *doubts[:_MOST_NAMED], *evidence)
     if faults:
-        return Verdict(Status.FAIL, _summed(faults), lines, numbers)
+        return Verdict(Status.FAIL, first_and_count(faults), lines, numbers)
     if doubts:
-        return Verdict(Status.UNKNOWN, _summed(doubts), lines, numbers)
+        return Verdict(Status.UNKNOWN, first_and_count(doubts), lines, numbers)
     return Verdict(Status.PASS, holds, lines, numbers)
-
-
-def _summed(lines: Sequence[str]) -> str:
-    return f"{lines[0]}, and {len(lines) - 1} more" if len(lines) > 1 else lines[0]
 
 
 def judge_last_items(attempts: int, items: int) -> Any:
@@ -151,13 +152,13 @@ def judge_last_items(attempts: int, items: int) -> Any:
         if gone > items or len(found.standing) > items:
             faults.insert(0, f"{max(gone, len(found.standing))} were sold of {items}")
         elif gone < items and not found.unsure:
-            faults.insert(0, f"only {gone} of {items} were sold, and everybody else was refused")
+            faults.insert(0, f"only {gone} of {items} were sold, and all other checkouts were refused")
         faults += [f"{count} were refused with {s}, not 409" for s, count in found.refused.items() if s != 409]
         tried = len(found.accepted) + found.unsure + sum(found.refused.values())
         doubts = [f"only {tried} of {attempts} checkouts were tried"] * (tried < attempts)
         doubts += [f"{found.unsure} checkouts got no clear answer"] * bool(found.unsure)
         doubts += [f"there were {found.on_hand_before} to sell, not {items}"] * (found.on_hand_before != items)
-        holds = f"exactly {items} sold to {attempts} who wanted them at once, the others refused with 409"
+        holds = f"exactly {items} sold in {attempts} concurrent checkouts, the others refused with 409"
         return verdict_of(faults, doubts, holds, found.numbers())
 
     return judge

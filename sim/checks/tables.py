@@ -12,7 +12,14 @@ from typing import TypeVar
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.topology.model import Database, Resources
-from sim.topology.names import cache_names, deployment_names, pod_names
+from sim.topology.names import (
+    alertmanager_names,
+    broker_node_names,
+    cache_names,
+    deployment_names,
+    pod_names,
+    prometheus_names,
+)
 from sim.verdict import Fidelity
 
 _T = TypeVar("_T")
@@ -28,28 +35,19 @@ def on_databases(evidence: Evidence, value: _T) -> Mapping[str, _T]:
 
 
 def broker_nodes(evidence: Evidence) -> tuple[str, ...]:
-    """Node names as the RabbitMQ cluster operator assigns them."""
-    broker = evidence.topology.broker
-    return tuple(f"{broker.name}-server-{number}" for number in range(broker.replicas))
+    return broker_node_names(evidence.topology)
 
 
 def on_brokers(evidence: Evidence, value: _T) -> Mapping[str, _T]:
     return dict.fromkeys(broker_nodes(evidence), value)
 
 
-def replicas(name: str, count: int) -> tuple[str, ...]:
-    """Pod names of a StatefulSet: ``prometheus-0``, ``prometheus-1`` and so on."""
-    return tuple(f"{name}-{number}" for number in range(count))
-
-
 def prometheuses(evidence: Evidence) -> tuple[str, ...]:
-    prometheus = evidence.topology.monitoring.prometheus
-    return replicas(prometheus.name, prometheus.replicas)
+    return prometheus_names(evidence.topology)
 
 
 def alertmanagers(evidence: Evidence) -> tuple[str, ...]:
-    alertmanager = evidence.topology.monitoring.alertmanager
-    return replicas(alertmanager.name, alertmanager.replicas)
+    return alertmanager_names(evidence.topology)
 
 
 def on_cache(evidence: Evidence, value: _T) -> Mapping[str, _T]:
@@ -104,11 +102,6 @@ def resources(evidence: Evidence) -> Mapping[str, Resources]:
         **({topology.cache.name: topology.cache.resources} if topology.cache else {}),
         **dict.fromkeys(prometheuses(evidence), topology.monitoring.prometheus.resources),
     }
-
-
-def fully_qualified(evidence: Evidence, service: str, namespace: str) -> str:
-    """A Service's fully qualified name (Kubernetes "DNS for Services and Pods")."""
-    return f"{service}.{namespace}.svc.{evidence.topology.cluster_domain}"
 
 
 def documented_tag(image: ResolvedImage) -> tuple[int, ...]:

@@ -1,4 +1,4 @@
-"""``sim alerts``: which alerts fire, and what people were told about them."""
+"""``sim alerts``: which alerts fire, and the notifications that were sent."""
 
 from __future__ import annotations
 
@@ -26,13 +26,14 @@ _CHANNELS = {"email": "Mail", "slack": "Slack message", "webhook": "Webhook call
 )
 @options.json_option
 def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> None:
-    """Show which alerts fire, and the newest mails and messages about them as people read them.
+    """Show which alerts fire, and their latest notifications as plain text.
 
-    Alertmanager's receivers lead to a mail server, a Slack and a webhook of the stack's own: nobody outside is told.
+    Alertmanager's receivers are a mail server, a Slack and a webhook inside the stack: nothing is sent outside.
     """
     from sim.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not (found.plan.of_kind("prometheus") and found.plan.of_kind("alert-sink")):
@@ -44,37 +45,37 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
     states = {alert: str(rule["state"]) for alert, rule in rules.items() if name in {None, alert}}
     messages = found.servers.alert_sink().messages(name or "")[-last:]
     if as_json:
-        told = [{**_shown(message), "channel": message.channel} for message in messages]
-        click.echo(json.dumps({"alerts": states, "messages": told}, indent=2, ensure_ascii=False))
+        documents = [{**_fields(message), "channel": message.channel} for message in messages]
+        click.echo(json.dumps({"alerts": states, "messages": documents}, indent=2, ensure_ascii=False))
         return
     click.echo(summary(states))
     for message in messages:
-        click.echo(f"\n{letter(message)}")
+        click.echo(f"\n{message_text(message)}")
 
 
 def summary(states: Mapping[str, str]) -> str:
-    """Which alerts are not at rest."""
+    """Which alerts are pending or firing."""
     active = [f"{alert} is {state}." for alert, state in states.items() if state != "inactive"]
-    quiet = len(states) - len(active)
-    return " ".join((*active, *([f"{quiet} of {len(states)} alerts do not fire."] if quiet else [])))
+    inactive_count = len(states) - len(active)
+    return " ".join((*active, *([f"{inactive_count} of {len(states)} alerts do not fire."] if inactive_count else [])))
 
 
-def letter(message: SentMessage) -> str:
+def message_text(message: SentMessage) -> str:
     """One message: on which channel, to whom and when, its title, and below it the text."""
-    shown = _shown(message)
+    shown = _fields(message)
     channel = _CHANNELS.get(message.channel, message.channel)
     head = click.style(f"{channel} to {shown['receiver']}, {shown['received_at']}", bold=True)
     return "\n".join(filter(None, (head, shown["title"], shown["text"])))
 
 
-def _shown(message: SentMessage) -> Mapping[str, str]:
+def _fields(message: SentMessage) -> Mapping[str, str]:
     """Its parts as text that is safe to print."""
     from sim.report.printable import one_line, printable  # noqa: PLC0415
-    from sim.servers.alert_sink.reading import as_read  # noqa: PLC0415
+    from sim.servers.alert_sink.reading import to_plain_text  # noqa: PLC0415
 
     return {
         "receiver": one_line(message.receiver),
         "received_at": one_line(message.received_at),
         "title": one_line(message.title),
-        "text": printable(as_read(message.body, message.written_in)),
+        "text": printable(to_plain_text(message.body, message.written_in)),
     }

@@ -16,7 +16,7 @@ from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.manifest_audit.audit import Audit, audit_manifests
 from sim.manifest_audit.model import Severity
 from sim.manifest_audit.text import audit_text
-from sim.preparing import read_document
+from sim.preparing import read_topology_file
 from sim.render.kustomize.layout import Layout
 from sim.report.audit_junit import render_audit_junit
 from sim.report.audit_sarif import render_audit_sarif
@@ -66,7 +66,7 @@ def audit(
 
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:
     """Audits what the topology is rendered as: the environment's overlay, and what Argo CD is given."""
-    topology = read_document(topology_path).topology
+    topology = read_topology_file(topology_path).topology
     layout = Layout.of(topology)
     folders = layout.overlays[chosen_environment(topology, environment)], layout.manifests["argocd"]
     files, _ = kustomize_files(topology_path)

@@ -34,9 +34,10 @@ def backup_key(given: Path | None) -> BackupKey:
     return read_key(given) if given else own_key(state_root().parent / _KEY_FILE)
 
 
-def opened(stack: str | None) -> LiveStack:
+def running_stack(stack: str | None) -> LiveStack:
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     return open_stack(connect(), resolve_stack_id(stack))
 
@@ -55,11 +56,11 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
 
 
 def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
-    """The bucket for backups in the stack's object store; with ``create``, made private and with its rule."""
+    """The stack's bucket for backups; with ``create``, created private and with its retention rule."""
     from sim.backup.places import BucketPlace  # noqa: PLC0415
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
-    documented = parse_topology(stack.memory.topology, f"the topology of stack {stack.id}").backups
+    documented = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}").backups
     if documented is None or not stack.plan.of_kind("object-store"):
         lacks = "no object store" if documented else "no section backups in its topology"
         raise BadInput(f"Stack {stack.id} has {lacks}.", next_step="sim backup --to DIR keeps them in a folder")
@@ -70,7 +71,7 @@ def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
 
 
 def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
-    """By server name; all without ``names``, which may also be those of services or schemas."""
+    """Server name → dump client. ``names`` are of servers, services or schemas; without any, all databases."""
     servers = stack.plan.of_kind("mysql")
     if not servers:
         raise BadInput(f"Stack {stack.id} has no database.", next_step="sim status")

@@ -6,12 +6,10 @@ import secrets
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from scenarios.throughput.capacity_model import capacity_model
-from scenarios.throughput.checks.capacity_model import judge_capacity_model
 from sim.capacity.calibration import Calibration
 from sim.capacity.run_calibration import host_words, model_error
 from sim.capacity.stack_model import calibration_from_history
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.history import History, Observation
@@ -19,6 +17,7 @@ from sim.operations import RIG_FAULT
 from sim.record import Host
 from sim.scenario import Evidence
 from sim.scenario_runner import ScenarioRunner
+from sim.scenarios import capacity_model, judge_capacity_model
 from sim.topology.load import parse_topology
 
 
@@ -27,11 +26,12 @@ def calibrate_on(stack: str | None) -> Calibration:
     from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.calibrations import save_calibration  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     clock, history = SystemClock(), History()
-    topology = parse_topology(found.memory.topology, f"the topology of stack {found.id}")
+    topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     say(f"measuring what requests cost on stack {found.id}, up to the rate that it carries")
     with state.ownership(found.id):
         runner = ScenarioRunner(topology, found, clock, secrets.randbelow(2**32), history, clock.now_s())

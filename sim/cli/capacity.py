@@ -16,7 +16,7 @@ from sim.capacity.run_calibration import calibration_of_run
 from sim.capacity.stations import deployments
 from sim.cli import options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
-from sim.preparing import read_document
+from sim.preparing import read_topology_file
 from sim.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
 from sim.report.write import LATEST, find_run
 from sim.topology.model import EnvironmentName
@@ -67,10 +67,10 @@ def capacity(
     stack: str | None,
     as_json: bool,
 ) -> None:
-    """Foretell what a load takes: pods, latency, what saturates first, which maximum helps nobody.
+    """Predict what a load needs: pods, latency, what saturates first, which HPA maximum has no effect.
 
-    From processor time measured on the servers that ran, not from the images of the document: read it as the shape of
-    the answer. Without --rps or --users, 100 to 1,000,000 shoppers. Exit 1 when the load is not carried.
+    From processor time measured on the servers that ran, not from the images of the document: treat it as an
+    estimate. Without --rps or --users, 100 to 1,000,000 shoppers. Exit 1 when the load is not carried.
     """
     if not all(math.isfinite(load) for load in (rps, users) if load is not None):
         raise BadInput("A load is a number.", next_step="sim capacity --rps 5000")
@@ -80,8 +80,8 @@ def capacity(
         raise BadInput("--calibrate measures what --calibration gives.", next_step="leave one of them out")
     if stack and not calibrate:
         raise BadInput("--on names a stack to measure on.", next_step="add --calibrate")
-    measured = _measured(stack) if calibrate else _chosen(calibration)
-    topology = read_document(topology_path).topology
+    measured = _new_calibration(stack) if calibrate else _stored_calibration(calibration)
+    topology = read_topology_file(topology_path).topology
     bound_s = topology.gateway.objectives.p99_s
     environment = chosen_environment(topology, environment, "production")
     platform = Platform(deployments(topology, environment), measured)
@@ -93,15 +93,15 @@ def capacity(
     forecast = platform.forecast(rate_per_s, bound_s)
     found = findings(platform, forecast, bound_s)
     if as_json:
-        told = document(forecast, found, measured, environment=environment, p99_bound_s=bound_s, users=shoppers)
-        click.echo(json.dumps(told, indent=2, ensure_ascii=False))
+        answer = document(forecast, found, measured, environment=environment, p99_bound_s=bound_s, users=shoppers)
+        click.echo(json.dumps(answer, indent=2, ensure_ascii=False))
     else:
         _print(forecast, found, measured, environment=environment, bound_s=bound_s, shoppers=shoppers)
     carried = not forecast.overrun and forecast.latency.p99_s <= bound_s
     context.exit(EXIT_PASS if carried else EXIT_PLATFORM_FAILED)
 
 
-def _chosen(path: Path | None) -> Calibration:
+def _stored_calibration(path: Path | None) -> Calibration:
     if path is not None:
         return calibration_of_run(find_run(path)) if path.is_dir() or path.name == LATEST else read_calibration(path)
     from sim.runtime.calibrations import latest_calibration  # noqa: PLC0415 - imported only when needed
@@ -110,7 +110,7 @@ def _chosen(path: Path | None) -> Calibration:
     return read_calibration(kept) if kept is not None else default_calibration()
 
 
-def _measured(stack: str | None) -> Calibration:
+def _new_calibration(stack: str | None) -> Calibration:
     from sim.cli.calibrating import calibrate_on  # noqa: PLC0415 - drivers are imported only when needed
 
     return calibrate_on(stack)
@@ -140,7 +140,9 @@ def _print(
             f"{mark} {line.name:<26} {line.pods:>10} {line.busy:>10} {line.utilisation:>11} {line.carries:>14}/s"
         )
     if idle:
-        click.echo(_wrapped(f"not asked by these shoppers: {', '.join(row.deployment.name for row in idle)}", "  "))
+        click.echo(
+            _wrapped(f"without requests from these shoppers: {', '.join(row.deployment.name for row in idle)}", "  ")
+        )
     cluster = forecast.cluster
     click.echo(
         f"\nCluster: {cluster.pods} pods request {cluster.request_cores:.1f} cores and"
@@ -163,7 +165,7 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
     for users in _SWEEP_USERS:
         forecasts[users] = platform.forecast(platform.rate_of(users), bound_s)
     if as_json:
-        told = [
+        answer = [
             document(
                 forecast,
                 findings(platform, forecast, bound_s),
@@ -174,7 +176,7 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
             )
             for users, forecast in forecasts.items()
         ]
-        click.echo(json.dumps(told, indent=2, ensure_ascii=False))
+        click.echo(json.dumps(answer, indent=2, ensure_ascii=False))
         return
     click.echo(f"{environment}, shoppers of the journeys' mix\n")
     click.echo(f"{'shoppers':>9} {'requests/s':>10} {'p99':>11} {'pods':>4} {'cores':>5}  busiest, of its limit")
@@ -190,7 +192,7 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
     click.echo(
         _wrapped(
             f"At most {rate(last.sustained_per_s)} requests/s within {milliseconds(bound_s)}; then {last.bottleneck}"
-            f" saturates. More of one load: sim capacity --users N.",
+            f" saturates. Details of one load: sim capacity --users N.",
             "",
         )
     )

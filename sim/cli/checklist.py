@@ -16,11 +16,11 @@ from sim.cli import options
 from sim.cli.audit import audit_rendered
 from sim.cli.known_scenarios import known_scenarios
 from sim.cli.output_file import write_output
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.comparison.runs import Repeat, run_folders
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifest_audit.audit import audit_manifests
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.record import RECORD_FILE, TOPOLOGY_FILE, read_record
 from sim.render.documented import documented_images
 from sim.report.checklist_page import render_checklist_html
@@ -50,7 +50,7 @@ _GOING_LIVE = "production"
     default="7d",
     show_default=True,
     metavar="TIME",
-    help="Older runs are no evidence.",
+    help="Ignore runs that are older.",
 )
 @click.option(
     "--manifests",
@@ -80,9 +80,9 @@ def checklist(
 
     A run counts if it was of this topology, on real servers, and is not too old. What only people can know stays open
     for them, with a way to find out. Manifests are those of production, unless --env says otherwise.
-    Exit code 1: something is not so. 3: evidence is missing.
+    Exit code 1: an item is not met. 3: evidence is missing.
     """
-    document = read_document(topology_path)
+    document = read_topology_file(topology_path)
     topology, now = document.topology, datetime.now(UTC)
     if not environment and _GOING_LIVE in topology.environments:
         environment = _GOING_LIVE
@@ -98,7 +98,7 @@ def checklist(
             return ()
 
     audits = [audit_manifests(each, Path.cwd()) for each in manifests] or audit_rendered(topology_path, environment)
-    evidence = Evidence(tuple(_runs(reports, topology)), scenarios, audits, now, _most_age(within))
+    evidence = Evidence(tuple(_runs(reports, topology)), scenarios, audits, now, _max_age(within))
     ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
     if html is not None:
         write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))
@@ -111,7 +111,7 @@ def checklist(
     return EXIT_PLATFORM_FAILED if State.BROKEN in states else EXIT_UNKNOWN if State.OPEN in states else EXIT_PASS
 
 
-def _most_age(text: str) -> timedelta:
+def _max_age(text: str) -> timedelta:
     try:
         return timedelta(seconds=parse_duration_s(text))
     except (ValueError, OverflowError) as error:

@@ -26,7 +26,7 @@ from sim.report.write import JUNIT_FILE, PAGE_FILE
 from sim.topology.model import EnvironmentName
 
 DOCUMENT_FILE = "comparison.json"
-_SPELT = {"topology_path": "--topology", "environment": "--env", "reports": "--report"}
+_OPTION_NAMES = {"topology_path": "--topology", "environment": "--env", "reports": "--report"}
 _STYLES = {"pass": "green", "fail": "bold red", "unknown": "yellow"}
 _ASCII = {"✗": "x", "↑": "+", "=": "=", "?": "?"}
 _METRIC_COLUMNS = 20
@@ -40,7 +40,7 @@ _METRIC_COLUMNS = 20
     "scenarios",
     multiple=True,
     metavar="NAME",
-    help="Of runs: only this one. Of builds: play this one. Repeatable.",
+    help="For runs: compare only this one. For builds: run this one. Repeatable.",
 )
 @click.option("--metric", "metrics", multiple=True, metavar="NAME", help="Only this number of a record; repeatable.")
 @click.option(
@@ -60,13 +60,13 @@ _METRIC_COLUMNS = 20
     default=USUAL_REPEATS,
     show_default=True,
     metavar="N",
-    help="Of builds: how often each is run.",
+    help="For builds: how often each is run.",
 )
-@click.option("--only", default="", metavar="NAME,…", help="Of builds: a stack of just what these services need.")
+@click.option("--only", default="", metavar="NAME,…", help="For builds: a stack of just what these services need.")
 @options.topology_option
 @options.environment_option
 @options.limits_option
-@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Of builds: repeat a comparison's choices.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="For builds: repeat a comparison's choices.")
 @click.option(
     "--report",
     "reports",
@@ -74,7 +74,7 @@ _METRIC_COLUMNS = 20
     default=Path("reports"),
     show_default=True,
     metavar="DIR",
-    help="Of builds: where the folder of the comparison goes.",
+    help="For builds: where the folder of the comparison goes.",
 )
 @click.pass_context
 def compare_runs(
@@ -96,19 +96,19 @@ def compare_runs(
     seed: int | None,
     reports: Path,
 ) -> None:
-    """Compare two builds: a change is called one only beyond the noise between repeats.
+    """Compare two builds: a difference counts only if it exceeds the noise between repeats.
 
-    BEFORE and AFTER are images of a service, or of several; they are run in turns, on a stack of their own, and
-    compared pair by pair. Nothing behind = means the image that a service has by itself:
+    BEFORE and AFTER are images of a service, or of several; they are run alternately, on a stack of their own, and
+    compared pair by pair. Nothing after = means the service's default image:
 
     \b
     sim compare products-service= products-service=registry/products:1.3
     sim compare api-gateway=gw:1 api-gateway=gw:2 --scenario throughput/gateway
 
-    Or each is a run's folder, or a folder of runs, the repeats: sim compare old new. Runs made in turns are compared
+    Or each is a run's folder, or a folder of runs, the repeats: sim compare old new. Alternating runs are compared
     pair by pair, too.
 
-    Exit 0: nothing got worse by as much as must be seen; 1: something got worse; 3: the repeats cannot tell.
+    Exit 0: nothing got worse by --must-see or more; 1: something got worse; 3: inconclusive.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     question = Question(scenarios, metrics, min(LEAST_CHANGE, must_see / 100), must_see / 100)
     directory: Path | None = None
@@ -121,9 +121,9 @@ def compare_runs(
             enforce_limits=limits != "none",
         )
         old, new, directory = try_builds(before, after, BuildComparison(wanted, scenarios, repeats, seed, reports))
-        question = replace(question, scenarios=())  # these were patterns; compare every scenario that was played
+        question = replace(question, scenarios=())  # these were patterns; compare every scenario that ran
     else:
-        _refuse_unheard(context, before, after)
+        _reject_unused_options(context, before, after)
         old, new = read_build(Path(before)), read_build(Path(after))
     found = compare(old, new, question)
     if directory is not None:
@@ -142,7 +142,7 @@ def compare_runs(
     context.exit(exit_code(found.status))
 
 
-def _refuse_unheard(context: click.Context, before: str, after: str) -> None:
+def _reject_unused_options(context: click.Context, before: str, after: str) -> None:
     """Rejects options for new runs when the given runs already exist."""
     if is_build(before) != is_build(after):
         raise BadInput(
@@ -150,7 +150,7 @@ def _refuse_unheard(context: click.Context, before: str, after: str) -> None:
         )
     for name in ("repeats", "only", "topology_path", "environment", "limits", "seed", "reports"):
         if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
-            option = _SPELT.get(name, f"--{name}")
+            option = _OPTION_NAMES.get(name, f"--{name}")
             raise BadInput(f"{option} is for builds: these runs were made already.", next_step=f"leave out {option}")
 
 

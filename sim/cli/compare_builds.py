@@ -9,18 +9,17 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from scenarios import SCENARIOS
-from scenarios.throughput.requests import NAME as REQUESTS
-from scenarios.throughput.requests import requests_of
-from sim.cli.progress import say, startup_progress
+from sim.cli.progress import startup_progress
+from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.comparison.runs import Build, read_build
 from sim.errors import BadInput
-from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, play_in_turns
-from sim.preparing import StackOptions, TopologyFile, check_names, prepare, read_document
+from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
+from sim.preparing import StackOptions, TopologyFile, check_names, prepare, read_topology_file
 from sim.report.write import new_run_directory
 from sim.run import Run
 from sim.scenario import Scenario
+from sim.scenarios import SCENARIOS, requests_of
 from sim.selection import select
 from sim.servers.service.environment import AUTH
 from sim.topology.model import Topology
@@ -75,11 +74,11 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
     """
     from sim.runtime.builds import renew, with_plan  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import start_stack  # noqa: PLC0415
+    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
 
     given = (parse_build(before), parse_build(after))
     deployments = frozenset({*given[0], *given[1]})
-    document = read_document(trial.wanted.topology_path)
+    document = read_topology_file(trial.wanted.topology_path)
     chosen = _scenarios(trial.scenarios, deployments)
     wanted = [
         replace(_stack(trial.wanted, document.topology, chosen, deployments, small=not trial.scenarios), images=images)
@@ -103,14 +102,14 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
             )
             total = 2 * trial.repeats
             turn = iter(range(1, total + 1))
-            play_in_turns(
+            run_interleaved(
                 run,
                 sides,
                 trial.repeats,
                 lambda number, side: say(f"[{next(turn):>{len(str(total))}}/{total}] pair {number}: {side.name}"),
             )
     except BaseException:
-        _tell_what_is_left(directory)
+        _report_partial_results(directory)
         raise
     found = (read_build(directory / name) for name in (BEFORE, AFTER))
     old, new = (replace(build, name=_named(images)) for build, images in zip(found, given, strict=True))
@@ -127,9 +126,10 @@ def _scenarios(patterns: tuple[str, ...], deployments: frozenset[str]) -> tuple[
 
     If the requests scenario matches, it is also limited to those services.
     """
+    requests = requests_of(deployments)
     if not patterns:
-        return (requests_of(deployments),)
-    return tuple(requests_of(deployments) if s.name == REQUESTS else s for s in select(SCENARIOS, patterns))
+        return (requests,)
+    return tuple(requests if s.name == requests.name else s for s in select(SCENARIOS, patterns))
 
 
 def _stack(
@@ -161,7 +161,7 @@ def _run(document: TopologyFile, trial: BuildComparison, chosen: tuple[Scenario,
     )
 
 
-def _tell_what_is_left(directory: Path) -> None:
+def _report_partial_results(directory: Path) -> None:
     """After an interrupted comparison: says where its repeats are, or removes the empty folder."""
     if any(directory.iterdir()):
         say(f"What ran until now: sim compare {directory / BEFORE} {directory / AFTER}")

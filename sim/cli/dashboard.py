@@ -23,13 +23,14 @@ from sim.cli import options
 def dashboard(*, stack: str | None, port: int | None, reports: Path) -> None:
     """Show a stack on one live page: servers, logs, queues, alerts, boards and the last runs, until Ctrl-C.
 
-    Its buttons restart servers, inject and heal faults, and reset the stack, by the commands of the same names. It is
-    on 127.0.0.1, below a secret path that is new each time.
+    Its buttons restart servers, inject and heal faults, run scenarios and reset the stack, by the commands of the same
+    names. It is on 127.0.0.1, below a secret path that is new each time.
     """
     from sim.dashboard.serving import dashboard as opened  # noqa: PLC0415 - drivers are imported only when needed
     from sim.dashboard.serving import listen, serve  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     with listen(port or 0) as listener, opened(found, reports) as shown:

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from sim.cli import options
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.errors import BadInput
 
 
@@ -43,9 +43,10 @@ def dev(
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.plan.connections import pods_called, service_variables  # noqa: PLC0415 - drivers only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.local_program import LocalProgram  # noqa: PLC0415
     from sim.runtime.local_service import in_place_of  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     pods = pods_called([service], found.plan)
@@ -60,6 +61,7 @@ def dev(
     variables |= {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(_free_port())}
     with LocalProgram(command, variables, listens) as program, ExitStack() as replaced:
         program.wait_listening()
+        program.note_source(watch)  # replacing the stand-in takes seconds
         for pod in pods:
             replaced.enter_context(in_place_of(found, pod, listens))
         say(f"{pods[0].app} is your program on 127.0.0.1:{listens}; Ctrl-C brings the stand-in back")

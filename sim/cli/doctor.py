@@ -21,7 +21,7 @@ _COLOURS = {"ok": "green", "warning": "yellow", "problem": "red"}
 @options.json_option
 @click.pass_context
 def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
-    """Check the engine, what it has left, and what lies around. Exit 3 when a stack could not run here."""
+    """Check the engine, its free resources, and leftovers of earlier runs. Exit 3 when a stack could not run here."""
     from sim.runtime.doctor import examine  # noqa: PLC0415
     from sim.runtime.doctor_checks import Check, Level, healthy  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.provision import provision  # noqa: PLC0415

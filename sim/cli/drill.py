@@ -4,31 +4,34 @@ from __future__ import annotations
 
 import shutil
 import sys
+from contextlib import suppress
 from pathlib import Path
-from textwrap import shorten
 
 import click
 from rich.console import Console
 
-from scenarios import SCENARIOS
 from sim.cli import options
-from sim.cli.drill_view import drill_view
-from sim.cli.progress import say, startup_progress
+from sim.cli.run_view import DRILLS, run_output
+from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.judging import exit_code
 from sim.pipeline import RunRequest, run_scenarios
 from sim.preparing import StackOptions
-from sim.record import HISTORY_FILE, TOPOLOGY_FILE, Record, read_text
+from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, read_record, read_text
+from sim.report.printable import shortened
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
+from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
-from sim.run import Output
 from sim.scenario import Scenario
+from sim.scenarios import SCENARIOS
 from sim.selection import select
 from sim.topology.load import parse_topology
+from sim.verdict import Status
+from sim.wrapping import wrapped
 
-GROUP = "failover"
+_RUNS_READ = 20
 _HEADINGS = {
     "To begin with": ("broker-leader ", "mysql-commits ", "shop-gateway "),
     "RabbitMQ and its clients": ("broker-", "consumer-"),
@@ -70,9 +73,9 @@ def drill(
     reports: Path,
     topology_path: Path | None,
 ) -> None:
-    """Break something on purpose and watch what it costs. Without NAME: the drills there are."""
+    """Inject a fault and watch its effect on clients. Without NAME: list the drills."""
     if name is None:
-        _list()
+        _list(reports)
         return
     chosen = _chosen(name)
     if stack and (runtime == "fake" or topology_path):
@@ -80,8 +83,8 @@ def drill(
         raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"leave out {what} or --on")
     if stack and not yes:
         _ask(chosen, stack)
-    say(f"{chosen.name}: {chosen.claim}")
-    with drill_view(say) as view:
+    say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))
+    with run_output(announces=False) as output:
         request = RunRequest(
             choose=lambda _: (chosen,),
             options=StackOptions(topology_path, ""),
@@ -92,7 +95,7 @@ def drill(
             stack=stack,
             watched=True,
         )
-        record = run_scenarios(request, Output(say, lambda *_: None, startup_progress, view.see))
+        record = run_scenarios(request, output)
     directory = reports / record.run_id
     _write_runbook(directory, record, chosen)
     print_record(Console(), record, directory / PAGE_FILE)
@@ -100,25 +103,44 @@ def drill(
     context.exit(exit_code(record.verdict))
 
 
-def _list() -> None:
-    """Lists the drills by what they break, each with its claim, cut to the terminal's width."""
-    left = {_short(name): scenario.claim for name, scenario in _drills().items()}
+def _list(reports: Path) -> None:
+    """Lists the drills by what they break, each with its duration and its claim, cut to the terminal's width."""
+    left = {_short(name): scenario for name, scenario in _drills().items()}
+    measured_s = _last_durations_s(reports)
     width = max(map(len, left))
     for heading, beginnings in _HEADINGS.items():
-        click.secho(heading, bold=True)
+        click.echo(f"{click.style(heading.ljust(width + 2), bold=True)} {'about':>6}")
         for name in [name for name in left if f"{name} ".startswith(beginnings)]:
-            claim = shorten(left.pop(name), max(30, _columns() - width - 4), placeholder=" …")
-            click.echo(f"  {name:<{width}}  {claim}")
-    click.echo("\nsim drill NAME starts a stack of its own; --on STACK uses one that is up.")
+            scenario = left.pop(name)
+            duration = _duration(measured_s.get(scenario.name) or scenario.expected_duration_s)
+            claim = shortened(scenario.claim, max(24, _columns() - width - 11))
+            click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
+    click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
+    click.echo("sim drill NAME starts a stack of its own; --on STACK uses one that is up.")
     click.echo("--runtime fake shows how it looks, without servers.")
 
 
+def _last_durations_s(reports: Path) -> dict[str, float]:
+    """Scenario → how long it took when it last passed on real servers, in the newest runs below ``reports``."""
+    found: dict[str, float] = {}
+    for file in sorted(reports.glob(f"[0-9]*/{RECORD_FILE}"))[-_RUNS_READ:]:
+        with suppress(BadInput):  # a damaged run only has no durations
+            record = read_record(file)
+            if not in_memory(record):
+                found |= {r.name: r.ended_s - r.began_s for r in record.scenarios if r.verdict is Status.PASS}
+    return found
+
+
+def _duration(seconds: float) -> str:
+    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
+
+
 def _drills() -> dict[str, Scenario]:
-    return {name: scenario for name, scenario in SCENARIOS.items() if scenario.group == GROUP}
+    return {name: scenario for name, scenario in SCENARIOS.items() if scenario.group == DRILLS}
 
 
 def _short(name: str) -> str:
-    return name.removeprefix(f"{GROUP}/")
+    return name.removeprefix(f"{DRILLS}/")
 
 
 def _columns() -> int:
@@ -127,7 +149,7 @@ def _columns() -> int:
 
 def _chosen(name: str) -> Scenario:
     """The selected drill. Raises BadInput with similar names, or for a pattern that matches several."""
-    found = select(_drills(), (name if "/" in name else f"{GROUP}/{name}",))
+    found = select(_drills(), (name if "/" in name else f"{DRILLS}/{name}",))
     if len(found) > 1:
         raise BadInput(
             f"{name!r} means {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from rich.console import Console
@@ -14,9 +14,9 @@ from rich.live import Live
 from rich.text import Text
 
 from sim import leadership
-from sim.cli.progress import console, is_live
 from sim.history import Observation, Outcome
 from sim.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED
+from sim.report.printable import shortened
 from sim.report.runbook import braced
 
 _OPERATIONS = frozenset({*REQUESTED, CONSUME})
@@ -25,7 +25,7 @@ _OPERATIONS = frozenset({*REQUESTED, CONSUME})
 _WINDOW_S = 2.0
 _GAP_S = 0.5
 _MOST_EVENTS = 12
-_MARKS = {Outcome.OK: "✓", Outcome.UNSURE: "?", Outcome.FAILED: "✗"}
+_MARKS = {Outcome.OK: "✓", Outcome.INDETERMINATE: "?", Outcome.FAILED: "✗"}
 
 
 @dataclass(slots=True)
@@ -34,7 +34,7 @@ class DrillState:
 
     now_s: float = 0.0
     began_s: float | None = None
-    in_force: dict[str, float] = field(default_factory=dict)
+    faults: dict[str, float] = field(default_factory=dict)
     leader: str = ""
     term: int = 0
     recent: deque[tuple[float, Outcome]] = field(default_factory=deque)
@@ -48,28 +48,28 @@ class DrillState:
         """Processes one observation. Returns the events to print."""
         self.began_s = o.t_s if self.began_s is None else self.began_s
         self.now_s = max(self.now_s, o.t_s)
-        told: list[str] = []
+        lines: list[str] = []
         if o.op == FAULT:
-            told += self._fault(o)
+            lines += self._fault(o)
         elif o.op in leadership.OPS and o.outcome is Outcome.OK and o.detail.get("leader"):
-            told += self._lead(str(o.detail["leader"]), int(o.detail.get("term") or 0))
+            lines += self._lead(str(o.detail["leader"]), int(o.detail.get("term") or 0))
         elif o.op in _OPERATIONS:
-            told += self._operation(o)
+            lines += self._operation(o)
         elif o.op == ROLLED:
-            told.append(f"{o.target} went round in {float(o.detail.get('down_s', 0.0)):.1f} s")
+            lines.append(f"{o.target} was restarted in {float(o.detail.get('down_s', 0.0)):.1f} s")
         elif o.op == EVICTION:
-            told.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} kept by its budget")
+            lines.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} eviction refused")
         if o.op not in _OPERATIONS:  # operations are recorded late and in bursts, others evenly
-            told += self._gap_grows()
+            lines += self._outage_start()
         at_s = self.now_s - self.began_s
-        self.events.extend((at_s, line) for line in told)
-        return told
+        self.events.extend((at_s, line) for line in lines)
+        return lines
 
     def _lead(self, leader: str, term: int) -> list[str]:
         """Ignores a node that still reports the former leader, without a term, just after a partition."""
-        news = term > self.term if term else not self.term
+        is_newer = term > self.term if term else not self.term
         self.term = max(self.term, term)
-        if not news or leader == self.leader:
+        if not is_newer or leader == self.leader:
             return []
         former, self.leader = self.leader, leader
         return [f"{leader} leads" + (f", {former} led before" if former else "")]
@@ -80,9 +80,9 @@ class DrillState:
         if o.detail.get("phase") == "inject":
             if o.outcome is not Outcome.OK:
                 return [f"NO EFFECT: {name}: {evidence}"]
-            self.in_force[name] = o.t_s
+            self.faults[name] = o.t_s
             return [f"FAULT ON   {name}: {evidence}"]
-        lasted_s = o.t_s - self.in_force.pop(name, o.t_s)
+        lasted_s = o.t_s - self.faults.pop(name, o.t_s)
         word = "FAULT OFF " if o.outcome is Outcome.OK else "NOT HEALED"
         return [f"{word} {name} after {lasted_s:.1f} s: {evidence}"]
 
@@ -101,8 +101,8 @@ class DrillState:
             return [f"SERVICE BACK after {gap_s:.2f} s"]
         return []
 
-    def _gap_grows(self) -> list[str]:
-        if self.last_ok_s is not None and not self.in_gap and self.now_s - self.last_ok_s > _GAP_S and self.in_force:
+    def _outage_start(self) -> list[str]:
+        if self.last_ok_s is not None and not self.in_gap and self.now_s - self.last_ok_s > _GAP_S and self.faults:
             self.in_gap = True
             return [f"NO SERVICE for {self.now_s - self.last_ok_s:.2f} s"]
         return []
@@ -137,22 +137,28 @@ class PlainView:
 
 
 class LiveView:
-    """Redraws the state on a terminal, with the latest events below it."""
+    """Redraws the state on a terminal, with the latest events below it.
 
-    def __init__(self, target: Console) -> None:
+    ``before_drawing`` is called at the first observation, to clear what was shown until then.
+    """
+
+    def __init__(self, target: Console, before_drawing: Callable[[], None] = lambda: None) -> None:
+        self._before_drawing = before_drawing
         self.state = DrillState()
         self._target = target
         self._lock = threading.Lock()
         self._live: Live | None = None
-        self._looked_s = time.monotonic()
+        self._last_seen_s = time.monotonic()
 
     def see(self, o: Observation) -> None:
         with self._lock:
             self.state.see(o)
-            self._looked_s = time.monotonic()
-        if self._live is None:  # only now: until the first observation the screen shows the stack's start-up
-            self._live = Live(self, console=self._target, refresh_per_second=8, transient=False)
-            self._live.start()
+            self._last_seen_s = time.monotonic()
+            if self._live is not None:
+                return
+            self._live = live = Live(self, console=self._target, refresh_per_second=8, transient=False)
+        self._before_drawing()
+        live.start()
 
     def close(self) -> None:
         """Leaves the last state on the screen, so that later output appears below it."""
@@ -161,40 +167,28 @@ class LiveView:
 
     def __rich__(self) -> Text:
         with self._lock:
-            return self._drawn(self.state, time.monotonic() - self._looked_s)
+            return self._drawn(self.state, time.monotonic() - self._last_seen_s)
 
     def _drawn(self, state: DrillState, since_s: float) -> Text:
         """The state ``since_s`` after the last observation: without new observations time and outages continue."""
         width = max(40, self._target.width)
         text = Text(no_wrap=True, overflow="ellipsis")
         elapsed_s = state.now_s - (state.began_s or 0.0)
-        if state.in_force:
-            for name, from_s in state.in_force.items():
-                text.append(f"● {name}"[: width - 10], "bold red").append(
+        if state.faults:
+            for name, from_s in state.faults.items():
+                text.append(shortened(f"● {name}", width - 10), "bold red").append(
                     f" {state.now_s + since_s - from_s:5.1f} s\n", "red"
                 )
         else:
-            text.append("○ no fault in force", "green").append(f"  {elapsed_s:5.1f} s\n", "dim")
-        text.append("leader  ").append(state.leader or "nobody known", "bold" if state.leader else "yellow").append(
-            "\n"
-        )
-        for outcome, style in ((Outcome.OK, "green"), (Outcome.UNSURE, "yellow"), (Outcome.FAILED, "red")):
+            text.append("○ no active fault", "green").append(f"  {elapsed_s:5.1f} s\n", "dim")
+        if state.leader:  # only the drills of RabbitMQ watch one
+            text.append("leader  ").append(state.leader, "bold").append("\n")
+        for outcome, style in ((Outcome.OK, "green"), (Outcome.INDETERMINATE, "yellow"), (Outcome.FAILED, "red")):
             rate = state.rate_per_s(outcome)
             text.append(f"{_MARKS[outcome]} {outcome.value:<7}", style).append(f"{rate:7.1f}/s  ")
             text.append("█" * min(width - 40, round(rate / 5)), style).append(f"  {state.counts[outcome]}\n", "dim")
         gap = f"{state.gap_s + since_s:6.2f} s without success, longest {state.longest_gap_s:.2f} s\n"
         text.append("gap     ").append(gap, "bold red" if state.in_gap else "dim")
         for at_s, line in state.events:
-            text.append(f"{at_s:7.1f} s  ", "dim").append(f"{line}\n"[: width - 12].rstrip("\n") + "\n")
+            text.append(f"{at_s:7.1f} s  ", "dim").append(f"{shortened(line, width - 12)}\n")
         return text
-
-
-@contextmanager
-def drill_view(say: Callable[[str], None]) -> Iterator[PlainView | LiveView]:
-    """The view that suits standard error: live on a terminal, else plain."""
-    target = console()
-    view = LiveView(target) if is_live(target) else PlainView(say)
-    try:
-        yield view
-    finally:
-        view.close()

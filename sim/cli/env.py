@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 import click
 
 from sim.cli import options
+from sim.errors import RigError, Unreachable
 
 
 def _dotenv(variables: Mapping[str, str]) -> str:
@@ -37,19 +38,19 @@ _FORMATS: Mapping[str, Callable[[Mapping[str, str]], str]] = {"dotenv": _dotenv,
 @options.stack_option
 @click.option(
     "--format",
-    "spelling",
+    "output_format",
     type=click.Choice(tuple(_FORMATS)),
     default="dotenv",
     show_default=True,
     help="KEY=value lines for a .env file, export lines for eval, or one JSON document.",
 )
-def env(*, name: str | None, stack: str | None, spelling: str) -> None:
+def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     """Print the variables that connect a program on this machine to a stack.
 
     \b
-    sim env orders                          what orders-service is given, with its own accounts
-    sim env orders-service-mysql            one server
-    sim env                                 everything, as its operator
+    sim env orders                what orders-service is given, its own accounts
+    sim env orders-service-mysql  one server
+    sim env                       everything, as its operator
     eval "$(sim env orders --format shell)"
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.plan.connections import (  # noqa: PLC0415 - drivers are imported only when needed
@@ -58,13 +59,22 @@ def env(*, name: str | None, stack: str | None, spelling: str) -> None:
         service_variables,
         stack_variables,
     )
+    from sim.runtime import state  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
 
-    found = open_stack(connect(), resolve_stack_id(stack))
+    client = connect()
+    found = state.load(resolve_stack_id(stack))
+    try:
+        ports = published_ports(client, found.id)
+    except OSError as error:
+        raise RigError("The engine does not answer.", evidence=str(error)[:500], next_step="sim doctor") from error
 
     def published(server: str, port: int) -> int:
-        return found.engine.endpoints(server)[port].port
+        pod = found.plan.server(server).pod
+        if pod not in ports:
+            raise Unreachable(f"{server} has no published ports.", evidence="its pod does not run")
+        return ports[pod][port]
 
     if name is None:
         variables = stack_variables(found.plan, published, found.secrets)
@@ -75,4 +85,4 @@ def env(*, name: str | None, stack: str | None, spelling: str) -> None:
             if server.kind == "service"
             else server_variables(server, published, found.secrets)
         )
-    click.echo(_FORMATS[spelling](variables))
+    click.echo(_FORMATS[output_format](variables))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from sim.cli import options
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.faults.stage import stage_on
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 @click.group()
 def fault() -> None:
-    """Break something on a stack that is up (sim up), and mend it.
+    """Inject faults into a running stack (sim up), and heal them.
 
     \b
-    sim fault list                                   every fault, and those in force
+    sim fault list                                   all faults, the active ones
     sim fault inject partition redis --against auth-service
     sim fault inject latency redis --delay 200ms --jitter 50ms --for 1m
     sim fault heal --all
@@ -40,27 +40,27 @@ def fault() -> None:
 @options.stack_option
 @options.json_option
 def list_faults(*, stack: str | None, as_json: bool) -> None:
-    """Every fault there is, and those in force on the stack, or on any."""
+    """List the kinds of fault, and the active faults of one stack or of all."""
     from sim.runtime import active_faults, state  # noqa: PLC0415 - imported only when needed
-    from sim.runtime.stack import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
 
     stacks = (resolve_stack_id(stack),) if stack else state.remembered()
-    kept = [(name, one) for name in stacks for one in active_faults.load(name)]
+    active = [(name, one) for name in stacks for one in active_faults.load(name)]
     if as_json:
         document = {
             "faults": [{"name": name, "summary": kind.summary} for name, kind in FAULTS.items()],
-            "in_force": [_row(name, one) for name, one in kept],
+            "in_force": [_row(name, one) for name, one in active],
         }
         click.echo(json.dumps(document, indent=2))
         return
     width = max(map(len, FAULTS))
     for name, kind in FAULTS.items():
-        told = " ".join(_option(option) for option in kind.options) + (" --against" if kind.takes_peers else "")
-        click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{told.strip()}]" if told.strip() else ""))
+        flags = " ".join(_option(option) for option in kind.options) + (" --against" if kind.takes_peers else "")
+        click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
     click.echo("")
-    for name, one in kept:
+    for name, one in active:
         click.echo(f"in force on stack {name}: {_described(one)}")
-    if not kept:
+    if not active:
         click.echo("none is in force")
 
 
@@ -105,14 +105,20 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
 @click.argument("name", metavar="NAME")
 @click.argument("targets", nargs=-1, required=True, metavar="TARGET…")
 @click.option("--against", multiple=True, metavar="SERVER", help="The other side; repeatable. Default: everyone else.")
-@click.option("--one-way", is_flag=True, help="Of a partition: only what TARGETs send vanishes.")
-@click.option("--delay", callback=_duration, metavar="DURATION", help="Of latency, such as 200ms.")
-@click.option("--jitter", callback=_duration, metavar="DURATION", help="Of latency: as much more or less.")
-@click.option("--percent", type=click.FloatRange(0.1, 100.0), metavar="P", help="Of loss: packets dropped each way.")
-@click.option("--rate", callback=_rate, metavar="BYTES", help="Of bandwidth: bytes a second each way, such as 100Ki.")
-@click.option("--cores", type=click.FloatRange(0.01, 64.0), metavar="N", help="Of cpu: cores that are left.")
-@click.option("--share", type=click.FloatRange(0.1, 10.0), metavar="X", help="Of memory: of what it holds now.")
-@click.option("--for", "lasting_s", callback=_duration, metavar="DURATION", help="Heal it then. Default: by hand.")
+@click.option("--one-way", is_flag=True, help="For a partition: drop only what the TARGETs send.")
+@click.option("--delay", callback=_duration, metavar="DURATION", help="For latency, such as 200ms.")
+@click.option("--jitter", callback=_duration, metavar="DURATION", help="For latency: the delay varies by this much.")
+@click.option("--percent", type=click.FloatRange(0.1, 100.0), metavar="P", help="For loss: packets dropped each way.")
+@click.option("--rate", callback=_rate, metavar="BYTES", help="For bandwidth: bytes a second each way, such as 100Ki.")
+@click.option("--cores", type=click.FloatRange(0.01, 64.0), metavar="N", help="For cpu: the cores that remain.")
+@click.option("--share", type=click.FloatRange(0.1, 10.0), metavar="X", help="For memory: limit ÷ current usage.")
+@click.option(
+    "--for",
+    "lasting_s",
+    callback=_duration,
+    metavar="DURATION",
+    help="Heal it after this time. Default: sim fault heal.",
+)
 @options.stack_option
 @click.pass_context
 def inject(
@@ -127,10 +133,11 @@ def inject(
     one_way: bool,
     **measures: float | None,
 ) -> None:
-    """Put a fault in force on servers (or all pods of an application, or a zone), and say what was seen of it."""
+    """Inject a fault into servers (or all pods of an application, or a zone), and print its observed effect."""
     from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_and_heal_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_and_heal_stack  # noqa: PLC0415
     from sim.runtime.watchdog import start_watchdog  # noqa: PLC0415
 
     given = {_key(key): value for key, value in measures.items() if value is not None}
@@ -139,27 +146,27 @@ def inject(
     if not kind_of(name).stays and lasting_s is None and name == "crash-loop":
         raise BadInput(f"{name} lasts only while this command runs.", next_step="add --for 30s")
     found = open_and_heal_stack(connect(), resolve_stack_id(stack))
-    topology = parse_topology(found.memory.topology, f"the topology of stack {found.id}")
+    topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     chosen = make_fault(FaultRequest(name, targets, against, given), found.plan, topology, _ready(found))
-    played = stage_on(found, topology, SystemClock())
-    # The watchdog heals the fault if this process dies, unless the user left it in force.
+    scenario_context = stage_on(found, topology, SystemClock())
+    # The watchdog heals the fault if this process dies, unless the user left it active.
     with state.ownership(found.id), start_watchdog(found.id) as watchdog:
-        handle = chosen.inject(played)
+        handle = chosen.inject(scenario_context)
         effective = handle.__enter__()
-        injected = [o for o in played.history if o.op == FAULT][-1]
-        told = str(injected.detail.get("evidence", ""))
+        injected = [o for o in scenario_context.history if o.op == FAULT][-1]
+        evidence = str(injected.detail.get("evidence", ""))
         if not effective:
             handle.__exit__(None, None, None)
             watchdog.release()
-            click.echo(f"{name}: no effect was seen, and it was taken back. {told}", err=True)
+            click.echo(f"{name}: no effect was seen, and it was removed. {evidence}", err=True)
             context.exit(EXIT_UNKNOWN)
-        say(f"in force: {told}")
+        say(f"in force: {evidence}")
         if lasting_s is not None or not kind_of(name).stays:
             try:
-                played.clock.sleep_s(lasting_s or 0.0)
+                scenario_context.clock.sleep_s(lasting_s or 0.0)
             finally:
                 handle.__exit__(None, None, None)
-            say(f"healed: {[o for o in played.history if o.op == FAULT][-1].detail['evidence']}")
+            say(f"healed: {[o for o in scenario_context.history if o.op == FAULT][-1].detail['evidence']}")
         else:
             handle.leave(_as_typed(against, given))
             say(f"Heal it: sim fault heal --all --stack {found.id}")
@@ -168,7 +175,7 @@ def inject(
 
 
 def _as_typed(against: Sequence[str], given: Mapping[str, float]) -> str:
-    """The options as typed, for the list of faults in force."""
+    """The options as typed, for the list of active faults."""
     words = [f"--against {name}" for name in against]
     words += [_option(name) if name == "one_way" else f"{_option(name)} {value:g}" for name, value in given.items()]
     return " ".join(words)
@@ -184,25 +191,26 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 
 @fault.command()
 @click.argument("targets", nargs=-1, metavar="[TARGET]…")
-@click.option("--all", "everything", is_flag=True, help="Every fault in force on the stack.")
+@click.option("--all", "everything", is_flag=True, help="Every active fault of the stack.")
 @options.stack_option
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
-    """Mend the faults in force on the servers named, or all of them, and wait until those serve again."""
+    """Heal the active faults of the named servers, or all of them, and wait until the servers are ready."""
     from sim.runtime import active_faults, state  # noqa: PLC0415 - imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     if bool(targets) == everything:
         raise BadInput("Which faults?", next_step="sim fault heal TARGET, or --all; sim fault list shows them")
     found = open_stack(connect(), resolve_stack_id(stack))
     with state.ownership(found.id):
-        mended = active_faults.heal(
+        healed = active_faults.heal(
             found.id,
             found.engine,
             lambda one: everything or bool(set(one.targets) & set(targets)),
             found.wait_ready,
         )
-    for one in mended:
+    for one in healed:
         click.echo(f"healed: {one.fault} of {', '.join(one.targets)}")
-    if not mended:
+    if not healed:
         click.echo("nothing to heal")

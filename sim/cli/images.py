@@ -39,7 +39,7 @@ def lock_option(command: Any) -> Any:
 @click.group(invoke_without_command=True)
 @click.pass_context
 def images(context: click.Context) -> None:
-    """Resolve, lock and carry the images the servers run from. Without a command: list."""
+    """Resolve, lock, export and import the images the servers run from. Without a command: list."""
     if context.invoked_subcommand is None:
         context.invoke(list_images)
 
@@ -85,12 +85,18 @@ def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
 @click.argument("components", nargs=-1, metavar="[COMPONENT]…")
 @lock_option
 @click.option("--offline", is_flag=True, help="Ask no image registry; packages may still be fetched for local builds.")
-@click.option("--from-source", "from_source", multiple=True, metavar="NAME", help="Build NAME (minio) from source.")
+@click.option(
+    "--from-source",
+    "from_source",
+    multiple=True,
+    metavar="NAME",
+    help="Build NAME (minio, jaeger, kube-state-metrics) from source.",
+)
 @options.json_option
 def ensure(
     *, components: tuple[str, ...], lock_path: Path, offline: bool, from_source: tuple[str, ...], as_json: bool
 ) -> None:
-    """Have the images: present, documented, from a mirror, or built here; all of a stack's by default."""
+    """Get the images: present, documented, from a mirror, or built here; all of a stack's by default."""
     from sim.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
     from sim.images.store import tag_latest  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
@@ -149,7 +155,7 @@ def _write(path: Path, text: str) -> None:
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False))
 @lock_option
 def export(*, file: Path, lock_path: Path) -> None:
-    """Write all images a stack runs from into FILE, for a machine that reaches nothing."""
+    """Write all images a stack runs from into FILE, for an offline machine."""
     from sim.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
     from sim.images.ensure import resolve_present  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
@@ -163,7 +169,7 @@ def export(*, file: Path, lock_path: Path) -> None:
 @images.command("import")
 @click.argument("file", type=click.Path(path_type=Path))
 def import_file(*, file: Path) -> None:
-    """Load what ``sim images export`` wrote, after checking that it arrived whole."""
+    """Load what ``sim images export`` wrote, after checking its integrity."""
     from sim.images.archive import import_images  # noqa: PLC0415 - as above
     from sim.runtime.engine import connect  # noqa: PLC0415
 

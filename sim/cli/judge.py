@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
+from collections.abc import Sequence
+from itertools import zip_longest
 from pathlib import Path
 
 import click
 from rich.console import Console
 
-from scenarios import scenarios_for
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.judging import exit_code, judge_run
+from sim.judging import exit_code, judge_run, same_result
 from sim.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE, find_run
+from sim.scenarios import scenarios_for
 
-_REWORDED = "same verdict and evidence, but this sim words the claim or its source otherwise"
+_NAMED = 3
 
 
 @click.command()
@@ -32,7 +33,7 @@ def judge(context: click.Context, directory: Path, *, strict: bool, as_json: boo
     again = judge_run(
         run, known_scenarios(), strict=True if strict else None, added=lambda topology: scenarios_for(topology).values()
     )
-    changes = differences(recorded, again)
+    changes, reworded = differences(recorded, again), rewordings(recorded, again)
     if as_json:
         click.echo(
             json.dumps(
@@ -43,6 +44,7 @@ def judge(context: click.Context, directory: Path, *, strict: bool, as_json: boo
                     "strict": again.strict,
                     "scenarios": plain(again.scenarios),
                     "differences": changes,
+                    "reworded": reworded,
                 },
                 sort_keys=True,
                 indent=2,
@@ -59,28 +61,51 @@ def judge(context: click.Context, directory: Path, *, strict: bool, as_json: boo
                 markup=False,
                 highlight=False,
             )
-        if any(change["reason"] != _REWORDED for change in changes):
-            console.print("The verdicts differ from the recorded ones: this sim judges otherwise, or files changed.")
+        if changes:
+            console.print("The verdicts differ from the recorded ones: this sim judges differently, or files changed.")
+        if reworded:
+            console.print(_reworded_line([entry["name"] for entry in reworded]), markup=False, highlight=False)
     context.exit(exit_code(again.verdict))
 
 
 def differences(recorded: Record, again: Record) -> list[dict[str, str]]:
-    """The scenarios whose new result differs from the recorded one."""
+    """The scenarios whose new result differs from the recorded one in more than wording."""
     return [
         {
             "name": now.name,
             "recorded": before.verdict.value,
             "now": now.verdict.value,
-            "reason": _reason(before, now),
+            "reason": "same verdict, other evidence or numbers" if before.verdict is now.verdict else now.reason,
         }
         for before, now in zip(recorded.scenarios, again.scenarios, strict=True)
-        if before != now
+        if not same_result(before, now)
     ]
 
 
-def _reason(before: ScenarioResult, now: ScenarioResult) -> str:
-    if before.verdict is not now.verdict:
-        return now.reason
-    if before == replace(now, claim=before.claim, source=before.source):
-        return _REWORDED
-    return "same verdict, other evidence or numbers"
+def rewordings(recorded: Record, again: Record) -> list[dict[str, str]]:
+    """The scenarios whose result differs only in its text, each with the first line that differs.
+
+    A newer sim may word a reason otherwise, but so does an edited history that leads to the same verdict and numbers.
+    """
+    return [
+        next(
+            {"name": now.name, "recorded": old, "now": new}
+            for old, new in zip_longest(_text(before), _text(now), fillvalue="")
+            if old != new
+        )
+        for before, now in zip(recorded.scenarios, again.scenarios, strict=True)
+        if same_result(before, now) and _text(before) != _text(now)
+    ]
+
+
+def _text(result: ScenarioResult) -> tuple[str, ...]:
+    """What follows from the history, without empty lines. The claim and its source do not."""
+    return tuple(filter(None, (result.reason, *result.evidence)))
+
+
+def _reworded_line(names: Sequence[str]) -> str:
+    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
+    return (
+        f"Same verdict and numbers, but other words than recorded: {', '.join(names[:_NAMED])}{more}."
+        " This sim words them otherwise, or files changed; --json shows both texts."
+    )

@@ -12,9 +12,9 @@ from typing import Any, TypeVar
 
 import click
 
-from scenarios import SCENARIOS, scenarios_for
 from sim.errors import BadInput
 from sim.scenario import Scenario
+from sim.scenarios import SCENARIOS, scenarios_for
 from sim.topology.model import Topology
 
 ENTRY_POINTS = "sim.scenarios"
@@ -42,7 +42,7 @@ def scenarios_option(command: Command) -> Command:
 
 
 def known_scenarios(topology: Topology | None = None) -> Mapping[str, Scenario]:
-    """All scenarios by name, sim's own first; for a topology, as it has them.
+    """All scenarios by name, sim's own first; with a topology, adapted to it.
 
     Raises BadInput for files that cannot be loaded, and for a name that is taken.
     """
@@ -54,6 +54,11 @@ def known_scenarios(topology: Topology | None = None) -> Mapping[str, Scenario]:
             raise BadInput(f"{origin}: there is a scenario {scenario.name} already.", next_step="another name")
         found[scenario.name] = scenario
     return found
+
+
+def given_folders() -> tuple[Path, ...]:
+    """The folders with scenarios of the user's, from the option or the environment."""
+    return tuple(Path(name) for name in os.environ.get(FOLDERS_VARIABLE, "").split(os.pathsep) if name)
 
 
 def _keep_folders(_context: click.Context, _option: click.Parameter, folders: tuple[Path, ...]) -> None:
@@ -72,14 +77,13 @@ def _installed() -> Iterator[tuple[str, Scenario]]:
 
 
 def _in_folders() -> Iterator[tuple[str, Scenario]]:
-    for name in filter(None, os.environ.get(FOLDERS_VARIABLE, "").split(os.pathsep)):
-        folder = Path(name)
+    for folder in given_folders():
         files = sorted(folder.glob("*.py"))
         if not files:
             what = "has no Python file" if folder.is_dir() else "is not a folder"
             raise BadInput(f"{folder} {what}.", next_step="--scenarios DIR, the folder that your scenarios are in")
         if str(folder) not in sys.path:
-            sys.path.append(str(folder))  # for what the files share; last, so that they replace nobody's modules
+            sys.path.append(str(folder))  # for what the files share; last, so that they shadow no installed module
         found = [pair for file in files for pair in _in_file(file)]
         if not found:
             raise BadInput(f"No file in {folder} has a list {_LIST}.", next_step=f"{_LIST} = [Scenario(…)]")

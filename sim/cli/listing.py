@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 
 import click
 
 from sim.cli import options
+from sim.cli.fitting import fitted
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.preparing import read_document
+from sim.preparing import read_topology_file
 from sim.selection import select
 
 
@@ -20,7 +22,7 @@ from sim.selection import select
 @options.json_option
 def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_json: bool) -> None:
     """List scenarios, all or those that match. ▣ needs the machine to itself, also under sim run --jobs."""
-    topology = read_document(topology_path).topology if topology_path else None
+    topology = read_topology_file(topology_path).topology if topology_path else None
     chosen = select(known_scenarios(topology), patterns)
     if as_json:
         rows = [
@@ -41,4 +43,8 @@ def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_
         return
     width = max(len(s.name) for s in chosen)
     for s in chosen:
-        click.echo(f"{s.name:<{width}}  [{s.section}] {s.claim}{' ▣' if s.exclusive else ''}")
+        claim = f"[{s.section}] {s.claim}{' ▣' if s.exclusive else ''}"
+        line = f"{s.name:<{width}}  {claim}"
+        if fitted(line, sys.stdout) != line:  # too long for the terminal
+            line = fitted(f"{s.name}\n  {claim}", sys.stdout)
+        click.echo(line)

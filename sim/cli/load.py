@@ -5,8 +5,7 @@ from __future__ import annotations
 import json
 import random
 import secrets
-from collections.abc import Callable, Container, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Container, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -14,7 +13,7 @@ import click
 
 from sim.cli import options
 from sim.cli.load_summary import document, lines, saturated
-from sim.cli.progress import console, is_live, say
+from sim.cli.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.load.arrivals import customers_needed
@@ -33,11 +32,8 @@ _LONGEST_S = 4 * 3600.0
 _FASTEST_PER_S = 50_000.0
 
 
-_Tell = Callable[[str], None]
-
-
 @dataclass(frozen=True, slots=True)
-class _Entrance:
+class _Gateway:
     """``storage`` maps hosts of signed URLs to addresses that are reachable here; ``own``: a sim stack's gateway."""
 
     url: str
@@ -109,30 +105,30 @@ def load(
             f"{rate_per_s * duration_s:,.0f} requests are more than {_MOST_REQUESTS:,}.",
             next_step="a lower --rate or a shorter --duration",
         )
-    entrance = _Entrance(checked_url(url), {}, own=False) if url else _of_stack(stack)
-    chosen = _mix(mix, entrance, writing=writing)
-    drawn = secrets.randbelow(2**32) if seed is None else seed
+    run_seed = secrets.randbelow(2**32) if seed is None else seed
+    rng = random.Random(run_seed)  # noqa: S311 - reproducible, not secret
     clock = SystemClock()
-    check_gateway(entrance.url)
-    with new_session() as session:
-        services = served(
-            ShopClient(entrance.url, session, clock), {key for name in chosen for key in services_of(name)}
-        )
-    chosen = _offered(chosen, services, given=mix is not None)
-    rng = random.Random(drawn)  # noqa: S311 - reproducible, not secret
-    with _progress(quiet=as_json) as tell:
+    with spinner("connecting to the gateway") as progress:
+        gateway = _Gateway(checked_url(url), {}, own=False) if url else _of_stack(stack)
+        chosen = _mix(mix, gateway, writing=writing)
+        check_gateway(gateway.url)
+        with new_session() as session:
+            services = served(
+                ShopClient(gateway.url, session, clock), {key for name in chosen for key in services_of(name)}
+            )
+        chosen = _supported(chosen, services, given=mix is not None)
         people = enrol(
-            UrlGateway(entrance.url),
+            UrlGateway(gateway.url),
             clock,
             rng,
             customers_needed(chosen, rate_per_s),
-            lambda n, of: tell(f"enrolling {n}/{of}"),
+            lambda n, of: progress.show(f"registering customers: {n}/{of}"),
         )
-        people = People(people.goods, people.customers, entrance.storage)
-        crowd = LoadSpec(
+        people = People(people.goods, people.customers, gateway.storage)
+        spec = LoadSpec(
             chosen,
             people,
-            str(drawn),
+            str(run_seed),
             rate_per_s,
             workers=workers or spare_cores(),
             remote=remote or 0,
@@ -141,40 +137,40 @@ def load(
         )
         if bind:
             say(f"waiting at {bind} for {remote} Locust workers of other machines")
-        report, interrupted = _played(crowd, entrance.url, Segment("load", rate_per_s, duration_s), tell)
+        report, interrupted = _run_load(spec, gateway.url, Segment("load", rate_per_s, duration_s), progress)
     if hdr is not None:
-        _keep(hdr, report)
+        _write_histogram(hdr, report)
     if as_json:
-        click.echo(json.dumps(document(entrance.url, drawn, report), indent=2, ensure_ascii=False))
+        click.echo(json.dumps(document(gateway.url, run_seed, report), indent=2, ensure_ascii=False))
     else:
-        click.echo("\n".join(lines(entrance.url, drawn, report)))
+        click.echo("\n".join(lines(gateway.url, run_seed, report)))
     context.exit(EXIT_INTERRUPTED if interrupted else EXIT_UNKNOWN if saturated(report) else EXIT_PASS)
 
 
-def _played(crowd: LoadSpec, url: str, segment: Segment, tell: _Tell) -> tuple[LoadReport, bool]:
+def _run_load(spec: LoadSpec, url: str, segment: Segment, progress: Spinner) -> tuple[LoadReport, bool]:
     """The report, and whether the user interrupted the load. The results up to an interruption are reported."""
-    with locust_shop(url, crowd, SystemClock()) as shop:
-        tell("warming up")
+    with locust_shop(url, spec, SystemClock()) as shop:
+        progress.show("warming up")
         shop.play(Segment("warm-up", segment.rate_per_s, min(_WARM_UP_S, segment.duration_s)))
-        tell(f"{segment.rate_per_s:g} requests a second for {segment.duration_s:g} s; Ctrl-C ends it")
+        progress.show(f"{segment.rate_per_s:g} requests a second for {segment.duration_s:g} s; Ctrl-C ends it")
         try:
             return shop.play(segment), False
         except KeyboardInterrupt:
             return shop.cut_short(segment), True
 
 
-def _mix(text: str | None, entrance: _Entrance, *, writing: bool) -> Mapping[str, float]:
-    usual = MIX if entrance.own or writing else READ_ONLY
+def _mix(text: str | None, gateway: _Gateway, *, writing: bool) -> Mapping[str, float]:
+    usual = MIX if gateway.own or writing else READ_ONLY
     chosen = usual if text is None else parse_mix(text)
-    if not (entrance.own or writing) and set(chosen) - set(READ_ONLY):
+    if not (gateway.own or writing) and set(chosen) - set(READ_ONLY):
         raise BadInput(
-            f"These journeys would write to {entrance.url}: {', '.join(sorted(set(chosen) - set(READ_ONLY)))}.",
+            f"These journeys would write to {gateway.url}: {', '.join(sorted(set(chosen) - set(READ_ONLY)))}.",
             next_step="--writing if that platform is for that",
         )
     return chosen
 
 
-def _offered(mix: Mapping[str, float], services: Container[str], *, given: bool) -> Mapping[str, float]:
+def _supported(mix: Mapping[str, float], services: Container[str], *, given: bool) -> Mapping[str, float]:
     """The journeys of a mix that this shop supports; a ``given`` mix must be supported completely.
 
     Raises BadInput with the missing services.
@@ -209,10 +205,11 @@ def _duration_s(text: str) -> float:
     return seconds
 
 
-def _of_stack(stack: str | None) -> _Entrance:
+def _of_stack(stack: str | None) -> _Gateway:
     """The stack's gateway. Raises BadInput when none is running."""
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     states = found.engine.states()
@@ -224,22 +221,11 @@ def _of_stack(stack: str | None) -> _Entrance:
             evidence=", ".join(f"{name}: {states[name]}" for name in gateways),
             next_step="sim up without --only, or --url",
         )
-    return _Entrance(found.servers.gateway(running[0]).url(), found.servers.storage_hosts(), own=True)
+    return _Gateway(found.servers.gateway(running[0]).url(), found.servers.storage_hosts(), own=True)
 
 
-def _keep(path: Path, report: LoadReport) -> None:
+def _write_histogram(path: Path, report: LoadReport) -> None:
     try:
         path.write_text(report.latencies.percentiles_text(), encoding="utf-8")
     except OSError as error:
         raise BadInput(f"{path} cannot be written ({error.strerror}).", next_step="--hdr with another file") from error
-
-
-@contextmanager
-def _progress(*, quiet: bool) -> Iterator[_Tell]:
-    """A status line on a terminal; elsewhere nothing until the end."""
-    target = console()
-    if quiet or not is_live(target):
-        yield lambda _line: None
-        return
-    with target.status("knocking") as line:
-        yield line.update

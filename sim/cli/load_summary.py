@@ -42,7 +42,7 @@ def lines(url: str, seed: int, report: LoadReport) -> Iterator[str]:
     for kind in sorted(report.kinds, key=lambda k: -k.count):
         yield _row(kind)
     yield ""
-    yield from _troubles(report)
+    yield from _error_lines(report)
 
 
 def _row(kind: Kind) -> str:
@@ -53,7 +53,7 @@ def _row(kind: Kind) -> str:
     )
 
 
-def _troubles(report: LoadReport) -> Iterator[str]:
+def _error_lines(report: LoadReport) -> Iterator[str]:
     errors = sorted(report.errors.items(), key=lambda entry: -entry[1])
     yield f"errors: {report.error_count} of {report.good + report.error_count}"
     for reason, count in errors[:_REASONS]:

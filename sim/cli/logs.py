@@ -9,7 +9,8 @@ import click
 
 from sim.cli import options
 from sim.errors import BadInput
-from sim.servers.log_protocol import LEVELS, TRACED_KINDS, at_least, in_order, level_of
+from sim.servers.kinds import TRACED_KINDS
+from sim.servers.log_protocol import LEVELS, at_least, in_order, level_of
 
 if TYPE_CHECKING:
     from sim.plan.model import Plan
@@ -48,9 +49,12 @@ def logs(
     of that request took.
     """
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
+    if trace is not None and not trace.strip():
+        raise BadInput("--trace was given an empty id.", next_step="sim trace, which lists the newest traces")
     since_s = None if since is None else _age_s(since)
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = _chosen(names, found.plan, shop_only=trace is not None)
@@ -78,9 +82,9 @@ def _age_s(text: str) -> float:
     try:
         age_s = parse_duration_s(text)
     except ValueError as error:
-        raise BadInput(f"{text!r} is no duration.", next_step="--since 90s, 5m or 2h") from error
+        raise BadInput(f"{text!r} is not a duration.", next_step="--since 90s, 5m or 2h") from error
     if age_s <= 0:
-        raise BadInput(f"{text!r} is no time ago.", next_step="--since 90s, 5m or 2h")
+        raise BadInput(f"{text!r} is not a positive duration.", next_step="--since 90s, 5m or 2h")
     return age_s
 
 
@@ -115,7 +119,7 @@ def _collected(
 
     later = store.follow(apps)
     earlier = [entry for entry in store.entries(apps, since_s=since_s) if chosen(entry)]
-    known = set(earlier)  # some of which arrived after the other began
+    known = set(earlier)  # the follower may deliver some of them again
     if tail is not None:
         newest: dict[str, list[LogEntry]] = {}
         for entry in earlier:

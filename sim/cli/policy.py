@@ -17,7 +17,7 @@ from sim.policy.loading import Manifests, load_manifests
 from sim.policy.matrix import matrix_text
 from sim.policy.name_resolution import notes_on_names
 from sim.policy.table import expected_table, table_document
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.render.documented import documented_images
 from sim.topology.model import EnvironmentName
 from sim.wrapping import wrapped
@@ -39,7 +39,7 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
     """Print the expected table: who may reach whom, on which port. Without DIR, of the documented platform.
 
     DIR is any folder (or file) of Kubernetes manifests: YAML of one or many documents, lists, JSON.
-    Namespaces, pods, workloads and NetworkPolicies count; other kinds are passed over. Invalid ones are refused.
+    Namespaces, pods, workloads and NetworkPolicies count; other kinds are ignored. Invalid ones are refused.
 
     With a kustomization.yaml of its own, DIR is what 'kubectl apply -k DIR' deploys, and nothing else. Without one it
     is every manifest below it, as for 'kubectl apply -R -f DIR', and each kustomization there that no other refers to
@@ -62,13 +62,14 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
 @options.stack_option
 @click.option("--json", "as_json", is_flag=True, help="One JSON document.")
 def denied(*, stack: str | None, as_json: bool) -> None:
-    """Print what the policies of a stack would have denied: who asked whom, on which port, how often.
+    """Print what the policies of a stack would have denied: source, destination, port, how often.
 
     The stack is one of 'sim up --audit', where they close nothing; '--policies DIR --audit' tries yours. It counts from
     the start of each pod, most frequent first.
     """
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.plan.audit_policies:
@@ -94,7 +95,7 @@ def _name(place: str) -> str:
 
 
 def _documented(topology_path: Path | None, environment: EnvironmentName) -> Manifests:
-    document = read_document(topology_path)
+    document = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)
     cluster, implied = with_implied_pods(cluster_of(plan))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -13,6 +12,7 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
+from sim.cli.spinner import say
 from sim.runtime.startup import Phase
 from sim.scenario import Scenario
 
@@ -20,6 +20,7 @@ _SYMBOLS: dict[Phase, tuple[str, str]] = {
     "planned": ("·", "dim"),
     "creating": ("▹", "cyan"),
     "starting": ("▸", "yellow"),
+    "hung": ("↻", "yellow"),
     "ready": ("✓", "green"),
     "failed": ("✗", "bold red"),
 }
@@ -35,7 +36,7 @@ def is_live(target: Console) -> bool:
 
 
 class PlainProgress:
-    """Prints a line when a server is ready or has failed."""
+    """Prints a line when a server is ready, hangs or has failed."""
 
     def __init__(self, names: tuple[str, ...], target: Console) -> None:
         self._total = len(names)
@@ -46,6 +47,8 @@ class PlainProgress:
         if phase == "ready":
             self._ready += 1
             self._target.print(f"{elapsed_s:6.1f} s  ready  {name}  ({self._ready}/{self._total})", markup=False)
+        elif phase == "hung":
+            self._target.print(f"{elapsed_s:6.1f} s  hangs  {name}, and is restarted", markup=False)
         elif phase == "failed":
             self._target.print(f"{elapsed_s:6.1f} s  FAILED {name}", markup=False)
 
@@ -106,12 +109,6 @@ def startup_progress(names: tuple[str, ...]) -> Iterator[PlainProgress | LivePro
     with Live(live_progress, console=target, refresh_per_second=8, transient=False) as live:
         live_progress.live = live
         yield live_progress
-
-
-def say(line: str) -> None:
-    """Prints a line of progress to standard error."""
-    sys.stderr.write(f"{line}\n")
-    sys.stderr.flush()
 
 
 def announce(scenario: Scenario, number: int, total: int, stack: str = "") -> None:

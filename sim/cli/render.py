@@ -9,10 +9,10 @@ from pathlib import Path
 import click
 
 from sim.cli import options
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile, images_for, planner, read_document
+from sim.preparing import StackOptions, TopologyFile, images_for, planner, read_topology_file
 from sim.render.compose import project_subnet, render_compose, render_secrets
 from sim.render.documented import documented_images
 from sim.render.policies import policy_files
@@ -42,7 +42,7 @@ def compose(*, directory: Path, topology_path: Path | None, environment: Environ
 
     Then, in DIR: docker compose up --wait. Network policies are not enforced there, as they are by `sim up`.
     """
-    document = read_document(topology_path)
+    document = read_topology_file(topology_path)
     environment = chosen_environment(document.topology, environment)
     wanted = StackOptions(topology_path, environment)
     images = images_for(document.topology, wanted, say) if local else documented_images(document.topology)
@@ -57,7 +57,7 @@ def compose(*, directory: Path, topology_path: Path | None, environment: Environ
 @options.environment_option
 def prometheus(*, directory: Path, topology_path: Path | None, environment: EnvironmentName) -> None:
     """Write prometheus.yml, rules.yml and alertmanager.yml."""
-    document: TopologyFile = read_document(topology_path)
+    document: TopologyFile = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)
     for name, content in render_prometheus(plan).items():
@@ -74,7 +74,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
     """
     from sim.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
 
-    for name, content in board_files(read_document(topology_path).topology).items():
+    for name, content in board_files(read_topology_file(topology_path).topology).items():
         _write(directory / name, content, 0o644)
 
 
@@ -84,7 +84,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
 @options.environment_option
 def policies(*, directory: Path, topology_path: Path | None, environment: EnvironmentName) -> None:
     """Write the network policies: manifests that kubectl takes, one file a namespace."""
-    document = read_document(topology_path)
+    document = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)
     for name, content in policy_files(plan.policies).items():
@@ -126,7 +126,7 @@ def kustomize_files(
     """The manifests by file name, and the plan of each environment."""
     from sim.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
 
-    document = read_document(topology_path)
+    document = read_topology_file(topology_path)
     topology = document.topology
     images = documented_images(topology)
     plans = [
@@ -139,17 +139,17 @@ def kustomize_files(
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 @options.topology_option
 def contract(*, directory: Path, topology_path: Path | None) -> None:
-    """Write CONTRACT.md: what an image put in a service's place must keep to."""
+    """Write CONTRACT.md: the requirements for an image that replaces a service."""
     from sim.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
 
-    _write(directory / "CONTRACT.md", render_contract(read_document(topology_path).topology), 0o644)
+    _write(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology), 0o644)
 
 
 @render.command()
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def scenarios(*, directory: Path) -> None:
     """Write README.md, the table of all scenarios."""
-    from scenarios import SCENARIOS  # noqa: PLC0415 - only this command needs them
+    from sim.scenarios import SCENARIOS  # noqa: PLC0415 - only this command needs them
 
     _write(directory / "README.md", render_scenarios(SCENARIOS), 0o644)
 

@@ -9,24 +9,25 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from sim.cli import options
+from sim.cli.spinner import spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.record import plain
 from sim.reset_report import LIMITS, POLICIES, SETTINGS
+from sim.wrapping import wrapped
 
 if TYPE_CHECKING:
     from sim.reset_report import Reset, Restored
 
 _SHOWN = 6
-_WIDTH = 80
 _WORDS = {
-    "faults": ("Faults", "mended"),
-    POLICIES: ("Policies", "changed", "put back"),
-    LIMITS: ("Limits", "changed", "put back"),
-    SETTINGS: ("Settings", "changed", "put back"),
-    "database": ("Databases", "rows taken away", "seeded rows put back"),
-    "broker": ("Broker", "messages taken away", "definitions put right"),
-    "objects": ("Buckets", "objects taken away", "seeded objects put back"),
-    "cache": ("Cache", "keys taken away"),
+    "faults": ("Faults", "healed"),
+    POLICIES: ("Policies", "changed", "restored"),
+    LIMITS: ("Limits", "changed", "restored"),
+    SETTINGS: ("Settings", "changed", "restored"),
+    "database": ("Databases", "rows removed", "seeded rows restored"),
+    "broker": ("Broker", "messages removed", "definitions restored"),
+    "objects": ("Buckets", "objects removed", "seeded objects restored"),
+    "cache": ("Cache", "keys removed"),
     "services": ("Circuits", "open", "closed"),
 }
 """Kind of part → the title of its line, and what its one or two numbers count."""
@@ -39,25 +40,26 @@ _WITHOUT_DATA = frozenset({POLICIES, LIMITS, SETTINGS, "services"})
 @options.json_option
 @click.pass_context
 def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
-    """Make a stack that is up what it was when it had just come up; faster than sim down and sim up.
+    """Reset a running stack to its state after start-up; faster than sim down and sim up.
 
-    Faults are healed, queues emptied, and databases, buckets, broker definitions and the cache are what they were:
-    what sim seed, a scenario or you put there is gone. So are silences of Alertmanager, and changes of network
-    policies, of limits, and of the settings and users of MySQL, Redis and RabbitMQ; each is named. Canaries put
-    everywhere first show that the look for what is left can see. Interrupted, it is done again by the same command.
+    Faults are healed, queues emptied, and databases, buckets, broker definitions and the cache are restored:
+    what sim seed, a scenario or you added is removed. So are silences of Alertmanager, and changes of network
+    policies, of limits, and of the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
+    added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
     Exit 3 when something is left.
     """
     from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
-    if not found.memory.ready:
+    if not found.saved.ready:
         raise BadInput(
             f"Stack {found.id!r} did not start completely: nothing to restore.",
             next_step=f"sim down --stack {found.id}",
         )
-    with state.ownership(found.id):
+    with state.ownership(found.id), spinner(f"resetting stack {found.id}"):
         done = found.reset()
     if as_json:
         click.echo(json.dumps(_document(found.id, done), indent=2))
@@ -90,7 +92,7 @@ def _print(stack: str, done: Reset) -> None:
     if done.unknown:
         click.echo(f"? {'Settings':<10} unknown: an earlier sim started this stack and kept no record")
         _list(done.unknown)
-    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} put there, {_described(done)}")
+    click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_described(done)}")
     left = [f"{one.part}: {what}" for one in done.parts for what in one.left]
     left += [f"{part}: its canary was not seen, so nothing is known of it" for part in done.unseen]
     if left:
@@ -108,7 +110,7 @@ def _list(lines: Iterable[str]) -> None:
     """Prints the first few lines, and the number of the others."""
     every = list(lines)
     for line in every[:_SHOWN]:
-        click.echo(f"  {line}"[:_WIDTH])
+        click.echo(wrapped(line))
     if len(every) > _SHOWN:
         click.echo(f"  and {len(every) - _SHOWN} more: sim reset --json")
 
@@ -121,10 +123,10 @@ def _described(done: Reset) -> str:
 
 
 def _counted(parts: tuple[Restored, ...], words: tuple[str, ...]) -> str:
-    """Totals of one kind: ``3 rows taken away, 0 seeded rows put back (1 of 9 servers)``."""
+    """Totals of one kind: ``3 rows removed, 0 seeded rows restored (1 of 9 servers)``."""
     numbers = (sum(one.removed for one in parts), sum(one.returned for one in parts))
     if parts[0].kind in _WITHOUT_DATA:
         numbers = (sum(len(one.found) for one in parts), numbers[1])
-    told = ", ".join(f"{number} {word}" for number, word in zip(numbers, words[1:], strict=False))
+    totals = ", ".join(f"{number} {word}" for number, word in zip(numbers, words[1:], strict=False))
     changed = sum(1 for one in parts if one.found)
-    return f"{told} ({changed} of {len(parts)} servers)" if len(parts) > 1 else told
+    return f"{totals} ({changed} of {len(parts)} servers)" if len(parts) > 1 else totals

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import sys
+
 import click
 
 from sim.cli import options
+from sim.cli.fitting import fitted
+from sim.cli.spinner import spinner
 
 
 @click.command()
@@ -20,8 +24,9 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
     from sim.plan.connections import pods_called  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime import state  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.restarting import restart as restart_server  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = pods_called(names, found.plan)
@@ -29,11 +34,13 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
     with state.ownership(found.id):
         # The last replica first, as a StatefulSet is restarted: the others serve meanwhile.
         for server in reversed(servers):
-            done = restart_server(server, found.engine, found.clock)
-            if server.kind == "rabbitmq":
-                found.wait_for_cluster()
+            with spinner(f"restarting {server.name}"):
+                done = restart_server(server, found.engine, found.clock)
+                if server.kind == "rabbitmq":
+                    found.wait_for_cluster()
             ended = f"killed after its grace period of {server.stop_grace_s:g} s" if done.killed else "ended"
-            click.echo(
+            line = (
                 f"{server.name:<{width}}  ready after {done.stop_s + done.ready_s:.1f} s"
                 f" ({ended} in {done.stop_s:.1f} s, started in {done.ready_s:.1f} s)"
             )
+            click.echo(fitted(line, sys.stdout))

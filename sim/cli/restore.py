@@ -1,4 +1,4 @@
-"""``sim restore``: brings a stack's databases back to a backup, or to any second since."""
+"""``sim restore``: restores a stack's databases from a backup, or to a point in time after it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import click
 
 from sim.cli import backup_places as places
 from sim.cli import options
-from sim.cli.progress import say
+from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import BadInput
 
@@ -59,12 +59,12 @@ def restore(
 
     before_s = _unix_s(at) if at and at != _LATEST else None
     key, given = places.backup_key(key_file), Path(backup)
-    target = places.opened(into or stack)
+    target = places.running_stack(into or stack)
     place: Place
     if in_folder := given.is_dir() or len(given.parts) > 1:
         place = places.folder_place(given.parent, create=False)
     else:
-        place = places.bucket_place(places.opened(stack) if into else target, create=False)
+        place = places.bucket_place(places.running_stack(stack) if into else target, create=False)
     made = read_manifest(place, key, given.name)
     servers = places.databases(target, names or [one.server for one in made.servers])
     saved = [one for one in made.servers if one.server in servers]
@@ -78,7 +78,7 @@ def restore(
         except LogsEndError:
             if no_copy:
                 raise
-        # From here on nobody writes: it would be lost.
+        # Block clients from here on: their writes would be lost.
         with closed_to_clients(servers.values()):
             # A backup of what is there now also saves the latest binary logs.
             to_copy = [server for server in servers.values() if not no_copy and (not checked or server.tables())]
@@ -111,7 +111,7 @@ def _unix_s(text: str) -> int:
     try:
         time_s = datetime.fromisoformat(text).astimezone().timestamp()
     except ValueError as error:
-        raise BadInput(f"{text!r} is no time.", next_step="such as 2026-12-21T04:15:00Z, or latest") from error
+        raise BadInput(f"{text!r} is not a time.", next_step="such as 2026-12-21T04:15:00Z, or latest") from error
     if time_s > time.time():
         raise BadInput(f"{text} is in the future.", next_step="an earlier time, or latest")
     return int(time_s)

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
 from rich.console import Console
 
-from scenarios.alerts.coverage import coverage
 from sim.cli import options
-from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.cli.progress import announce, say, startup_progress
+from sim.cli.known_scenarios import given_folders, known_scenarios, scenarios_option
+from sim.cli.run_view import run_output
+from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.judging import exit_code
 from sim.pipeline import RunRequest, run_scenarios
@@ -20,12 +20,30 @@ from sim.preparing import StackOptions
 from sim.record import LeftOut
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
-from sim.run import Keep, Output
+from sim.run import Keep
 from sim.scenario import Scenario
+from sim.scenarios import coverage
 from sim.selection import lasting, select
 from sim.topology.model import EnvironmentName, Topology
 
-_SPELT = {"topology_path": "--topology", "environment": "--env", "images": "--image", "no_policies": "--no-policies"}
+_OPTION_NAMES = {
+    "topology_path": "--topology",
+    "environment": "--env",
+    "images": "--image",
+    "no_policies": "--no-policies",
+}
+_REPEATED = (
+    "topology_path",
+    "limits",
+    "images",
+    "policies",
+    "no_policies",
+    "only",
+    "reuse",
+    "stack",
+    "project",
+    "strict",
+)
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
     "images": "a run in memory runs no image",
@@ -63,7 +81,7 @@ _WORKER = "sim.cli.worker"
     "--minutes",
     type=click.FloatRange(min=0, min_open=True),
     metavar="N",
-    help="Duration of scenarios that have an adjustable one (failover/game-day).",
+    help="Duration of scenarios that have an adjustable one (failover/game-day, alerts/calm).",
 )
 @click.option(
     "--jobs",
@@ -116,8 +134,10 @@ def run(
     reports: Path,
 ) -> None:
     """Run the scenarios that match (all by default), judge what was observed and write a report."""
-    _refuse_contradictions(reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs)
-    _refuse_unheard(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
+    _reject_conflicting_options(
+        reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs
+    )
+    _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 
     def choose(topology: Topology) -> Sequence[Scenario]:
         chosen = select(known_scenarios(topology), patterns, essential_only=essential)
@@ -148,10 +168,24 @@ def run(
         stack=stack,
         project=project,
         untested=_untested_alerts,
+        to_repeat=tuple(_options_to_repeat(context)),
     )
-    record = run_scenarios(request, Output(say, announce, startup_progress))
+    with run_output() as output:
+        record = run_scenarios(request, output)
     print_record(Console(), record, reports / record.run_id / PAGE_FILE)
     context.exit(exit_code(record.verdict))
+
+
+def _options_to_repeat(context: click.Context) -> Iterator[str]:
+    """Without these, the report's command would try another platform, where the claim may well hold."""
+    for folder in given_folders():
+        yield from ("--scenarios", click.format_filename(folder))
+    for option in context.command.params:
+        name = str(option.name)
+        if name in _REPEATED and context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
+            given = context.params[name]
+            for value in given if option.multiple else (given,):
+                yield from option.opts[:1] if value is True else (option.opts[0], click.format_filename(value))
 
 
 def _untested_alerts(topology: Topology, chosen: Sequence[Scenario]) -> tuple[LeftOut, ...]:
@@ -163,7 +197,7 @@ def _untested_alerts(topology: Topology, chosen: Sequence[Scenario]) -> tuple[Le
     return alerts.left_out()
 
 
-def _refuse_contradictions(*, reuse: bool, stack: str | None, fake: bool, compose: bool, jobs: int) -> None:
+def _reject_conflicting_options(*, reuse: bool, stack: str | None, fake: bool, compose: bool, jobs: int) -> None:
     """Rejects contradicting options: each of these says where to run."""
     if stack and not reuse:
         raise BadInput("--stack names a stack that is up.", next_step="add --reuse")
@@ -176,14 +210,14 @@ def _refuse_contradictions(*, reuse: bool, stack: str | None, fake: bool, compos
         raise BadInput("--compose names the one platform to run on.", next_step=f"leave out {other}")
 
 
-def _refuse_unheard(context: click.Context, *, reuse: bool, fake: bool, compose: bool) -> None:
+def _reject_unused_options(context: click.Context, *, reuse: bool, fake: bool, compose: bool) -> None:
     """Rejects options that would have no effect, instead of ignoring them."""
-    settled = ("environment", "limits", "images", "policies", "no_policies", "only") if reuse or compose else ()
+    fixed = ("environment", "limits", "images", "policies", "no_policies", "only") if reuse or compose else ()
     document = ("topology_path",) if reuse else ()  # a Compose project does not contain its topology
-    unkept = ("keep", "images") if fake else ("keep",) if reuse or compose else ()
-    for name in (*settled, *document, *unkept):
+    unused = ("keep", "images") if fake else ("keep",) if reuse or compose else ()
+    for name in (*fixed, *document, *unused):
         if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
-            option = _SPELT.get(name, f"--{name}")
+            option = _OPTION_NAMES.get(name, f"--{name}")
             why = "the project that is up decides it" if compose else "the stack that is up decides it"
             why = _IN_MEMORY[name] if fake else why
             raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"leave out {option}")

@@ -101,7 +101,8 @@ def _at_url(url: str, email: str | None, password: str | None) -> GatewayLogin:
 def _of_stack(stack: str | None, email: str | None, password: str | None) -> GatewayLogin:
     """The gateway and login of a stack; given values override the stack's own. Raises BadInput without a gateway."""
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     gateways = [server for server in found.plan.servers if server.kind == "gateway"]

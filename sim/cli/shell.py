@@ -24,9 +24,7 @@ def client_command(
     if terminal:
         return terminal(server, secrets, administrator)
     if administrator:
-        raise BadInput(
-            f"{server.name} has one account, and a shell there has it.", next_step="leave out --administrator"
-        )
+        raise BadInput(f"{server.name} has no separate administrator account.", next_step="leave out --administrator")
     return ("sh",), {}
 
 
@@ -51,8 +49,9 @@ def shell(
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.plan.connections import server_called  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.labels import container_name  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
     from sim.runtime.terminal import attach_terminal  # noqa: PLC0415
 
     client = connect()

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
-from sim.cli.progress import say, startup_progress
+from sim.cli.progress import startup_progress
+from sim.cli.spinner import say, spinner
 from sim.cli.up import print_started
 from sim.errors import RigError
 from sim.plan.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
@@ -40,13 +41,14 @@ def save(*, file: Path, stack: str | None) -> None:
     """
     from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.snapshot import save as save_stack  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
     from sim.runtime.watchdog import start_watchdog  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     # The watchdog resumes the stack if this process is killed.
-    with state.ownership(found.id), start_watchdog(found.id) as watchdog:
+    with state.ownership(found.id), start_watchdog(found.id) as watchdog, spinner(f"saving stack {found.id}"):
         paused_s = save_stack(found, file)
         watchdog.release()
     click.echo(f"{file}: stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s")
@@ -63,9 +65,9 @@ def save(*, file: Path, stack: str | None) -> None:
 def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, ...], as_json: bool) -> None:
     """Start a new stack with the servers, data and passwords in FILE; the saved one may still be up."""
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.snapshot import order_of  # noqa: PLC0415
+    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
+    from sim.runtime.snapshot import stack_spec  # noqa: PLC0415
     from sim.runtime.snapshot_file import opened  # noqa: PLC0415
-    from sim.runtime.stack import start_stack  # noqa: PLC0415
     from sim.runtime.taken_ports import require_free  # noqa: PLC0415
 
     options.check_stack_name(name)
@@ -77,7 +79,7 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
         require_free(client, fixed_ports(plan))
         plan = _with_local_images(client, plan, parse_topology(held.topology, str(file)))
         check_budget(client, plan)
-        order = order_of(saved, name, plan)
+        order = stack_spec(saved, name, plan)
         say(f"{file}: stack {held.id}, saved at {saved.state.saved_at}")
         with (
             startup_progress(tuple(s.name for s in plan.servers)) as progress,

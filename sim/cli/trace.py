@@ -1,4 +1,4 @@
-"""``sim trace``: one request through all services as a waterfall, or the traces worth a look."""
+"""``sim trace``: one request through all services as a waterfall, or a list of recent traces."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _TRACE_ID: Final = re.compile(r"(?:[0-9a-f]{2}-)?([0-9a-f]{32})(?:-[0-9a-f]{16}-
 _ARRIVAL_S: Final = 3.0
 _LISTED: Final = 5
 _SEARCHED: Final = 200
-"""Among how many of the newest the slowest are looked for."""
+"""The slowest are chosen from this many of the newest traces."""
 
 
 @click.command()
@@ -28,14 +28,15 @@ _SEARCHED: Final = 200
 @options.stack_option
 @options.json_option
 def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
-    """Show a request's way through all services: who did what, for how long, and what failed.
+    """Show a request's trace through all services: its spans, their durations, and what failed.
 
     The ID stands in the response header x-trace-id and in the body of every error; a whole traceparent will do. Without
     one, the newest, the slowest and the failed traces are listed. sim logs --trace ID has the same request's log lines.
     """
     from sim.clock import SystemClock  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import open_stack, resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.runtime.stack import open_stack  # noqa: PLC0415
     from sim.servers.trace_protocol import orphans  # noqa: PLC0415
     from sim.waiting import poll  # noqa: PLC0415
 
@@ -54,7 +55,7 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
         return
 
     def has_arrived(one: Trace | None) -> bool:
-        """Whoever copies an id from an answer is faster than its spans. The gateway's caller may have none."""
+        """Spans arrive later than the response with their id. Only the gateway's spans may lack a parent."""
         return one is not None and all(span.service in gateways for span in orphans(one.spans))
 
     one = poll(lambda: store.trace(wanted), SystemClock(), deadline_s=_ARRIVAL_S, satisfied=has_arrived)
@@ -91,12 +92,12 @@ def _print_trace(found: Trace, *, as_json: bool) -> None:
 
 
 def _print_signals(stack: LiveStack, failed: Trace) -> None:
-    """Which alerts and boards showed why, as far as Prometheus has seen it by now."""
+    """Prints the alerts and red panels around a failed request, from Prometheus' data so far."""
     from sim.dashboard.boards import any_prometheus  # noqa: PLC0415
     from sim.failed_requests.monitoring import signals_around  # noqa: PLC0415
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
-    topology = parse_topology(stack.memory.topology, "the stack's topology")
+    topology = parse_topology(stack.saved.topology, "the stack's topology")
     seen = any_prometheus(stack, lambda server: signals_around(server, topology, failed.began_s))
     alerts = [f"{alert.name} {alert.state}" for alert in seen.alerts]
     red = [f"{panel.board}: {panel.panel['title']}" for panel in seen.panels if panel.red]
@@ -111,12 +112,12 @@ def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) 
     from sim.cli.trace_view import summary, summary_document  # noqa: PLC0415
 
     known = store.services()
-    entrance = next((name for name in (*gateways, *known) if name in known), "")
-    newest = store.find(entrance, most=_SEARCHED) if entrance else ()
+    entry_service = next((name for name in (*gateways, *known) if name in known), "")
+    newest = store.find(entry_service, most=_SEARCHED) if entry_service else ()
     lists = {
         "newest": newest[:_LISTED],
         "slowest": sorted(newest, key=lambda one: one.entry.duration_s, reverse=True)[:_LISTED],
-        "failed": store.find(entrance, failed=True, most=_LISTED) if entrance else (),
+        "failed": store.find(entry_service, failed=True, most=_LISTED) if entry_service else (),
     }
     if as_json:
         document = {name: [summary_document(one) for one in traces] for name, traces in lists.items()}

@@ -1,4 +1,4 @@
-"""A trace as a waterfall for a terminal of 80 columns: who did what below whom, when, for how long, and what failed."""
+"""A trace as a waterfall for a terminal of 80 columns: nested spans with their start, duration and errors."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ def waterfall(trace: Trace) -> Iterator[tuple[str, bool]]:
 
 
 def summary(trace: Trace) -> str:
-    """One line of a list: id, what was asked, how long it took, what failed."""
+    """One line of a list: id, duration, operation, error."""
     entry = trace.entry
-    told = f"{operation(entry)}: {entry.error}" if entry.error else operation(entry)
-    return f"  {trace.trace_id}  {duration_text(entry.duration_s):>{_DURATION}}  {_cut(told, WIDTH - 46)}"
+    text = f"{operation(entry)}: {entry.error}" if entry.error else operation(entry)
+    return f"  {trace.trace_id}  {duration_text(entry.duration_s):>{_DURATION}}  {_cut(text, WIDTH - 46)}"
 
 
 def trace_document(trace: Trace) -> dict[str, Any]:
@@ -69,7 +69,7 @@ def summary_document(trace: Trace) -> dict[str, Any]:
 
 
 def _bar(start: float, length: float) -> str:
-    """Where in the whole it lies; at least one mark."""
+    """The span's position within the trace; at least one character long."""
     left = min(_BAR - 1, round(start * _BAR))
     return " " * left + "━" * max(1, min(_BAR - left, round(length * _BAR)))
 

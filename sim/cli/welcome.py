@@ -27,7 +27,7 @@ class Login:
 
 @dataclass(frozen=True, slots=True)
 class SecureAddress:
-    """The way in through the ingress. ``authority`` is the file of the certificate that a client has to trust."""
+    """The ingress' HTTPS address. ``authority`` is the file of the certificate that a client has to trust."""
 
     host: str
     port: int
@@ -39,7 +39,7 @@ class SecureAddress:
 
     @property
     def resolve(self) -> str:
-        """What tells curl that the host is this machine."""
+        """The value of curl's ``--resolve``, which maps the host to loopback."""
         return f"{self.host}:{self.port}:{LOOPBACK}"
 
     def lines(self, path: str) -> list[str]:
@@ -75,7 +75,7 @@ class Welcome:
 
     @property
     def _path(self) -> str:
-        """What answers without a login."""
+        """A path that needs no login."""
         return "/api/products?limit=3" if self.has_goods else "/health"
 
     def document(self) -> dict[str, object]:
@@ -156,7 +156,7 @@ def _url(ready: Iterable[ServerRow], kind: str, port: str) -> str:
 
 
 def _from_home(path: Path) -> str:
-    """For a shell, and short."""
+    """The path quoted for a shell, with ``~`` for the home folder."""
     home = Path.home()
     return f"~/{shlex.quote(str(path.relative_to(home)))}" if path.is_relative_to(home) else shlex.quote(str(path))
 

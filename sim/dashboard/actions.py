@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 
 from sim.errors import BadInput
@@ -9,6 +10,7 @@ from sim.faults.table import kind_of
 from sim.plan.model import Plan
 from sim.plan.zones import ZONES
 
+_PATTERN = re.compile(r"[a-z*][a-z0-9/*-]*")
 _LASTS = "30s"
 """How long a fault lasts that ends with its command."""
 
@@ -39,9 +41,18 @@ def _reset(_plan: Plan, _sent: Mapping[str, str]) -> Sequence[str]:
     return ("reset",)
 
 
+def _run(_plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
+    patterns = sent.get("scenarios", "").split()
+    if not patterns or not all(map(_PATTERN.fullmatch, patterns)):
+        raise BadInput("Expected names of scenarios, such as failover/cache-*.", next_step="sim list")
+    return ("run", *patterns, "--reuse", "--report", sent["reports"])
+
+
 ACTIONS: Mapping[str, Callable[[Plan, Mapping[str, str]], Sequence[str]]] = {
     "restart": _restart,
     "inject": _inject,
     "heal": _heal,
     "reset": _reset,
+    "run": _run,
 }
+"""Each gets the form's fields, and ``reports``: the folder whose runs the page lists."""

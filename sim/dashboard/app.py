@@ -1,6 +1,6 @@
 """The page's HTTP server: fragments that the browser fetches one by one, and actions that run ``sim`` commands.
 
-Everything lies below a secret path, so other sites, and other users of this machine, can ask for nothing. Requests
+Everything lies below a secret path, so other sites and other users of this machine cannot reach it. Requests
 under another host name are refused, and actions from a page of another origin, too.
 """
 
@@ -38,7 +38,7 @@ _POLICY = (
     "default-src 'none'; img-src data:; style-src 'self'; script-src 'self'; connect-src 'self'; base-uri 'none';"
     " form-action 'self'; frame-ancestors 'none'"
 )
-# A report has scripts and styles of its own, and no business with this page.
+# A report has its own scripts and styles; the sandbox keeps them from using this page's actions.
 _REPORT_POLICY = "sandbox allow-scripts allow-popups allow-downloads; frame-ancestors 'none'"
 
 
@@ -67,7 +67,7 @@ class Dashboard:
                 Middleware(TrustedHostMiddleware, allowed_hosts=_HOSTS, www_redirect=False),
                 Middleware(BaseHTTPMiddleware, dispatch=self._protect),
             ],
-            exception_handlers={SimError: _problem, Exception: _mistake},
+            exception_handlers={SimError: _problem, Exception: _internal_error},
         )
 
     async def _protect(self, request: Request, call_next: RequestResponseEndpoint) -> Response:
@@ -102,7 +102,7 @@ class Dashboard:
         if name not in ACTIONS:
             raise HTTPException(404)
         sent = dict(parse_qsl((await request.body()).decode("utf-8", "replace")))
-        self.commands.start(*ACTIONS[name](self.view.stack.plan, sent))
+        self.commands.start(*ACTIONS[name](self.view.stack.plan, {**sent, "reports": str(self.view.reports)}))
         return Response(status_code=204)
 
     def _style(self, _request: Request) -> Response:
@@ -128,9 +128,9 @@ def _rendered(name: str, context: Mapping[str, Any]) -> Response:
 
 
 def _problem(_request: Request, error: Exception) -> Response:
-    """What went wrong, in place of what was asked for."""
+    """The error's message as the response body."""
     return PlainTextResponse(str(error), 400 if isinstance(error, BadInput) else 503)
 
 
-def _mistake(_request: Request, error: Exception) -> Response:
-    return PlainTextResponse(f"A mistake of sim's own: {type(error).__name__}: {error}", 500)
+def _internal_error(_request: Request, error: Exception) -> Response:
+    return PlainTextResponse(f"Internal error in sim: {type(error).__name__}: {error}", 500)

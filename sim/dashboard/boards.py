@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
 from sim.boards.asking import choice, values_of
-from sim.boards.courses import courses
+from sim.boards.time_series import query_panel
 from sim.errors import RigError, Unreachable
 from sim.report.charts.board_panel import DrawnPanel, drawn_panel
 from sim.runtime.stack import LiveStack
@@ -59,5 +59,5 @@ def _panel(
     to_s: float,
 ) -> DrawnPanel:
     step_s = max(math.ceil((to_s - from_s) / _POINTS), 5)
-    found = courses(server, panel, selection, from_s, to_s, step_s=step_s)
+    found = query_panel(server, panel, selection, from_s, to_s, step_s=step_s)
     return drawn_panel(panel, found, from_s, to_s, live_since_s=to_s - 2 * step_s)

@@ -1,4 +1,4 @@
-"""The parts of the page, each with the values of its template. Each is asked for by itself."""
+"""The parts of the page, each with the values of its template. The browser fetches each separately."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ from sim.dashboard.runs import last_runs
 from sim.dashboard.servers import ServerWatch, restarts
 from sim.errors import BadInput
 from sim.faults.table import FAULTS
+from sim.plan.cluster import cluster_of
 from sim.plan.zones import ZONES
+from sim.policy.matrix import matrix_text
+from sim.policy.table import expected_table
 from sim.record import ServerRow
 from sim.report.failed_requests import traced_view
 from sim.report.printable import tail
@@ -22,8 +25,7 @@ from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.runtime import active_faults
 from sim.runtime.log_streams import merge_logs, now_s
 from sim.runtime.stack import LiveStack
-from sim.servers.kinds import KINDS
-from sim.servers.log_protocol import TRACED_KINDS
+from sim.servers.kinds import KINDS, TRACED_KINDS
 from sim.servers.trace_protocol import TraceServer
 from sim.topology.model import Topology
 
@@ -31,8 +33,6 @@ _LOG_LINES = 200
 _LOG_COLUMNS = 2000
 _REQUESTS = 5
 _PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}
-_PAGES = {"gateway": ("http", "/docs"), "rabbitmq": ("management", "/")}
-"""Kind of server → the port and path of its web page, beside the consoles in ``KINDS``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Port:
-    """``url`` is empty where no browser can read what answers."""
+    """``url`` is empty for a port that serves no web page."""
 
     name: str
     number: int
@@ -112,8 +112,8 @@ def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
 
 
 def _ports(row: ServerRow) -> Sequence[Port]:
-    named = KINDS[row.kind].console
-    port, path = _PAGES.get(row.kind, (named[1], "/") if named else ("", ""))
+    kind = KINDS[row.kind]
+    port, path = kind.web_page or ((kind.console[1], "/") if kind.console else ("", ""))
     return [
         Port(name, number, f"http://127.0.0.1:{number}{path}" if name == port else "")
         for name, number in row.ports.items()
@@ -126,6 +126,13 @@ def _queues(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapp
     depths = view.stack.servers.broker().depths()
     ordered = sorted(depths.items(), key=lambda queue: (-queue[1], queue[0]))
     return {"depths": dict(ordered), "most": max(depths.values(), default=0)}
+
+
+def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    plan = view.stack.plan
+    summary, _, matrix = matrix_text(expected_table(cluster_of(plan))).partition("\n")
+    enforced = view.stack.saved.enforce_policies and not plan.audit_policies
+    return {"summary": summary, "matrix": matrix.strip("\n"), "enforced": enforced}
 
 
 def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -167,6 +174,7 @@ PARTS: Mapping[str, Callable[[View, Commands, Mapping[str, str]], Mapping[str, A
     "requests": _requests,
     "servers": _servers,
     "queues": _queues,
+    "network": _network,
     "alerts": _alerts,
     "faults": _faults,
     "command": _command,

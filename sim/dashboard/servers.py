@@ -1,4 +1,4 @@
-"""The servers' states, for a page that asks every few seconds: no answer waits for a server that gives none."""
+"""The servers' states for a page that polls every few seconds. Probes run in the background and block no request."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 
 from sim.errors import SimError
 from sim.plan.model import ServerSpec
+from sim.plan.workloads import owned_pods
 from sim.record import ServerRow
 from sim.runtime.stack import LiveStack
 from sim.servers.exposition import samples
@@ -73,10 +74,11 @@ class ServerWatch:
 
 def restarts(stack: LiveStack) -> Mapping[str, int]:
     """Server → how often its container restarted; empty where nothing counts that."""
-    hosts = {server.hostname: server.name for server in stack.plan.servers}
-    found: dict[str, int] = {}
+    found: dict[tuple[str, str], int] = {}
     with suppress(SimError):
         for sink in stack.plan.of_kind("alert-sink"):
             page = http_get(stack.engine.endpoint(sink.name, "http"), "/metrics", timeout_s=_TIMEOUT_S).text
-            found = {hosts[s.labels["pod"]]: int(s.value) for s in samples(page, METRIC) if s.labels["pod"] in hosts}
-    return found
+            found = {(s.labels["pod"], s.labels["container"]): int(s.value) for s in samples(page, METRIC)}
+    pods = owned_pods(stack.plan.servers)
+    containers = {server.name: (pods[server.name].name, server.app) for server in stack.plan.servers}
+    return {name: found[container] for name, container in containers.items() if container in found}

@@ -19,13 +19,13 @@ from sim.runtime.stack import LiveStack
 from sim.topology.load import parse_topology
 
 _LOOPBACK = "127.0.0.1"
-_GOODBYE_S = 1
+_SHUTDOWN_S = 1
 
 
 @contextmanager
 def dashboard(stack: LiveStack, reports: Path) -> Iterator[Dashboard]:
     """At the end it waits for a command that still runs."""
-    topology = parse_topology(stack.memory.topology, f"the topology of stack {stack.id}")
+    topology = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")
     commands = Commands(stack.id)
     with closing(ServerWatch(stack)) as servers:
         yield Dashboard(View(stack, topology, servers, reports), commands)
@@ -46,7 +46,7 @@ def listen(port: int) -> socket.socket:
 def serve(shown: Dashboard, listener: socket.socket) -> None:
     """Returns after Ctrl-C or SIGTERM."""
     config = uvicorn.Config(
-        shown.app(), log_config=None, log_level="critical", lifespan="off", timeout_graceful_shutdown=_GOODBYE_S
+        shown.app(), log_config=None, log_level="critical", lifespan="off", timeout_graceful_shutdown=_SHUTDOWN_S
     )
     with suppress(KeyboardInterrupt):  # raised again by uvicorn once it has shut down
         uvicorn.Server(config).run(sockets=[listener])

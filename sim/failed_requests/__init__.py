@@ -1,1 +1,1 @@
-"""What a run keeps of requests that failed: their traces and log lines, and what the monitoring showed meanwhile."""
+"""Collects evidence about failed requests: their traces and log lines, and the alerts and panels at that time."""

@@ -1,4 +1,4 @@
-"""Finds failed requests in the gateway's access log, and chooses those that are worth keeping."""
+"""Finds failed requests in the gateway's access log, and chooses a sample of them for the report."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 MOST_KEPT: Final = 3
 _FAILED: Final = re.compile(r'"status": ?(?:499|50[02-9]|5[1-9]\d)\b')
-"""The gateway's own failures and the services'; 499: the client gave up. 501 is a planned service's honest answer."""
+"""Errors of the gateway and the services; 499: the client disconnected. Not 501, the answer of a planned service."""
 
 
 class FailedAnswer(NamedTuple):
@@ -33,7 +33,7 @@ def tells_of_failure(line: str) -> bool:
 
 
 def failed_answers(lines: Iterable[tuple[float, str]]) -> Iterator[FailedAnswer]:
-    """``lines`` are (time, text). Those of another form are passed over: a real gateway may write what it likes."""
+    """``lines`` are (time, text). Lines in another format are skipped: a real gateway may log differently."""
     for written_s, text in lines:
         if tells_of_failure(text):
             try:
@@ -49,10 +49,10 @@ def _answer(written_s: float, line: dict[str, Any]) -> FailedAnswer:
     return FailedAnswer(written_s - duration_s, method, path, route, int(line["status"]), duration_s, trace_id)
 
 
-def worth_keeping(failures: Iterable[FailedAnswer], spans: Mapping[str, int]) -> tuple[FailedAnswer, ...]:
-    """One of each kind, the most frequent kinds first. Of a kind the one whose trace has the most ``spans``.
+def sample_failures(failures: Iterable[FailedAnswer], spans: Mapping[str, int]) -> tuple[FailedAnswer, ...]:
+    """One of each kind, the most frequent kinds first. Within a kind, the request whose trace has the most ``spans``.
 
-    Many fail at the gateway's open circuit breaker alone; those before them lead to the cause.
+    Many are only refused by the gateway's open circuit breaker; the earlier ones show the cause.
     """
     kinds: dict[tuple[str, str, int], list[FailedAnswer]] = {}
     for failure in failures:

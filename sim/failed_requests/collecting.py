@@ -12,12 +12,12 @@ from typing import Final
 
 from sim.clock import Clock
 from sim.errors import SimError
-from sim.failed_requests.access_log import FailedAnswer, failed_answers, is_failure, worth_keeping
+from sim.failed_requests.access_log import FailedAnswer, failed_answers, is_failure, sample_failures
 from sim.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, spans_of
 from sim.history import History
 from sim.redaction import redact_value
 from sim.servers.exposition import samples
-from sim.servers.log_protocol import TRACED_KINDS
+from sim.servers.kinds import TRACED_KINDS
 from sim.servers.trace_protocol import Trace, TraceServer
 from sim.services.contract.signals import ERRORS_LABEL, GATEWAY_SIGNALS, TRAFFIC
 from sim.stack_under_test import StackUnderTest
@@ -27,12 +27,12 @@ MOST_SPANS: Final = 60
 MOST_LINES: Final = 60
 LONGEST_TEXT: Final = 1200
 _SEARCHED: Final = 100
-"""Among how many of the newest failed traces the requests' own are looked for."""
+"""How many of the newest failed traces are searched for the requests' trace ids."""
 _ARRIVAL_S: Final = 2.0
-"""How long spans are on their way."""
+"""How long to wait for spans to be exported."""
 _LOOK_AGAIN_S: Final = 0.5
 _GATHERED_S: Final = 0.2
-"""Servers write their lines together, so a request's first line may be older than the time worked out for it."""
+"""Servers buffer their log lines, so a request's first line may be older than its computed start."""
 _NO_STORE: Final = "this stack has no store of traces"
 _NOT_SAMPLED: Final = "it was not sampled: under load only some requests are traced"
 
@@ -48,7 +48,7 @@ class FailureRecorder:
 
     @contextmanager
     def during(self, scenario: str) -> Iterator[None]:
-        """Record what the gateway failed to answer in the ``with`` block, unless that ends with an exception."""
+        """Record the requests that failed at the gateway in the ``with`` block, unless the block raises."""
         began_s, before = self.clock.now_s(), self._counted()
         yield
         if before and self._counted() == before:
@@ -62,7 +62,7 @@ class FailureRecorder:
             self.history.append(as_observation(self.clock.now_s() - self.origin_s, found))
 
     def _found(self, found: FailedRequests, failures: Sequence[FailedAnswer]) -> FailedRequests:
-        if not failures:  # another scenario's, or of a gateway that writes another log
+        if not failures:  # the failures were another scenario's, or the gateway logs in another format
             return found
         return replace(
             found,
@@ -73,7 +73,7 @@ class FailureRecorder:
         )
 
     def _counted(self) -> Mapping[str, float]:
-        """Gateway pod → how many requests it failed to answer since it started; without pods that do not say."""
+        """Gateway pod → its number of failed requests since it started; pods without that metric are left out."""
         counted = {}
         for pod in self.stack.plan.of_kind("gateway"):
             page = self.stack.servers.service(pod.name).metrics()
@@ -94,7 +94,7 @@ class FailureRecorder:
 
     def _kept(self, failures: Sequence[FailedAnswer]) -> tuple[FailedRequest, ...]:
         traces, untraced = self._traces(failures[-1])
-        chosen = worth_keeping(failures, {trace_id: len(trace.spans) for trace_id, trace in traces.items()})
+        chosen = sample_failures(failures, {trace_id: len(trace.spans) for trace_id, trace in traces.items()})
         lines = self._lines(chosen)
         found = tuple(
             FailedRequest(
@@ -110,11 +110,11 @@ class FailureRecorder:
             )
             for one in chosen
         )
-        # Secrets go first: of one that was cut nobody would find the rest.
+        # Redact before truncating: a truncated secret would no longer be recognised.
         return tuple(map(bounded, redact_value(found, self.stack.secrets.values())))
 
     def _traces(self, newest: FailedAnswer) -> tuple[Mapping[str, Trace], str]:
-        """The newest failed traces by id, and why others are not there."""
+        """The newest failed traces by id, and the reason why others are missing."""
         stores = self.stack.plan.of_kind("jaeger")
         if not stores:
             return {}, _NO_STORE
@@ -156,7 +156,7 @@ def _since_the_first(lines: Sequence[tuple[float, str, str]]) -> Iterator[Line]:
 
 
 def bounded(request: FailedRequest) -> FailedRequest:
-    """The first of its spans and lines, with none of their texts too long."""
+    """The request with only its first spans and lines, and long texts truncated."""
     spans, lines = request.spans[:MOST_SPANS], request.lines[:MOST_LINES]
     return replace(
         request,

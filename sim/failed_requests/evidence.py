@@ -1,6 +1,6 @@
-"""The evidence as plain values, as it stands in a history: the report is made of nothing else.
+"""The evidence about failed requests as plain values, as recorded in a history and read by the report.
 
-It stands there under a name of its own in place of a scenario's, like resets, so that no verdict depends on it.
+Like resets, it is recorded under a scenario name of its own, so that no verdict depends on it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
-from sim.boards.courses import Course
+from sim.boards.time_series import TimeSeries
 from sim.history import Observation, Outcome
 from sim.operations import FAILED_REQUESTS, SIGNALS
 from sim.record import plain
@@ -58,9 +58,9 @@ class FailedRequest:
 
 @dataclass(frozen=True, slots=True)
 class FailedRequests:
-    """Those of one scenario, which began at ``began_s``: how many, from when to when, and a few of them whole.
+    """The failed requests of one scenario, which began at ``began_s``: count, period, and a few in full.
 
-    ``problem``: why there are none, although some failed.
+    ``problem``: why none is included, although some failed.
     """
 
     scenario: str
@@ -74,7 +74,7 @@ class FailedRequests:
 
 @dataclass(frozen=True, slots=True)
 class ActiveAlert:
-    """``state`` is ``pending`` or ``firing``; ``at_s`` is when it got there."""
+    """``state`` is ``pending`` or ``firing``; ``at_s`` is when it entered that state."""
 
     name: str
     state: str
@@ -89,7 +89,7 @@ class SeenPanel:
 
     board: str
     panel: Mapping[str, Any]
-    courses: tuple[Course, ...]
+    courses: tuple[TimeSeries, ...]
     red: bool
 
 
@@ -109,7 +109,7 @@ class Signals:
 
 
 def spans_of(trace: Trace) -> tuple[Span, ...]:
-    """Each below the one that called it."""
+    """The spans in tree order: each after its parent."""
     return tuple(
         Span(
             depth=depth,

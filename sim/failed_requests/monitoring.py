@@ -1,6 +1,7 @@
 """Looks up what the boards and alerts showed while requests failed, once all scenarios have run.
 
-Prometheus sees a failure up to half a minute later, and remembers it: so this is asked last, and of all boards at once.
+Prometheus scrapes a failure up to half a minute later and stores it, so it is queried at the end of the run, for all
+boards at once.
 """
 
 from __future__ import annotations
@@ -13,9 +14,9 @@ from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from sim.boards.asking import choice, is_bad, limit_of, values_of
-from sim.boards.courses import Course, courses
 from sim.boards.grafana import board_documents
 from sim.boards.shop import FAILED_REQUESTS as FAILED_REQUESTS_PANEL
+from sim.boards.time_series import TimeSeries, query_panel
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.failed_requests.evidence import (
@@ -35,13 +36,13 @@ from sim.topology.model import Topology
 _STEP_S: Final = 15.0
 _MOST_STEPS: Final = 1000
 _AROUND_S: Final = 60.0
-"""Two scrapes: how long before a scenario counts as calm, and how long after a failure its traces show."""
+"""Two scrape intervals: the baseline before a scenario, and the time after a failure until it shows in the metrics."""
 _RECENT_S: Final = 600.0
 _MOST_PANELS: Final = 3
 _MOST_SERIES: Final = 5
 _NO_PROMETHEUS: Final = "this stack has no Prometheus"
 _MACHINE: Final = "node_"
-"""Metrics of the machine that everything runs on; what else it does is no news about the platform."""
+"""Metrics of the shared host, whose other work says nothing about the platform."""
 _ACTIVE: Final = 'ALERTS{alertstate=~"pending|firing"}'
 
 
@@ -49,7 +50,7 @@ _ACTIVE: Final = 'ALERTS{alertstate=~"pending|firing"}'
 class Watched:
     """All panels with a limit, and all alerts, every ``step_s``. ``panels``: title of the board, panel, series."""
 
-    panels: Sequence[tuple[str, Mapping[str, Any], Sequence[Course]]]
+    panels: Sequence[tuple[str, Mapping[str, Any], Sequence[TimeSeries]]]
     alerts: Courses
     step_s: float
 
@@ -86,7 +87,7 @@ def _ask(stack: StackUnderTest, topology: Topology, from_s: float, to_s: float) 
 
 
 def watch(server: MetricsServer, topology: Topology, from_s: float, to_s: float) -> Watched:
-    """Between two Unix times. The last one is a step of its own: what happened just now is seen."""
+    """Query all panels and alerts between two Unix times. The end is an extra step, so the latest samples count."""
     step_s = max(_STEP_S, math.ceil((to_s - from_s) / _MOST_STEPS))
     from_s = to_s - step_s * math.ceil((to_s - from_s) / step_s)
     panels = []
@@ -94,7 +95,7 @@ def watch(server: MetricsServer, topology: Topology, from_s: float, to_s: float)
         variable = choice(board)
         chosen = {variable.name: values_of(variable, server.query(variable.metric))} if variable else {}
         panels += [
-            (board["title"], panel, courses(server, panel, chosen, from_s, to_s, step_s=step_s))
+            (board["title"], panel, query_panel(server, panel, chosen, from_s, to_s, step_s=step_s))
             for panel in board["panels"]
             if limit_of(panel) is not None and panel["type"] != "stat" and _MACHINE not in str(panel["targets"])
         ]
@@ -147,20 +148,20 @@ def signals(watched: Watched, topology: Topology, found: FailedRequests, zero_un
     )
 
 
-def _seen(board: str, panel: Mapping[str, Any], series: Sequence[Course], window: _Window) -> SeenPanel:
+def _seen(board: str, panel: Mapping[str, Any], series: Sequence[TimeSeries], window: _Window) -> SeenPanel:
     """The panel during the window, the series that turned red first."""
 
-    def was_red(course: Course, since_s: float, until_s: float) -> bool:
+    def was_red(course: TimeSeries, since_s: float, until_s: float) -> bool:
         return any(
             since_s <= at_s < until_s and math.isfinite(value) and is_bad(panel, value) for at_s, value in course.points
         )
 
-    def turned_red(course: Course) -> bool:
+    def turned_red(course: TimeSeries) -> bool:
         return was_red(course, window.began_s, window.ended_s) and not was_red(course, window.calm_s, window.began_s)
 
     ordered = sorted(series, key=turned_red, reverse=True)
     shown = [
-        Course(course.name, [point for point in course.points if window.calm_s <= point[0] <= window.ended_s])
+        TimeSeries(course.name, [point for point in course.points if window.calm_s <= point[0] <= window.ended_s])
         for course in ordered
     ]
     drawn = {name: panel[name] for name in ("title", "description", "fieldConfig")}
@@ -169,7 +170,7 @@ def _seen(board: str, panel: Mapping[str, Any], series: Sequence[Course], window
 
 
 def _became_active(watched: Watched, window: _Window) -> Mapping[str, tuple[str, float]]:
-    """Alert → firing, if it came to that, else pending, and since when."""
+    """Alert → its furthest state (firing, else pending), and since when."""
     found: dict[str, tuple[str, float]] = {}
     for labels, points in sorted(watched.alerts, key=lambda series: series[0]["alertstate"], reverse=True):
         times_s = (-math.inf, *(at_s for at_s, _ in points))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.control import Control
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 
 _UNUSED_MS = 30 * 60 * 1000
 """If nothing heals the fault, the broker deletes the queue by itself after this time without use."""

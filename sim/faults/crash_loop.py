@@ -7,10 +7,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from sim.clock import Clock
+from sim.control import Control
 from sim.errors import SimError
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
 from sim.faults.recovery import started
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep, apply_all
 
 _POLL_S = 0.05

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.control import Control
 from sim.errors import RigError
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep
 
 LARGEST_BYTES = 2 * 2**30

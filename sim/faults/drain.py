@@ -11,12 +11,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from sim.control import Control
 from sim.errors import SimError
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
 from sim.faults.recovery import all_serving
 from sim.history import Outcome
 from sim.operations import EVICTION
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.topology.cluster import DisruptionBudget
 from sim.undo import UndoStep
 

@@ -9,10 +9,11 @@ from datetime import UTC, datetime
 from types import TracebackType
 from typing import Any, Protocol
 
+from sim.control import Control
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.operations import FAULT
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import ActiveFault, UndoStep, apply_all
 from sim.waiting import poll
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from sim.control import Control
 from sim.errors import RigError
 from sim.faults import netfilter
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
@@ -16,7 +17,7 @@ from sim.plan.cluster import cluster_of, pod_of
 from sim.plan.model import Plan, ServerSpec
 from sim.policy.objects import Protocol
 from sim.policy.verdict import oracle_of
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep
 
 _SOURCE = (Path(__file__).parent / "packet_delay.py").read_text(encoding="utf-8")

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from sim.control import Control
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
 from sim.faults.recovery import serving
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep, apply_all
 
 _STOP_DEADLINE_S = 40.0

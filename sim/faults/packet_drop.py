@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from sim.control import Control
 from sim.faults import netfilter
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
 from sim.faults.netfilter import Rule
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 
 _EFFECT_DEADLINE_S = 15.0
 

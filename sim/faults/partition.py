@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from sim.control import Control
 from sim.faults import netfilter
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
 from sim.faults.netfilter import Rule
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 """Partition shapes, after Jepsen's nemeses.
 
-Source: jepsen.nemesis (``split-one``, ``bisect``, ``bridge``, ``majorities-ring-perfect``), jepsen-io/jepsen.
+Source: jepsen.nemesis (``split-one``, ``bisect``, ``majorities-ring-perfect``), jepsen-io/jepsen.
 """
 
 from __future__ import annotations
@@ -32,12 +32,6 @@ def fixed_halves(nodes: Sequence[str]) -> Sides:
 def isolated(nodes: Sequence[str], node: str) -> Sides:
     """One node against all the others."""
     return (node,), tuple(other for other in nodes if other != node)
-
-
-def bridge(nodes: Sequence[str], between: str) -> Sides:
-    """Two halves without a connection; only ``between`` still reaches both."""
-    others = [node for node in nodes if node != between]
-    return tuple(others[: len(others) // 2]), tuple(others[len(others) // 2 :])
 
 
 def majorities_ring(nodes: Sequence[str], rng: random.Random) -> Mapping[str, tuple[str, ...]]:

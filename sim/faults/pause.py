@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.control import Control
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from sim.control import Control
 from sim.errors import SimError
 from sim.faults.fault import EffectCheck, Step
-from sim.scenario import Control
 from sim.undo import UndoStep, apply_all
 
 

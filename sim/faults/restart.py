@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from sim.control import Control
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
 from sim.faults.recovery import started
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep
 
 

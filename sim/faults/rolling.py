@@ -6,12 +6,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from sim.control import Control
 from sim.errors import SimError
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
 from sim.faults.recovery import all_serving, serving
 from sim.history import Outcome
 from sim.operations import ROLLED
-from sim.scenario import Control, ScenarioContext
+from sim.scenario import ScenarioContext
 from sim.undo import UndoStep, apply_all
 from sim.waiting import wait_until
 

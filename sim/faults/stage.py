@@ -11,9 +11,7 @@ from sim.stack_under_test import StackUnderTest
 from sim.topology.model import Topology
 
 
-def stage_on(
-    stack: StackUnderTest, topology: Topology, clock: Clock, history: History | None = None
-) -> ScenarioContext:
+def stage_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> ScenarioContext:
     return ScenarioContext(
         scenario="by-hand",
         topology=topology,
@@ -22,6 +20,6 @@ def stage_on(
         control=stack.control,
         clock=clock,
         rng=random.SystemRandom(),
-        history=history or History(),
+        history=History(),
         origin_s=clock.now_s(),
     )

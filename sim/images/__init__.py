@@ -4,5 +4,5 @@ Read ``lock.yaml`` (the required images), ``candidate.py`` (the ways to get each
 ``ensure.py`` (pulling and building); then ``golden.py`` for initialised data directories, ``custom.py`` for real
 services' images in place of stand-ins, and ``archive.py`` for machines without network access.
 
-Plans and reports import only ``model.py``.
+Plans and reports import only :mod:`sim.resolved_image`.
 """

@@ -76,7 +76,7 @@ def export_images(client: docker.DockerClient, images: Iterable[ArchivedImage], 
         unfinished.replace(target)
         return target.stat().st_size
     except (DockerException, RequestException) as error:
-        raise RigError("The engine did not give its images.", evidence=str(error)[:300]) from error
+        raise RigError("The engine did not export its images.", evidence=str(error)[:300]) from error
     except OSError as error:
         raise RigError(f"{target} cannot be written.", evidence=str(error), next_step="name another place") from error
     finally:
@@ -160,7 +160,7 @@ def _manifest(file: tarfile.TarFile, source: Path) -> Mapping[str, Any]:
         known = manifest["format"] == _FORMAT and manifest["schema"] == _SCHEMA
         sound = all(isinstance(i["name"], str) and isinstance(i["digest"], str) for i in manifest["images"])
     except (ValueError, KeyError, TypeError) as error:
-        raise _foreign(source, f"its manifest is not one: {error}") from error
+        raise _foreign(source, f"its manifest is invalid: {error}") from error
     if not (known and sound):
         raise _foreign(source, "its manifest is of another kind or version")
     result: Mapping[str, Any] = manifest

@@ -94,12 +94,12 @@ class BaseImage:
     def _bootstrapped(self) -> str:
         lacking = _lacking()
         if lacking:
-            raise ImageUnavailableError(f"no registry gives a Debian image, and {lacking}")
+            raise ImageUnavailableError(f"no registry provides a Debian image, and {lacking}")
         started_s = time.monotonic()
         mirror = debian_mirror()
         if not mirror:
             raise ImageUnavailableError(
-                "no registry gives a Debian image, and this machine's apt names no Debian mirror"
+                "no registry provides a Debian image, and this machine's apt names no Debian mirror"
             )
         self.builder.say(f"base: bootstrapping Debian {_SUITE} from {mirror}")
         with tempfile.TemporaryDirectory(prefix="sim-base-", dir=large_temporary_folder()) as folder:

@@ -16,8 +16,8 @@ from typing import IO, TYPE_CHECKING
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
+from sim.images.leftovers import task_labels
 from sim.images.resolution import ImageUnavailableError
-from sim.images.store import LABEL_TASK
 
 if TYPE_CHECKING:
     import docker
@@ -94,7 +94,7 @@ class Builder:
             raise ImageUnavailableError(f"{' '.join(command)} failed in it (exit {code})", text[-500:])
         found = _VERSION.search(text)
         if found is None:
-            raise ImageUnavailableError(f"{' '.join(command)} tells no version", text[:300])
+            raise ImageUnavailableError(f"{' '.join(command)} prints no version", text[:300])
         return found.group()
 
     def _run(self, image: str, command: tuple[str, ...]) -> tuple[int, str]:
@@ -107,7 +107,7 @@ class Builder:
             entrypoint=command[0],
             command=list(command[1:]),
             network_disabled=True,
-            labels={LABEL_TASK: "measure"},
+            labels=task_labels("measure"),
         )
         try:
             container.start()

@@ -74,7 +74,7 @@ def _inspected(client: docker.DockerClient, name: str) -> Mapping[str, Any] | No
         return None
     except (DockerException, RequestException) as error:
         raise RigError(
-            "The engine does not tell its images.", evidence=str(error)[:300], next_step="sim doctor"
+            "The engine does not list its images.", evidence=str(error)[:300], next_step="sim doctor"
         ) from error
     return found
 

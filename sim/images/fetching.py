@@ -13,7 +13,7 @@ from sim.images.resolution import ImageUnavailableError
 from sim.images.tools import cache_folder, run_tool
 from sim.images.wheels import download_wheel, locked_wheels, machine
 
-_GO_DEADLINE_S = 1800
+_GO_DEADLINE_S = 3600
 _CHUNK_BYTES = 1 << 20
 
 
@@ -57,11 +57,16 @@ def _go_binary(module: str, ldflags: str, name: str, say: Callable[[str], None])
         raise ImageUnavailableError("there is no Go toolchain on this machine (install Go, then ask for it again)")
     say(f"{name}: building {module} with {go}; minutes, once")
     building = cache.with_name(cache.name + ".part")
-    environment = {**os.environ, "GOBIN": str(building), "CGO_ENABLED": "0", "GOFLAGS": "-trimpath"}
-    command = [go, "install", f"-ldflags=-s -w {ldflags}", module]
-    run_tool(command, _GO_DEADLINE_S, f"go install {module} failed", environment)
-    if not (building / name).is_file():
-        raise ImageUnavailableError(f"go install {module} left no binary {name!r}")
+    shutil.rmtree(building, ignore_errors=True)
+    building.mkdir(parents=True)
+    environment = {**os.environ, "CGO_ENABLED": "0", "GOFLAGS": "-trimpath", "GOWORK": "off"}
+    # As a dependency of an empty module: "go install" refuses a module with replace directives, such as Jaeger's.
+    for step in (
+        ("mod", "init", "build"),
+        ("get", module),
+        ("build", f"-ldflags=-s -w {ldflags}", "-o", name, module.partition("@")[0]),
+    ):
+        run_tool([go, "-C", str(building), *step], _GO_DEADLINE_S, f"go {step[0]} failed for {module}", environment)
     shutil.rmtree(cache, ignore_errors=True)
     building.rename(cache)
     return cache / name

@@ -22,11 +22,12 @@ from requests.exceptions import RequestException
 from sim.errors import RigError
 from sim.images.building import Builder, elapsed_text
 from sim.images.candidate import REPOSITORY
+from sim.images.leftovers import task_labels
 from sim.images.recipe import context_tar, large_temporary_folder, short_key
 from sim.images.resolution import ImageUnavailableError
-from sim.images.store import LABEL_COMPONENT, LABEL_TASK, LABEL_VERSION
+from sim.images.store import LABEL_COMPONENT, LABEL_VERSION
 from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
+from sim.runtime.engine import connect, no_answer
 from sim.servers.mysql.plan import DATA_PATH
 
 if TYPE_CHECKING:
@@ -40,8 +41,8 @@ _SCHEMA = 3
 _DEADLINE_S = 180
 # The smallest redo log that the server accepts: a new data directory needs none of it, and every container copies it.
 _SMALL_REDO = "--innodb-redo-log-capacity=8388608"
-# After a clean shutdown nothing is in the doublewrite files and the spare redo logs: to create them anew costs a server
-# less than to copy them from the image.
+# After a clean shutdown nothing is in the doublewrite files and the spare redo logs: recreating them is faster for a
+# server than copying them from the image.
 _EMPTY = ("#*.dblwr", "#innodb_redo/*_tmp")
 _OWN = ("auto.cnf", "*.pid", "*.err", "*.sock", "*.sock.lock", "ibtmp1", "#innodb_temp/*", "binlog.*", "aria_log*")
 _LEFT_OUT = (*_OWN, *_EMPTY)
@@ -99,7 +100,7 @@ def _present(client: docker.DockerClient, name: str) -> str | None:
     except ImageNotFound:
         return None
     except (DockerException, RequestException) as error:
-        raise RigError("The engine does not answer.", evidence=str(error)[:300], next_step="sim doctor") from error
+        raise no_answer(error) from error
 
 
 def _made(client: docker.DockerClient, image: ResolvedImage, flags: Sequence[str], name: str, builder: Builder) -> str:
@@ -124,7 +125,7 @@ def _initialised(client: docker.DockerClient, image: ResolvedImage, flags: Seque
         command=_initialise_command(image, flags),
         user="mysql",
         network_disabled=True,
-        labels={LABEL_TASK: "initialise"},
+        labels=task_labels("initialise"),
     )
     try:
         container.start()

@@ -127,6 +127,14 @@ components:
     mirrors: [quay.io/jaegertracing/jaeger:2.15.0]
     version: [/cmd/jaeger/jaeger-linux, version]
     build:
+      - recipe: jaeger
+        software: jaeger
+        fidelity: same-software
+        from: its Go module
+        on_request: jaeger
+        go_module: github.com/jaegertracing/jaeger/cmd/jaeger@v1.75.0  # the module's 1.75 is the program's 2.12
+        go_ldflags: -X github.com/jaegertracing/jaeger/internal/version.latestVersion=v2.12.0
+        put: jaeger
       - recipe: service
         software: trace-store
         fidelity: stand-in
@@ -201,6 +209,31 @@ components:
     build:
       - {recipe: pebble, software: pebble, fidelity: stand-in, from: Debian trixie packages}
 
+  # Debian does not have it, and its Go module takes minutes to build. Only stacks that were asked for it run it.
+  kube-state-metrics:
+    image: registry.k8s.io/kube-state-metrics/kube-state-metrics:v2.20.0
+    section: null
+    software: kube-state-metrics
+    digest: null
+    version: [/kube-state-metrics, version]
+    build:
+      - recipe: kube-state-metrics
+        software: kube-state-metrics
+        fidelity: same-software
+        from: its Go module
+        on_request: kube-state-metrics
+        go_module: k8s.io/kube-state-metrics/v2@v2.20.0
+        go_ldflags: -X github.com/prometheus/common/version.Version=2.20.0
+        put: kube-state-metrics
+      - recipe: service
+        software: state-metrics
+        fidelity: stand-in
+        from: this project
+        version: [python3, -m, sim.services.state_metrics, --version]
+        sources: [__init__.py, services]
+        requirements: requirements.txt
+        python: "3.13"
+
   # Components that sim adds.
   alert-sink:
     software: alert-sink
@@ -212,8 +245,11 @@ components:
         from: this project
         files:
           - services/alert_sink/sink.py
+          - services/alert_sink/kubernetes_api.py
+          - services/alert_sink/kubernetes_objects.py
           - services/alert_sink/memory.py
           - services/alert_sink/messages.py
+          - services/alert_sink/pod_state.py
           - services/alert_sink/restarts.py
 
   # The gateway and the microservices. The documented ones are private, and no image is named.

@@ -38,7 +38,7 @@ def renamed(component: str, entry: Component, reference: str) -> Component:
 def builds_for(component: str, entry: Component, reference: str) -> Iterator[tuple[BuildEntry, Fidelity]]:
     """The local builds of ``entry``, closest to ``reference`` first.
 
-    When the image's name does not tell which software it contains, every build counts as a stand-in.
+    When the image's name does not show which software it contains, every build counts as a stand-in.
     """
     if not reference or reference == entry.image:
         yield from ((build, build.fidelity) for build in entry.build)

@@ -14,6 +14,7 @@ from sim.images.candidate import Candidate
 from sim.images.reference import repository_of
 from sim.images.resolution import Found
 from sim.resolved_image import ResolvedImage
+from sim.runtime.engine import no_answer
 
 if TYPE_CHECKING:
     import docker
@@ -82,7 +83,7 @@ def is_present(client: docker.DockerClient, reference: str) -> bool:
     except ImageNotFound:
         return False
     except (DockerException, RequestException) as error:
-        raise RigError("The engine does not answer.", evidence=str(error)[:300], next_step="sim doctor") from error
+        raise no_answer(error) from error
     return True
 
 

@@ -57,14 +57,14 @@ def locked_wheels(requirements: Path, python: str, say: Callable[[str], None]) -
     text = requirements.read_text()
     key = hashlib.sha256(text.encode()).hexdigest()[:16]
     kept = cache_folder() / "wheels" / f"{key}-{python}-{machine()}"
-    if not _sound(kept, text):
+    if not _all_verified(kept, text):
         count = len(_PINNED.findall(text))
         say(f"downloading {count} Python wheels")
         try:
             _fill(kept, requirements, python)
         except OSError as error:
             raise ImageUnavailableError(f"wheels cannot be kept in {kept.parent}", str(error)) from error
-        if not _sound(kept, text):
+        if not _all_verified(kept, text):
             raise ImageUnavailableError(f"pip did not give the {count} wheels of {requirements.name}", _listed(kept))
     return {path.name: path for path in sorted(kept.glob("*.whl"))}
 
@@ -84,7 +84,7 @@ def _platforms() -> list[str]:
     return [f"--platform={name}_{machine()}" for name in _PLATFORMS]
 
 
-def _sound(kept: Path, requirements: str) -> bool:
+def _all_verified(kept: Path, requirements: str) -> bool:
     """Whether all wheels are there, each with its locked hash."""
     locked = set(_HASH.findall(requirements))
     found = list(kept.glob("*.whl"))

@@ -1,4 +1,4 @@
-"""A load generator's process: it ends with its parent, and gets the CPU before the platform under test."""
+"""Starts a load generator's process, which ends with its parent and has a higher CPU priority than the platform."""
 
 from __future__ import annotations
 
@@ -8,39 +8,36 @@ import signal
 import subprocess
 import sys
 from contextlib import suppress
-from pathlib import Path
 from typing import IO
 
-import sim
+from sim.pipes import child_environment
 
 _PR_SET_PDEATHSIG = 1  # linux/prctl.h
 _NICENESS = -15
 
 
-def start(module: str, complaints: IO[bytes]) -> subprocess.Popen[str]:
-    """Runs a module of this package, with pipes for text; its errors go to the file ``complaints``."""
-    # The child must import this same package, installed or not.
-    paths = [str(Path(sim.__file__).parent.parent), *filter(None, [os.environ.get("PYTHONPATH")])]
+def start(module: str, stderr: IO[bytes]) -> subprocess.Popen[str]:
+    """Runs a module of this package, with pipes for text; its errors go to the file ``stderr``."""
     return subprocess.Popen(
         [sys.executable, "-m", module],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
-        stderr=complaints,
+        stderr=stderr,
         text=True,
         encoding="utf-8",
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(paths)},
+        env=child_environment(),
         # Ctrl-C must reach only this process, which then stops the child.
         start_new_session=True,
     )
 
 
-def last_output(complaints: IO[bytes]) -> str:
+def last_output(stderr: IO[bytes]) -> str:
     """The end of what the child wrote to its standard error."""
-    complaints.seek(0)
-    return complaints.read().decode(errors="replace")[-500:]
+    stderr.seek(0)
+    return stderr.read().decode(errors="replace")[-500:]
 
 
-def take_precedence() -> None:
+def raise_priority() -> None:
     """Raises this thread's priority above the platform on the same machine; does nothing where that is not allowed.
 
     A generator that waits for a core would measure its own waiting time.

@@ -22,7 +22,7 @@ from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import Consumer, ConsumerMode, ReceivedMessage
 
 _WAIT_S = 0.05
-_FAREWELL_S = 20.0
+_STOP_TIMEOUT_S = 20.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,108 +55,106 @@ class ConsumerState:
 
 
 @contextmanager
-def consuming(stage: ScenarioContext, readers: ConsumerSpec) -> Iterator[ConsumerState]:
+def consuming(stage: ScenarioContext, spec: ConsumerSpec) -> Iterator[ConsumerState]:
     """Runs one consumer thread for each mode until the block ends."""
-    reading = ConsumerState()
+    state = ConsumerState()
     with ExitStack() as farewell:
-        for number, mode in enumerate(readers.modes):
+        for number, mode in enumerate(spec.modes):
             consumer = stage.servers.broker().consumer(
-                readers.queue, mode, prefetch=readers.prefetch, seed=stage.rng.getrandbits(32)
+                spec.queue, mode, prefetch=spec.prefetch, seed=stage.rng.getrandbits(32)
             )
             actor = f"consumer-{number} ({mode})"
             thread = threading.Thread(
-                target=_consume, args=(stage, readers, consumer, actor, reading), name=actor, daemon=True
+                target=_consume, args=(stage, spec, consumer, actor, state), name=actor, daemon=True
             )
             thread.start()
-            farewell.callback(_join, thread, readers.queue)
-        farewell.callback(reading.stop.set)
-        yield reading
+            farewell.callback(_join, thread, spec.queue)
+        farewell.callback(state.stop.set)
+        yield state
 
 
 def _join(thread: threading.Thread, queue: str) -> None:
-    thread.join(_FAREWELL_S)
+    thread.join(_STOP_TIMEOUT_S)
     if thread.is_alive():
-        raise RigError(f"A consumer of {queue} did not stop within {_FAREWELL_S:g} s.")
+        raise RigError(f"A consumer of {queue} did not stop within {_STOP_TIMEOUT_S:g} s.")
 
 
-def _consume(
-    stage: ScenarioContext, readers: ConsumerSpec, consumer: Consumer, actor: str, reading: ConsumerState
-) -> None:
+def _consume(stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState) -> None:
     failure, processed = "", 0
     try:
-        processed = _until_stopped(stage, readers, consumer, actor, reading)
+        processed = _until_stopped(stage, spec, consumer, actor, state)
     except Exception as error:  # noqa: BLE001 - any error that ends a consumer must be in the history
         failure = f"{type(error).__name__}: {error}"
-        reading.failures.append(failure)
+        state.failures.append(failure)
     finally:
         consumer.close()
         stage.record(
             CONSUMER,
-            readers.queue,
+            spec.queue,
             Outcome.FAILED if failure else Outcome.OK,
             actor=actor,
-            of=readers.op,
+            of=spec.op,
             processed=processed,
             **({"message": failure} if failure else {}),
         )
 
 
 def _until_stopped(
-    stage: ScenarioContext, readers: ConsumerSpec, consumer: Consumer, actor: str, reading: ConsumerState
+    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState
 ) -> int:
     """Processes messages at a steady rate. Those received but not yet processed are lost when the consumer dies."""
-    beat_s = len(readers.modes) / readers.rate_per_s
+    beat_s = len(spec.modes) / spec.rate_per_s
     in_hand: deque[ReceivedMessage] = deque()
-    deaths, processed = reading.deaths, 0
+    deaths, processed = state.deaths, 0
     next_s = stage.clock.now_s()
-    while not reading.stop.is_set():
-        if len(in_hand) < readers.prefetch:
+    while not state.stop.is_set():
+        if len(in_hand) < spec.prefetch:
             wait_s = max(0.0, next_s - stage.clock.now_s()) if in_hand else _WAIT_S
             for taken in consumer.take(min(wait_s, _WAIT_S)):
-                if readers.acknowledges_first:
+                if spec.acknowledges_first:
                     consumer.acknowledge(taken)
                 in_hand.append(taken)
-        if in_hand and deaths != reading.deaths:
-            deaths = reading.deaths
-            _die(stage, readers, consumer, actor, in_hand)
+        if in_hand and deaths != state.deaths:
+            deaths = state.deaths
+            _die(stage, spec, consumer, actor, in_hand)
             in_hand.clear()
         stage.clock.sleep_s(min(next_s - stage.clock.now_s(), _WAIT_S))
         if in_hand and stage.clock.now_s() >= next_s:
             next_s = max(next_s, stage.clock.now_s() - beat_s) + beat_s
             processed += 1
-            reading.processed += 1
-            _process(stage, readers, consumer, actor, in_hand.popleft())
-    while in_hand and readers.acknowledges_first:
+            state.processed += 1
+            _process(stage, spec, consumer, actor, in_hand.popleft())
+    while in_hand and spec.acknowledges_first:
         # It was not killed, so it processes what it already acknowledged. A correct consumer returns unprocessed
         # messages.
         processed += 1
-        _process(stage, readers, consumer, actor, in_hand.popleft())
+        _process(stage, spec, consumer, actor, in_hand.popleft())
     return processed
 
 
 def _die(
-    stage: ScenarioContext, readers: ConsumerSpec, consumer: Consumer, actor: str, in_hand: Sequence[ReceivedMessage]
+    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, in_hand: Sequence[ReceivedMessage]
 ) -> None:
     """Records the death as a fault of our own, with the ``held`` messages."""
     evidence = f"{len(in_hand)} messages in hand, connection cut without a word"
-    fault = {"name": f"death ({readers.op})", "evidence": evidence}
+    fault = {"name": f"death ({spec.op})", "evidence": evidence}
     held = [id_of(taken.body) for taken in in_hand]
-    stage.record(FAULT, readers.queue, Outcome.OK, actor=actor, phase="inject", held=held, **fault)
+    stage.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="inject", held=held, **fault)
     consumer.die()
-    stage.record(FAULT, readers.queue, Outcome.OK, actor=actor, phase="heal", **fault)
+    stage.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="heal", **fault)
 
 
 def _process(
-    stage: ScenarioContext, readers: ConsumerSpec, consumer: Consumer, actor: str, taken: ReceivedMessage
+    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, taken: ReceivedMessage
 ) -> None:
     stage.record(
-        readers.op,
-        readers.queue,
+        spec.op,
+        spec.queue,
         Outcome.OK,
         actor=actor,
         id=id_of(taken.body),
         link=taken.link,
         redelivered=taken.redelivered,
     )
-    if not readers.acknowledges_first:
+    if not spec.acknowledges_first:
         consumer.acknowledge(taken)

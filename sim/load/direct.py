@@ -15,11 +15,12 @@ from dataclasses import dataclass, field
 
 from sim.clock import Clock
 from sim.errors import RigError, SimError
-from sim.load.child_process import take_precedence
+from sim.load.child_process import raise_priority
 from sim.load.journeys import JourneyRequest
 from sim.load.open_loop import Segment, due_times_s
-from sim.load.samples import SILENT, LoadReport, Sample, reported, told
+from sim.load.samples import SILENT, LoadReport, Sample, merge_reports, summarise
 from sim.load.timed_actions import TimedAction, interleaved, run_actions
+from sim.waiting import poll
 
 _GRACE_S = 12.0
 _POLL_S = 0.02
@@ -75,15 +76,19 @@ class DirectLoad:
             "cpu_share": sum(run.cpu_s) / segment.duration_s,
             "in_flight_max": len(self.workers),
             "cut_short": False,
-            **told(samples, run.begins_s, segment.duration_s),
+            **summarise(samples, run.begins_s, segment.duration_s),
         }
-        return reported([part], run.begins_s)
+        return merge_reports([part], run.begins_s)
 
     def _arrivals(self, run: _Run, ends_s: float) -> list[Sample]:
         """Extends each successful sample to its arrival, after waiting a while for late ones."""
         arrived_s = self.arrived_s or {}
-        while self.clock.now_s() < ends_s + _GRACE_S and any(n not in arrived_s for n, s in run.samples if _good(s)):
-            self.clock.sleep_s(_POLL_S)
+        poll(
+            lambda: all(number in arrived_s for number, sample in run.samples if _good(sample)),
+            self.clock,
+            deadline_s=ends_s + _GRACE_S - self.clock.now_s(),
+            poll_s=_POLL_S,
+        )
         return [
             sample
             if not _good(sample)
@@ -105,7 +110,7 @@ class DirectLoad:
             raise RigError(f"The load generator failed: {(run.failures or ['it did not end in time'])[0]}.")
 
     def _serve(self, worker: Worker, run: _Run) -> None:
-        take_precedence()
+        raise_priority()
         began_cpu_s = time.thread_time()
         try:
             while True:

@@ -20,10 +20,11 @@ from sim.servers.gateway.shop_answers import (
     read_answer,
 )
 from sim.servers.http_protocol import HttpGateway, HttpReply
+from sim.waiting import poll
 
-_PATIENCE_S = 30.0
+_RETRY_FOR_S = 30.0
 _PAUSE_S = 0.25
-_PASSING = frozenset({0, 429, 502, 503, 504})
+_TEMPORARY = frozenset({0, 429, 502, 503, 504})
 _PAGE = 100
 _WORDS = 40
 _ADDRESS = {"line1": "12 rue de la Paix", "postal_code": "75002", "city": "Paris", "country": "FR"}
@@ -38,16 +39,16 @@ def enrol(
     progress: Callable[[int, int], None] = lambda _done, _of: None,
 ) -> People:
     """Raises Refused or Unreachable when the platform does not accept customers, or has nothing to buy."""
-    desk = _Desk(gateway, clock, rng)
-    goods = _goods(desk)
+    client = _SetupClient(gateway, clock, rng)
+    catalogue = _read_catalogue(client)
     people: list[Customer] = []
     for number in range(customers):
         progress(number, customers)
-        people.append(_customer(desk))
-    return People(goods, tuple(people))
+        people.append(_customer(client))
+    return People(catalogue, tuple(people))
 
 
-class _Desk:
+class _SetupClient:
     """Sends requests one at a time, each from another client address, and retries temporary errors."""
 
     def __init__(self, gateway: HttpGateway, clock: Clock, rng: random.Random) -> None:
@@ -70,18 +71,19 @@ class _Desk:
         return read_answer(self._gateway.name, f"{method} {path}", self.ask(method, path, body, token), expected)
 
     def ask(self, method: str, path: str, body: Mapping[str, Any] | None = None, token: str = "") -> HttpReply:
-        ends_s = self._clock.now_s() + _PATIENCE_S
-        while True:
+        def send() -> HttpReply:
             address = client_address(self._rng.randrange(2**16), _OFFSET)
-            reply = self._gateway.request(method, path, json=body, token=token, headers={"X-Forwarded-For": address})
-            if reply.accepted:
-                return reply
-            if reply.status not in _PASSING or self._clock.now_s() >= ends_s:
-                raise _turned_away(method, path, reply)
-            self._clock.sleep_s(_PAUSE_S)
+            return self._gateway.request(method, path, json=body, token=token, headers={"X-Forwarded-For": address})
+
+        reply = poll(
+            send, self._clock, deadline_s=_RETRY_FOR_S, satisfied=lambda r: r.status not in _TEMPORARY, poll_s=_PAUSE_S
+        )
+        if not reply.accepted:
+            raise _error_of(method, path, reply)
+        return reply
 
 
-def _turned_away(method: str, path: str, reply: HttpReply) -> Exception:
+def _error_of(method: str, path: str, reply: HttpReply) -> Exception:
     if not reply.answered:
         return Unreachable(f"{method} {path} got no answer from the gateway.", evidence=reply.message)
     return Refused(
@@ -91,10 +93,10 @@ def _turned_away(method: str, path: str, reply: HttpReply) -> Exception:
     )
 
 
-def _goods(desk: _Desk) -> Catalogue:
+def _read_catalogue(client: _SetupClient) -> Catalogue:
     """Products with the largest stock come first, because the first ones sell most."""
-    products = desk.read("GET", f"/api/products?limit={_PAGE}", PRODUCTS).items
-    categories = desk.read("GET", "/api/products/categories", SLUGS).items
+    products = client.read("GET", f"/api/products?limit={_PAGE}", PRODUCTS).items
+    categories = client.read("GET", "/api/products/categories", SLUGS).items
     stocked = sorted(products, key=lambda p: -p.available)
     if not stocked:
         raise Refused("The catalogue is empty.", "empty", next_step="sim seed")
@@ -103,9 +105,9 @@ def _goods(desk: _Desk) -> Catalogue:
     return Catalogue(tuple(p.sku for p in for_sale), tuple(c.slug for c in categories), tuple(words)[:_WORDS])
 
 
-def _customer(desk: _Desk) -> Customer:
-    email, password = desk.new_email(), secrets.token_urlsafe(18)
-    desk.ask("POST", "/api/auth/register", {"email": email, "password": password, "name": "Load Shopper"})
-    token = desk.read("POST", "/api/auth/login", SIGNED_IN, {"email": email, "password": password}).access_token
-    address = desk.read("POST", "/api/addresses", KEPT_ADDRESS, {"recipient": "Load Shopper", **_ADDRESS}, token)
+def _customer(client: _SetupClient) -> Customer:
+    email, password = client.new_email(), secrets.token_urlsafe(18)
+    client.ask("POST", "/api/auth/register", {"email": email, "password": password, "name": "Load Shopper"})
+    token = client.read("POST", "/api/auth/login", SIGNED_IN, {"email": email, "password": password}).access_token
+    address = client.read("POST", "/api/addresses", KEPT_ADDRESS, {"recipient": "Load Shopper", **_ADDRESS}, token)
     return Customer(email, password, token, address.address_id)

@@ -15,7 +15,7 @@ from sim.load.arrivals import Arrivals, Slot
 from sim.load.journeys import JourneyRequest
 from sim.load.open_loop import Segment
 from sim.load.people import People, client_address
-from sim.load.samples import ABANDONED, LoadReport, Sample, reported, told
+from sim.load.samples import ABANDONED, LoadReport, Sample, merge_reports, summarise
 from sim.load.timed_actions import TimedAction, interleaved
 from sim.servers.http_protocol import HttpGateway, HttpReply
 
@@ -53,9 +53,9 @@ class InMemoryShop:
             "cpu_share": 0.0,
             "in_flight_max": 1,
             "cut_short": False,
-            **told(samples, begins_s, segment.duration_s),
+            **summarise(samples, begins_s, segment.duration_s),
         }
-        return reported([part], begins_s)
+        return merge_reports([part], begins_s)
 
     def _sent(self, slot: Slot, due_s: float) -> Sample:
         visit = slot.visit

@@ -185,6 +185,12 @@ def lacking(mix: Mapping[str, float], services: Container[str]) -> Mapping[str, 
     return {name: absent for name, absent in found.items() if absent}
 
 
+def supported(mix: Mapping[str, float], services: Container[str]) -> Mapping[str, float]:
+    """The mix without the journeys that need a service which the shop does not have."""
+    absent = lacking(mix, services)
+    return {name: share for name, share in mix.items() if name not in absent}
+
+
 def services_of(journey: str) -> tuple[str, ...]:
     """The keys of all services that a journey needs."""
     chosen = JOURNEYS[journey]

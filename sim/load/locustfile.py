@@ -39,7 +39,7 @@ from sim.servers.gateway.client import UrlGateway
 __all__ = ["ShopUser"]
 
 _WORKERS = "sim-workers"
-# Messages received from masters: the orders of sim, and how many workers share a test.
+# Messages received from masters: sim's configuration of the load, and how many workers share a test.
 _ORDERS: list[dict[str, Any]] = []
 _SHARES: list[int] = [1]
 _PIECE_S = 5.0
@@ -61,15 +61,15 @@ def options(parser: Any) -> None:
     )
 
 
-def wired(environment: Environment, **_: Any) -> None:
-    """Lets a worker also accept load orders from sim, if its master sends any."""
-    ShopUser.crowd = SharedState(People.nobody(), {"browse": 1.0}, "0", 0)
+def on_init(environment: Environment, **_: Any) -> None:
+    """Lets a worker also run load segments for sim, if sim is its master."""
+    ShopUser.shared = SharedState(People.nobody(), {"browse": 1.0}, "0", 0)
     if isinstance(environment.runner, WorkerRunner):
         listen(environment, _ORDERS)
         environment.runner.register_message(_WORKERS, lambda msg, **_: _SHARES.append(int(msg.data["workers"])))
 
 
-def begun(environment: Environment, **_: Any) -> None:
+def on_test_start(environment: Environment, **_: Any) -> None:
     """Registers this process's share of customers, then keeps its share of the rate until the test ends."""
     runner, options_ = environment.runner, environment.parsed_options
     if isinstance(runner, MasterRunner):
@@ -77,39 +77,39 @@ def begun(environment: Environment, **_: Any) -> None:
         return
     if _ORDERS or runner is None or options_ is None or not environment.host:
         return
-    workers, number = _place(runner)
+    workers, number = _worker_position(runner)
     try:
         mix = parse_mix(options_.mix)
         rate_per_s = float(options_.rate) / workers
         if not rate_per_s > 0:
-            raise BadInput(f"{options_.rate} is no rate.", next_step="--rate 20")
+            raise BadInput(f"{options_.rate} is not a valid rate.", next_step="--rate 20")
         rng = random.Random(f"{time.time_ns()}/{number}")  # noqa: S311 - distinct for each process, not secret
         people = enrol(UrlGateway(environment.host), SystemClock(), rng, customers_needed(mix, rate_per_s))
     except SimError as error:
         _failed(environment, "preparing", error)
         runner.quit()
         return
-    crowd = SharedState(people, dict(mix), str(rng.getrandbits(32)), number)
-    crowd.shown = True
-    ShopUser.crowd = crowd
-    gevent.spawn(_drive, environment, crowd, rate_per_s)
+    shared = SharedState(people, dict(mix), str(rng.getrandbits(32)), number)
+    shared.shown = True
+    ShopUser.shared = shared
+    gevent.spawn(_drive, environment, shared, rate_per_s)
 
 
-def ended(**_: Any) -> None:
-    ShopUser.crowd.stopping = True
+def on_test_stop(**_: Any) -> None:
+    ShopUser.shared.stopping = True
 
 
-def _place(runner: Any) -> tuple[int, int]:
+def _worker_position(runner: Any) -> tuple[int, int]:
     """The number of workers, and the index of this one."""
     if isinstance(runner, WorkerRunner):
         return max(1, *_SHARES[-1:]), max(0, runner.worker_index)
     return 1, 0
 
 
-def _drive(environment: Environment, crowd: SharedState, rate_per_s: float) -> None:
+def _drive(environment: Environment, shared: SharedState, rate_per_s: float) -> None:
     begins_s = time.monotonic()
-    while not crowd.stopping:
-        played = crowd.play(Segment("steady", rate_per_s, _PIECE_S), begins_s, _GRACE_S, goes_on=True)
+    while not shared.stopping:
+        played = shared.play(Segment("steady", rate_per_s, _PIECE_S), begins_s, _GRACE_S, goes_on=True)
         begins_s += _PIECE_S
         for _ in range(int(played["unsent"])):
             _failed(environment, "never sent", _NEVER)
@@ -126,9 +126,9 @@ def _failed(environment: Environment, name: str, error: Exception) -> None:
 # The hooks that Locust calls.
 for hook, listener in (
     (events.init_command_line_parser, options),
-    (events.init, wired),
-    (events.test_start, begun),
-    (events.test_stopping, ended),
+    (events.init, on_init),
+    (events.test_start, on_test_start),
+    (events.test_stopping, on_test_stop),
 ):
     add: Any = hook.add_listener
     add(listener)

@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 
 from sim.clock import Clock
 
-_PATIENCE_S = 1.0
+_SKIP_AFTER_S = 1.0
 RETRY_S = 0.02
 """How soon to retry after a failure. The time of recovery is known to this accuracy."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """The progress of a running load, for scenarios. Times are on the stage's clock.
+    """The progress of a running load, for scenarios. Times are on the scenario's clock.
 
     Of publishers only: ``cpu_s``, known at the end, is the thread's CPU time; ``in_flight_max`` the largest number of
     messages that waited for a confirm at the same time.
@@ -36,7 +36,7 @@ class Progress:
 
 @dataclass(slots=True)
 class Pacer:
-    """When each operation is due. Operations late by more than :data:`_PATIENCE_S` are skipped and counted.
+    """When each operation is due. Operations late by more than :data:`_SKIP_AFTER_S` are skipped and counted.
 
     Threads that share a rate start one ``offset_s`` apart, so that they never send at the same time.
     """
@@ -59,7 +59,7 @@ class Pacer:
         if late_s < 0:
             return None
         beat_s = 1.0 / self.rate_per_s
-        if late_s > _PATIENCE_S:
+        if late_s > _SKIP_AFTER_S:
             missed = int(late_s / beat_s)
             self.progress.skipped += missed
             self.next_s += missed * beat_s

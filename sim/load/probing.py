@@ -17,8 +17,8 @@ from sim.operations import CALL, LOAD
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
 
-_NAP_S = 0.05
-_FAREWELL_S = 30.0
+_LONGEST_SLEEP_S = 0.05
+_STOP_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,9 +45,9 @@ def probing(stage: ScenarioContext, questions: Mapping[str, Question]) -> Iterat
         for probe in probes.values():
             probe.progress.stop.set()
         for thread in threads:
-            thread.join(_FAREWELL_S)
+            thread.join(_STOP_TIMEOUT_S)
         if any(thread.is_alive() for thread in threads):
-            raise RigError(f"A prober did not stop within {_FAREWELL_S:g} s.")
+            raise RigError(f"A prober did not stop within {_STOP_TIMEOUT_S:g} s.")
         for probe in probes.values():
             probe.tell_end()
 
@@ -94,7 +94,7 @@ class _Probe:
                     due_s, wait_s = self._beats.due(), self._beats.wait_s()
                     self.progress.attempted += due_s is not None
                 if due_s is None:
-                    clock.sleep_s(min(wait_s, _NAP_S))
+                    clock.sleep_s(min(wait_s, _LONGEST_SLEEP_S))
                 elif not self._ask_once(due_s) and self._question.insists:
                     with self._lock:
                         self._beats.retry()
@@ -111,7 +111,7 @@ class _Probe:
             now_s,
             CALL,
             self._kind,
-            reply.outcome if reply.answered else Outcome.UNSURE,
+            reply.outcome if reply.answered else Outcome.INDETERMINATE,
             actor="prober",
             status=reply.status,
             latency_s=round(now_s - sent_s, 6),

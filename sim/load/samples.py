@@ -91,18 +91,18 @@ class LoadReport:
 
 
 @dataclass(slots=True)
-class _Heap:
+class _Tally:
     count: int = 0
     errors: int = 0
     answered: int = 0
     latencies: Latencies = field(default_factory=Latencies)
 
 
-def told(samples: Sequence[Sample], begins_s: float, duration_s: float) -> dict[str, Any]:
+def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> dict[str, Any]:
     """The samples of one segment as plain values. Uploads to the object store are counted apart from the gateway's."""
     whole, late = Latencies(), Latencies()
-    kinds: dict[str, _Heap] = {}
-    seconds: dict[int, _Heap] = {}
+    kinds: dict[str, _Tally] = {}
+    seconds: dict[int, _Tally] = {}
     services: dict[str, str] = {}
     errors: Counter[str] = Counter()
     abandoned = 0
@@ -114,17 +114,17 @@ def told(samples: Sequence[Sample], begins_s: float, duration_s: float) -> dict[
         good, latency_s = sample.status in ask.good, sample.done_s - sample.due_s
         late.add(sample.late_s)
         services[ask.name] = ask.service
-        heaps = [kinds.setdefault(ask.name, _Heap())]
+        tallies = [kinds.setdefault(ask.name, _Tally())]
         if not ask.uploads:
-            heaps.append(seconds.setdefault(int((sample.due_s - begins_s) / INTERVAL_S), _Heap()))
-        for heap in heaps:
-            heap.count += 1
-            heap.errors += not good
+            tallies.append(seconds.setdefault(int((sample.due_s - begins_s) / INTERVAL_S), _Tally()))
+        for tally in tallies:
+            tally.count += 1
+            tally.errors += not good
             if good:
-                heap.latencies.add(latency_s)
+                tally.latencies.add(latency_s)
         if good and not ask.uploads:
             whole.add(latency_s)
-            seconds.setdefault(int((sample.done_s - begins_s) / INTERVAL_S), _Heap()).answered += 1
+            seconds.setdefault(int((sample.done_s - begins_s) / INTERVAL_S), _Tally()).answered += 1
         if not good:
             errors[_reason(sample)] += 1
     return {
@@ -133,11 +133,12 @@ def told(samples: Sequence[Sample], begins_s: float, duration_s: float) -> dict[
         "latencies": whole.encoded(),
         "late": late.encoded(),
         "kinds": [
-            [name, services[name], heap.count, heap.errors, heap.latencies.encoded()] for name, heap in kinds.items()
+            [name, services[name], tally.count, tally.errors, tally.latencies.encoded()]
+            for name, tally in kinds.items()
         ],
         "intervals": [
-            [second * INTERVAL_S, heap.count, heap.errors, heap.answered, heap.latencies.encoded()]
-            for second, heap in sorted(seconds.items())
+            [second * INTERVAL_S, tally.count, tally.errors, tally.answered, tally.latencies.encoded()]
+            for second, tally in sorted(seconds.items())
             if second * INTERVAL_S < duration_s
         ],
     }
@@ -151,11 +152,11 @@ def _reason(sample: Sample) -> str:
     return f"{sample.ask.name}: {sample.status}"
 
 
-def reported(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadReport:
+def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadReport:
     """Merges the results of all workers into one report. Raises ValueError or KeyError for an invalid part."""
     first = parts[0]
-    kinds: dict[tuple[str, str], _Heap] = {}
-    seconds: dict[float, _Heap] = {}
+    kinds: dict[tuple[str, str], _Tally] = {}
+    seconds: dict[float, _Tally] = {}
     errors: Counter[str] = Counter()
     whole, late = Latencies(), Latencies()
     for part in parts:
@@ -163,11 +164,11 @@ def reported(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadReport:
         late.merge(Latencies.decoded(part["late"]))
         errors.update(part["errors"])
         for name, service, count, bad, encoded in part["kinds"]:
-            _pour(kinds.setdefault((name, service), _Heap()), count, bad, encoded)
+            _add(kinds.setdefault((name, service), _Tally()), count, bad, encoded)
         for at_s, count, bad, answered, encoded in part["intervals"]:
-            heap = seconds.setdefault(float(at_s), _Heap())
-            heap.answered += answered
-            _pour(heap, count, bad, encoded)
+            tally = seconds.setdefault(float(at_s), _Tally())
+            tally.answered += answered
+            _add(tally, count, bad, encoded)
     return LoadReport(
         name=str(first["name"]),
         rate_per_s=sum(float(part["rate_per_s"]) for part in parts),
@@ -183,15 +184,15 @@ def reported(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadReport:
         cut_short=any(part["cut_short"] for part in parts),
         latencies=whole,
         late=late,
-        kinds=tuple(Kind(*key, heap.count, heap.errors, heap.latencies) for key, heap in kinds.items()),
+        kinds=tuple(Kind(*key, tally.count, tally.errors, tally.latencies) for key, tally in kinds.items()),
         intervals=tuple(
-            Interval(at_s, heap.count, heap.errors, heap.answered, heap.latencies)
-            for at_s, heap in sorted(seconds.items())
+            Interval(at_s, tally.count, tally.errors, tally.answered, tally.latencies)
+            for at_s, tally in sorted(seconds.items())
         ),
     )
 
 
-def _pour(heap: _Heap, count: int, errors: int, encoded: str) -> None:
-    heap.count += count
-    heap.errors += errors
-    heap.latencies.merge(Latencies.decoded(encoded))
+def _add(tally: _Tally, count: int, errors: int, encoded: str) -> None:
+    tally.count += count
+    tally.errors += errors
+    tally.latencies.merge(Latencies.decoded(encoded))

@@ -15,7 +15,7 @@ from locust.contrib.fasthttp import FAILURE_EXCEPTIONS, FastResponse
 
 FAILURES: Final = (*FAILURE_EXCEPTIONS, ValueError)
 """The exceptions of a request without a response. ValueError: the platform returned an invalid address."""
-_AS_IT_IS: Final = re.compile(r"(?:[A-Za-z0-9\-._~!$&'()*+,;=:@/?]|%[0-9A-Fa-f]{2})*")
+_NEEDS_NO_ENCODING: Final = re.compile(r"(?:[A-Za-z0-9\-._~!$&'()*+,;=:@/?]|%[0-9A-Fa-f]{2})*")
 """Request targets that need no percent-encoding (RFC 3986, section 3.3 and 3.4)."""
 
 
@@ -37,7 +37,7 @@ class Sender:
         """Raises one of FAILURES when there is no response."""
         if target.startswith("/"):
             path = self._prefix + target
-            if not _AS_IT_IS.fullmatch(path):
+            if not _NEEDS_NO_ENCODING.fullmatch(path):
                 path = URL(path).quoted_uri
             return _asked(self._gateway, method, path, headers, body)
         url = URL(target)

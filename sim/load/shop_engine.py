@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
+from importlib.util import find_spec
 from typing import IO, Any, Protocol
 
 from sim.clock import Clock
@@ -17,7 +19,7 @@ from sim.errors import RigError
 from sim.load import child_process
 from sim.load.open_loop import Segment
 from sim.load.people import People
-from sim.load.samples import LoadReport, reported
+from sim.load.samples import LoadReport, merge_reports
 from sim.load.timed_actions import TimedAction, run_actions
 from sim.pipes import close_pipes
 
@@ -65,10 +67,10 @@ class LocustShop:
 
     name = "locust"
 
-    def __init__(self, child: subprocess.Popen[str], clock: Clock, complaints: IO[bytes]) -> None:
+    def __init__(self, child: subprocess.Popen[str], clock: Clock, stderr: IO[bytes]) -> None:
         self._child = child
         self._clock = clock
-        self._complaints = complaints
+        self._stderr = stderr
         self._offset_s = clock.now_s() - time.monotonic()
 
     def play(self, segment: Segment, actions: Sequence[TimedAction] = ()) -> LoadReport:
@@ -77,7 +79,7 @@ class LocustShop:
         run_actions(actions, self._clock, began_s)
         parts = self.event("parts")["parts"]
         try:
-            return reported(parts, began_s)
+            return merge_reports(parts, began_s)
         except (IndexError, KeyError, TypeError, ValueError) as error:
             raise self._failed("it lost a worker" if not parts else f"{type(error).__name__}: {error}") from error
 
@@ -85,7 +87,7 @@ class LocustShop:
         """After an interrupt: stops the current segment and returns its results so far."""
         self._tell({"stop": True})
         parts = self.event("parts")["parts"]
-        return reported(parts, self._clock.now_s() - segment.duration_s)
+        return merge_reports(parts, self._clock.now_s() - segment.duration_s)
 
     def event(self, name: str) -> dict[str, Any]:
         """The next event, which must have this name."""
@@ -110,7 +112,7 @@ class LocustShop:
             raise self._failed(f"it is gone ({error})") from error
 
     def _failed(self, why: str) -> RigError:
-        return RigError(f"The load generator failed: {why}.", evidence=child_process.last_output(self._complaints))
+        return RigError(f"The load generator failed: {why}.", evidence=child_process.last_output(self._stderr))
 
     def tell_order(self, order: dict[str, Any]) -> None:
         self._tell(order)
@@ -118,24 +120,28 @@ class LocustShop:
 
 
 @contextmanager
-def locust_shop(host: str, crowd: LoadSpec, clock: Clock) -> Iterator[LocustShop]:
+def locust_shop(host: str, spec: LoadSpec, clock: Clock) -> Iterator[LocustShop]:
     """Starts load generators for ``host`` (a gateway's URL) and always stops them when the block ends."""
-    workers = crowd.workers + crowd.remote
+    if find_spec("locust") is None:
+        raise RigError(
+            "Load needs Locust, which is not installed.", next_step=f"{sys.executable} -m pip install locust"
+        )
+    workers = spec.workers + spec.remote
     order = {
         "parent_pid": os.getpid(),
         "host": host,
-        "users": max(workers, crowd.connections),
+        "users": max(workers, spec.connections),
         "workers": workers,
-        "own": crowd.workers,
-        "bind": crowd.bind,
-        "mix": dict(crowd.mix),
-        "seed": crowd.seed,
-        "people": crowd.people.document(),
+        "own": spec.workers,
+        "bind": spec.bind,
+        "mix": dict(spec.mix),
+        "seed": spec.seed,
+        "people": spec.people.document(),
     }
-    with tempfile.TemporaryFile() as complaints:
-        child = child_process.start(_MODULE, complaints)
+    with tempfile.TemporaryFile() as stderr:
+        child = child_process.start(_MODULE, stderr)
         try:
-            shop = LocustShop(child, clock, complaints)
+            shop = LocustShop(child, clock, stderr)
             shop.tell_order(order)
             yield shop
         finally:

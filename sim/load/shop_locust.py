@@ -1,9 +1,9 @@
 """Runs simulated shoppers with Locust, in its own processes: importing Locust patches all sockets.
 
-``python -m sim.load.shop_locust`` reads JSON objects, one per line, from standard input: first an order (``host``,
-``users``, ``workers``, ``people``, ``mix``, ``seed``…), then any number of ``{"play": {…}}``, then end of input. It
-writes one JSON object per line: ``{"event": "ready"}``, ``{"event": "began"}`` when a segment starts, and after it
-``{"event": "parts"}`` with each worker's results. Anything else means that the generator has failed.
+``python -m sim.load.shop_locust`` reads JSON objects, one per line, from standard input: first the configuration
+(``host``, ``users``, ``workers``, ``people``, ``mix``, ``seed``…), then any number of ``{"play": {…}}``, then end of
+input. It writes one JSON object per line: ``{"event": "ready"}``, ``{"event": "began"}`` when a segment starts, and
+after it ``{"event": "parts"}`` with each worker's results. Anything else means that the generator has failed.
 
 A single worker runs in this process. Several are separate processes under Locust's master; ``python -m
 sim.load.shop_locust HOST PORT PARENT`` starts one. Workers of other machines join the same master. It ends with its
@@ -27,12 +27,12 @@ from gevent.queue import Queue
 from locust.env import Environment
 
 from sim.clock import SystemClock
-from sim.load.child_process import die_with_parent, take_precedence
+from sim.load.child_process import die_with_parent, raise_priority
 from sim.load.shop_worker import GRACE_S, ORDER, PART, PLAY, STOP, ShopUser, listen, play, take_order
 from sim.waiting import poll
 
 _LEAD_S = 0.1
-_DRAWING_S = 10e-6
+_SCHEDULING_S = 10e-6
 """An upper limit for the time to schedule one request. The whole schedule is computed before the first is due."""
 _JOIN_DEADLINE_S = 60.0
 _SPAWN_DEADLINE_S = 30.0
@@ -66,30 +66,30 @@ class Lines:
 def main() -> int:
     order = json.loads(sys.stdin.readline())
     die_with_parent(order["parent_pid"])
-    take_precedence()
+    raise_priority()
     logging.disable(logging.CRITICAL)  # every failure is in the results
     lines = Lines()
-    with (_alone if order["workers"] == 1 and not order["bind"] else _master)(order) as player:
+    with (_single_process if order["workers"] == 1 and not order["bind"] else _master)(order) as player:
         if isinstance(player, str):
-            _say({"event": "failed", "message": player})
+            _send_event({"event": "failed", "message": player})
             return 1
-        _say({"event": "ready"})
+        _send_event({"event": "ready"})
         while (said := lines.coming.get()) is not None:
-            _say({"event": "parts", "parts": player(said["play"], lines)})
+            _send_event({"event": "parts", "parts": player(said["play"], lines)})
     return 0
 
 
 @contextmanager
-def _alone(order: dict[str, Any]) -> Iterator[_Player]:
+def _single_process(order: dict[str, Any]) -> Iterator[_Player]:
     environment = Environment(user_classes=[ShopUser], host=order["host"])
-    crowd = take_order(order, 0)
+    shared = take_order(order, 0)
     runner = environment.create_local_runner()
     runner.start(order["users"], spawn_rate=order["users"])
 
     def player(said: dict[str, Any], lines: Lines) -> _Parts:
-        watcher = gevent.spawn(_until_stopped, lines, lambda: setattr(crowd, "stopping", True))
+        watcher = gevent.spawn(_until_stopped, lines, lambda: setattr(shared, "stopping", True))
         try:
-            return [play(crowd, _begun(said), 1)]
+            return [play(shared, _begun(said), 1)]
         finally:
             watcher.kill()
 
@@ -129,7 +129,11 @@ def _master(order: dict[str, Any]) -> Iterator[_Player | str]:
         return came if len(came) == order["workers"] else []
 
     try:
-        yield player if _joined(runner, order) else f"{runner.worker_count} of {order['workers']} workers joined"
+        yield (
+            player
+            if _wait_for_workers(runner, order)
+            else f"{runner.worker_count} of {order['workers']} workers joined"
+        )
     finally:
         with gevent.Timeout(2.0, exception=False):
             runner.quit()
@@ -138,8 +142,8 @@ def _master(order: dict[str, Any]) -> Iterator[_Player | str]:
             process.wait()
 
 
-def _joined(runner: Any, order: dict[str, Any]) -> bool:
-    """Waits for every worker, sends each its order, and waits until all users have started."""
+def _wait_for_workers(runner: Any, order: dict[str, Any]) -> bool:
+    """Waits for every worker, sends each its configuration, and waits until all users have started."""
     clock = SystemClock()
     if not poll(
         lambda: bool(runner.worker_count >= order["workers"]), clock, deadline_s=_JOIN_DEADLINE_S, poll_s=_POLL_S
@@ -152,9 +156,9 @@ def _joined(runner: Any, order: dict[str, Any]) -> bool:
 
 
 def _begun(said: dict[str, Any]) -> dict[str, Any]:
-    lead_s = _LEAD_S + _DRAWING_S * said["rate_per_s"] * said["duration_s"]
+    lead_s = _LEAD_S + _SCHEDULING_S * said["rate_per_s"] * said["duration_s"]
     begins_at_s = time.time() + lead_s
-    _say({"event": "began", "began_s": time.monotonic() + lead_s})
+    _send_event({"event": "began", "began_s": time.monotonic() + lead_s})
     return {**said, "begins_at_s": begins_at_s}
 
 
@@ -180,7 +184,7 @@ def _worker(host: str, port: int) -> subprocess.Popen[bytes]:
 def work(host: str, port: int, parent_pid: int) -> None:
     """Runs a worker process on this machine until its master ends."""
     die_with_parent(parent_pid)
-    take_precedence()
+    raise_priority()
     logging.disable(logging.CRITICAL)
     environment = Environment(user_classes=[ShopUser])
     runner = environment.create_worker_runner(host, port)
@@ -188,7 +192,7 @@ def work(host: str, port: int, parent_pid: int) -> None:
     runner.greenlet.join()
 
 
-def _say(event: dict[str, Any]) -> None:
+def _send_event(event: dict[str, Any]) -> None:
     sys.stdout.write(json.dumps(event) + "\n")
     sys.stdout.flush()
 

@@ -23,7 +23,7 @@ from sim.load.arrivals import Arrivals, Slot, Visit
 from sim.load.journeys import JourneyRequest
 from sim.load.open_loop import Segment
 from sim.load.people import People, client_address
-from sim.load.samples import ABANDONED, SILENT, Sample, told
+from sim.load.samples import ABANDONED, SILENT, Sample, summarise
 from sim.load.sending import FAILURES, Sender
 
 _SIGN_IN_AGAIN_S = 600.0
@@ -113,15 +113,15 @@ class SharedState:
             "cpu_share": cpu_share,
             "in_flight_max": self.in_flight_max,
             "cut_short": cut_short,
-            **told(self.samples, begins_s, played_s),
+            **summarise(self.samples, begins_s, played_s),
         }
 
     def _is_over(self, visit: Visit, step: int) -> bool:
         """Whether the visit failed, or missed a request that the last segment did not send."""
-        errand = self.errands.get(visit.number)
-        if errand is None:
+        state = self.errands.get(visit.number)
+        if state is None:
             return True
-        over = errand.over or not (errand.busy or errand.early or errand.turn == step)
+        over = state.over or not (state.busy or state.early or state.turn == step)
         if over:
             self.left(visit.number)
         return over
@@ -131,15 +131,17 @@ class SharedState:
 
         Requests that were not sent because every connection waited for a response count as unanswered by the platform.
         """
+        # Even with no time left, free connections first take the requests that were handed out last.
+        gevent.sleep(0)
         while (self.in_flight or not self.ready.empty()) and time.monotonic() < until_s:
             gevent.sleep(_POLL_S)
         left: list[tuple[float, JourneyRequest]] = []
         while not self.ready.empty():
             due_s, slot = self.ready.get()
             left.append((due_s, slot.visit.journey.asks[slot.step]))
-        for errand in () if goes_on else self.errands.values():
-            left += [(due_s, errand.asks[step]) for due_s, step in errand.early]
-            errand.early.clear()
+        for state in () if goes_on else self.errands.values():
+            left += [(due_s, state.asks[step]) for due_s, step in state.early]
+            state.early.clear()
         if self.in_flight_max < self.users:
             return len(left)
         now_s = time.monotonic()
@@ -170,57 +172,57 @@ class Shopper(FastHttpUser):
     connection_timeout = 2.0
     max_retries = 0
     max_redirects = 0
-    crowd: ClassVar[SharedState]
+    shared: ClassVar[SharedState]
 
     def __init__(self, environment: Environment) -> None:
         super().__init__(environment)
-        self.crowd.users += 1
+        self.shared.users += 1
         self._send = Sender(self.client.client.clientpool, self.host or "").send
 
     @locust.task
     def serve(self) -> None:
         """Runs until the user is stopped. A loop costs less CPU than one Locust task per request."""
-        crowd = self.crowd
+        shared = self.shared
         while True:
-            due_s, slot = crowd.ready.get()
-            errand = crowd.errand(slot)
-            if errand.busy:
+            due_s, slot = shared.ready.get()
+            state = shared.errand(slot)
+            if state.busy:
                 # The user that sends this visit's current request also sends this one afterwards.
-                errand.early.append((due_s, slot.step))
+                state.early.append((due_s, slot.step))
                 continue
-            errand.busy = True
-            self.ask(slot, errand, slot.step, (due_s, due_s))
-            while errand.early:
+            state.busy = True
+            self.ask(slot, state, slot.step, (due_s, due_s))
+            while state.early:
                 free_s = time.monotonic()
-                due_s, step = errand.early.popleft()
-                self.ask(slot, errand, step, (due_s, max(due_s, free_s)))
-            errand.busy = False
+                due_s, step = state.early.popleft()
+                self.ask(slot, state, step, (due_s, max(due_s, free_s)))
+            state.busy = False
 
-    def ask(self, slot: Slot, errand: VisitState, step: int, when_s: tuple[float, float]) -> None:
+    def ask(self, slot: Slot, state: VisitState, step: int, when_s: tuple[float, float]) -> None:
         """Sends one request of a visit. After a failed one the visit is over and its remaining requests are abandoned.
 
         ``when_s``: when the request was due, and the earliest time it could be sent, after the previous response.
         """
-        crowd, asks = self.crowd, slot.visit.journey.asks
+        shared, asks = self.shared, slot.visit.journey.asks
         ask = asks[step]
         # If a stall skipped a request, this one may lack a value from its response.
-        if errand.over or step != errand.turn:
-            errand.over = True
-            crowd.samples.append(Sample(ask, when_s[0], 0.0, when_s[0], ABANDONED))
+        if state.over or step != state.turn:
+            state.over = True
+            shared.samples.append(Sample(ask, when_s[0], 0.0, when_s[0], ABANDONED))
         else:
-            errand.over = not self._answered(ask, slot, errand, when_s)
-        errand.turn = step + 1
-        if errand.turn == len(asks):
-            crowd.left(slot.visit.number)
+            state.over = not self._answered(ask, slot, state, when_s)
+        state.turn = step + 1
+        if state.turn == len(asks):
+            shared.left(slot.visit.number)
 
-    def _answered(self, ask: JourneyRequest, slot: Slot, errand: VisitState, when_s: tuple[float, float]) -> bool:
-        crowd, (due_s, free_s) = self.crowd, when_s
-        crowd.in_flight += 1
-        crowd.in_flight_max = max(crowd.in_flight_max, crowd.in_flight)
+    def _answered(self, ask: JourneyRequest, slot: Slot, state: VisitState, when_s: tuple[float, float]) -> bool:
+        shared, (due_s, free_s) = self.shared, when_s
+        shared.in_flight += 1
+        shared.in_flight_max = max(shared.in_flight_max, shared.in_flight)
         content, problem = b"", None
         try:
-            headers = self._headers(ask, slot, errand)
-            target, body = self._target(ask, errand, headers)
+            headers = self._headers(ask, slot, state)
+            target, body = self._target(ask, state, headers)
             sent_s = time.monotonic()
             try:
                 status, content = self._send(ask.method, target, headers, body)
@@ -228,13 +230,13 @@ class Shopper(FastHttpUser):
                 status, problem = SILENT, error
             done_s = time.monotonic()
         finally:
-            crowd.in_flight -= 1
+            shared.in_flight -= 1
         reason = f"no answer: {type(problem).__name__}" if problem else ""
         # If all connections wait for responses, the platform causes the delay, not the generator.
-        late_s = 0.0 if crowd.in_flight + 1 >= crowd.users else sent_s - free_s
-        crowd.samples.append(Sample(ask, due_s, late_s, done_s, status, reason))
+        late_s = 0.0 if shared.in_flight + 1 >= shared.users else sent_s - free_s
+        shared.samples.append(Sample(ask, due_s, late_s, done_s, status, reason))
         good = status in ask.good
-        if crowd.shown:
+        if shared.shown:
             self.environment.events.request.fire(
                 request_type=ask.method,
                 name=ask.name,
@@ -243,48 +245,48 @@ class Shopper(FastHttpUser):
                 exception=None if good else problem or RuntimeError(f"status {status}"),
                 context={},
             )
-        return good and (not ask.keeps or self._learned(ask, content, errand))
+        return good and (not ask.keeps or self._learned(ask, content, state))
 
-    def _learned(self, ask: JourneyRequest, content: bytes, errand: VisitState) -> bool:
+    def _learned(self, ask: JourneyRequest, content: bytes, state: VisitState) -> bool:
         try:
             document = json.loads(content)
-            errand.memory |= {name: _found(document, place) for name, place in ask.keeps.items()}
+            state.memory |= {name: _found(document, place) for name, place in ask.keeps.items()}
         except (ValueError, KeyError, TypeError):
             return False
         return True
 
-    def _headers(self, ask: JourneyRequest, slot: Slot, errand: VisitState) -> dict[str, str]:
+    def _headers(self, ask: JourneyRequest, slot: Slot, state: VisitState) -> dict[str, str]:
         if ask.uploads:
             return {"Content-Type": "image/png"}
-        headers = {"X-Forwarded-For": errand.address}
+        headers = {"X-Forwarded-For": state.address}
         if slot.visit.customer >= 0:
-            headers["Authorization"] = f"Bearer {self._token(slot.visit.customer, errand)}"
+            headers["Authorization"] = f"Bearer {self._token(slot.visit.customer, state)}"
         if ask.body is not None:
             headers["Content-Type"] = "application/json"
         if ask.headers:
-            headers |= {name: value.format_map(errand.memory) for name, value in ask.headers.items()}
+            headers |= {name: value.format_map(state.memory) for name, value in ask.headers.items()}
         return headers
 
-    def _target(self, ask: JourneyRequest, errand: VisitState, headers: dict[str, str]) -> tuple[str, bytes]:
-        path = ask.path.format_map(errand.memory)
+    def _target(self, ask: JourneyRequest, state: VisitState, headers: dict[str, str]) -> tuple[str, bytes]:
+        path = ask.path.format_map(state.memory)
         if ask.uploads:
             scheme, _, rest = path.partition("://")
             host, slash, below = rest.partition("/")
             headers["Host"] = host  # part of the signature, so it must not change even if the address does
-            return f"{scheme}://{self.crowd.people.storage.get(host, host)}{slash}{below}", ask.uploads
+            return f"{scheme}://{self.shared.people.storage.get(host, host)}{slash}{below}", ask.uploads
         if ask.body is None:
             return path, b""
-        filled = {k: v.format_map(errand.memory) if isinstance(v, str) else v for k, v in ask.body.items()}
+        filled = {k: v.format_map(state.memory) if isinstance(v, str) else v for k, v in ask.body.items()}
         return path, json.dumps(filled).encode()
 
-    def _token(self, customer: int, errand: VisitState) -> str:
+    def _token(self, customer: int, state: VisitState) -> str:
         """The customer's token, renewed before it expires. The login request is not part of the schedule."""
-        crowd = self.crowd
-        held = crowd.tokens[customer % len(crowd.tokens)]
+        shared = self.shared
+        held = shared.tokens[customer % len(shared.tokens)]
         if time.monotonic() - held.taken_s > _SIGN_IN_AGAIN_S:
             held.taken_s = time.monotonic()
-            body = json.dumps({"email": errand.memory["email"], "password": errand.memory["password"]}).encode()
-            headers = {"X-Forwarded-For": errand.address, "Content-Type": "application/json"}
+            body = json.dumps({"email": state.memory["email"], "password": state.memory["password"]}).encode()
+            headers = {"X-Forwarded-For": state.address, "Content-Type": "application/json"}
             try:
                 answer = self._send("POST", _LOGIN, headers, body)
                 held.value = json.loads(answer.body)["access_token"]

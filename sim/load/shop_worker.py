@@ -16,7 +16,7 @@ from sim.load.people import People
 from sim.load.shop_user import SharedState, Shopper
 
 ORDER, PLAY, STOP, PART = "sim-order", "sim-play", "sim-stop", "sim-part"
-"""Messages between master and workers: the order, a segment to run, a stop request, and the results."""
+"""Messages between master and workers: the configuration, a segment to run, a stop request, and the results."""
 GRACE_S = 11.0
 """How long to wait for responses after a segment: slightly longer than a request's timeout."""
 
@@ -30,37 +30,37 @@ class ShopUser(Shopper):
 def take_order(order: dict[str, Any], number: int) -> SharedState:
     """Prepares the shoppers of worker ``number`` of ``order["workers"]``."""
     people = People.of(order["people"]).share(number, int(order["workers"]))
-    crowd = SharedState(people, dict(order["mix"]), str(order["seed"]), number)
-    ShopUser.crowd = crowd
+    shared = SharedState(people, dict(order["mix"]), str(order["seed"]), number)
+    ShopUser.shared = shared
     ShopUser.host = str(order["host"])
-    return crowd
+    return shared
 
 
-def play(crowd: SharedState, said: dict[str, Any], workers: int) -> dict[str, Any]:
+def play(shared: SharedState, request: dict[str, Any], workers: int) -> dict[str, Any]:
     """Runs one worker's share of a segment.
 
     ``begins_at_s`` is Unix time, which all machines share; each measures with its own monotonic clock.
     """
-    segment = Segment(str(said["name"]), float(said["rate_per_s"]) / workers, float(said["duration_s"]))
-    begins_s = time.monotonic() + (float(said["begins_at_s"]) - time.time())
-    return crowd.play(segment, begins_s, GRACE_S)
+    segment = Segment(str(request["name"]), float(request["rate_per_s"]) / workers, float(request["duration_s"]))
+    begins_s = time.monotonic() + (float(request["begins_at_s"]) - time.time())
+    return shared.play(segment, begins_s, GRACE_S)
 
 
 def listen(environment: Environment, orders: list[dict[str, Any]]) -> None:
-    """Registers a worker's handlers for the master's messages; ``orders`` contains the order once it has arrived."""
+    """Registers a worker's handlers for the master's messages; ``orders`` receives the configuration."""
     runner: Any = environment.runner
-    crowds: list[SharedState] = []
+    states: list[SharedState] = []
 
     def on_order(msg: Any, **_: Any) -> None:
         orders[:] = [dict(msg.data)]
-        crowds[:] = [take_order(orders[0], int(msg.data["number"]))]
+        states[:] = [take_order(orders[0], int(msg.data["number"]))]
 
     def on_play(msg: Any, **_: Any) -> None:
-        runner.send_message(PART, play(crowds[0], msg.data, int(orders[0]["workers"])))
+        runner.send_message(PART, play(states[0], msg.data, int(orders[0]["workers"])))
 
     def on_stop(**_: Any) -> None:
-        for crowd in crowds:
-            crowd.stopping = True
+        for shared in states:
+            shared.stopping = True
 
     runner.register_message(ORDER, on_order)
     runner.register_message(PLAY, on_play, concurrent=True)

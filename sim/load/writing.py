@@ -14,8 +14,8 @@ from sim.operations import LOAD
 from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 
-_NAP_S = 0.05
-_FAREWELL_S = 30.0
+_LONGEST_SLEEP_S = 0.05
+_STOP_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,13 +58,13 @@ def writing(stage: ScenarioContext, entries: Entries, ledger_store: Callable[[],
     finally:
         progress.stop.set()
         for thread in threads:
-            thread.join(_FAREWELL_S)
+            thread.join(_STOP_TIMEOUT_S)
         if any(thread.is_alive() for thread in threads):
-            raise RigError(f"A writer to {entries.target} did not stop within {_FAREWELL_S:g} s.")
-        _tell_end(stage, entries, progress)
+            raise RigError(f"A writer to {entries.target} did not stop within {_STOP_TIMEOUT_S:g} s.")
+        _record_end(stage, entries, progress)
 
 
-def _tell_end(stage: ScenarioContext, entries: Entries, progress: Progress) -> None:
+def _record_end(stage: ScenarioContext, entries: Entries, progress: Progress) -> None:
     stage.record(
         LOAD,
         entries.target,
@@ -89,21 +89,21 @@ def _write(
 ) -> None:
     held: LedgerStore | None = None
     own = Progress(progress.began_s)
-    beats = Pacer(stage.clock, entries.rate_per_s / entries.writers, own, writer / entries.rate_per_s)
+    pacer = Pacer(stage.clock, entries.rate_per_s / entries.writers, own, writer / entries.rate_per_s)
     number = 0
     try:
         held = ledger_store()
         while not progress.stop.is_set():
-            due_s = beats.due()
+            due_s = pacer.due()
             if due_s is None:
-                stage.clock.sleep_s(min(beats.wait_s(), _NAP_S))
+                stage.clock.sleep_s(min(pacer.wait_s(), _LONGEST_SLEEP_S))
                 continue
             number += 1
             sent_s = stage.clock.now_s()
             if put(stage, entries, held, entries.id(writer, number), due_s):
                 progress.confirmed_sent_s.append(sent_s)
             else:
-                beats.retry()
+                pacer.retry()
             with lock:
                 progress.attempted += 1
     except Exception as error:  # noqa: BLE001 - any error that ends a writer must be in the history

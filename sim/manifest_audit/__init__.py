@@ -1,1 +1,1 @@
-"""What in a folder of Kubernetes manifests would break in a cluster."""
+"""Finds mistakes in a folder of Kubernetes manifests that would cause failures in a cluster."""

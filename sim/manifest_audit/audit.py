@@ -1,4 +1,4 @@
-"""Judges a folder of manifests by every rule."""
+"""Checks a folder of manifests against every rule."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from sim.policy.loading import read_manifests
 from sim.policy.name_resolution import notes_on_names
 from sim.policy.tree import ManifestTree, read_tree
 
-# Found while reading the manifests: there is nothing left to check in those that could be read.
+# These rules are checked while the manifests are read, so they need no check function.
 REFUSED = Rule("manifest-refused", Severity.ERROR, "An API server refuses a manifest", lambda _: iter(()))
 RULES = (
     REFUSED,
@@ -41,7 +41,10 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """``kinds`` counts the objects. ``judged`` are the rules that were tried: an invalid manifest leaves the first."""
+    """``kinds`` counts the objects.
+
+    ``judged`` are the rules that were checked: only the first if a manifest is invalid.
+    """
 
     root: Path
     base: Path

@@ -1,4 +1,4 @@
-"""What keeps a cluster from draining nodes, rolling out, scaling or scheduling."""
+"""Finds settings that block node drains, rollouts, autoscaling or scheduling."""
 
 from __future__ import annotations
 

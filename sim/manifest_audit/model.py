@@ -1,4 +1,4 @@
-"""What an audit looks at, and what it finds."""
+"""The input and the findings of an audit."""
 
 from __future__ import annotations
 

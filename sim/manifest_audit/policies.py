@@ -1,4 +1,4 @@
-"""Network policies that do not do what they say."""
+"""Finds network policies that do not have their intended effect."""
 
 from __future__ import annotations
 

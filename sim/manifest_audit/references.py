@@ -1,4 +1,4 @@
-"""References between objects to something that does not exist."""
+"""Finds references to objects that do not exist."""
 
 from __future__ import annotations
 

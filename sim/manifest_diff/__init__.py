@@ -1,1 +1,1 @@
-"""What a change of manifests changes: objects, connections, permissions and disruption budgets."""
+"""The effects of a change to manifests: on objects, connections, permissions and disruption budgets."""

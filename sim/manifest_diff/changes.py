@@ -1,4 +1,4 @@
-"""Everything that a change of manifests changes."""
+"""Compares two versions of manifests and collects all differences."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from sim.manifests.objects import ObjectId, ObjectPair, read_objects
 from sim.policy.loading import read_manifests
 from sim.policy.tree import read_tree
 
-# Kustomize adds a hash of the contents to a generated name, in sixteen characters that spell no word.
+# Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
 _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")
 
 
@@ -31,7 +31,7 @@ class ObjectChange:
 
 @dataclass(frozen=True, slots=True)
 class ManifestChanges:
-    """``notes`` say what neither version's manifests can tell; ``unchanged`` counts objects."""
+    """``notes`` list what the manifests alone do not determine; ``unchanged`` counts objects."""
 
     objects: tuple[ObjectChange, ...]
     unchanged: int

@@ -1,1 +1,1 @@
-"""Kubernetes manifests as a cluster would get them: their objects, and what follows from several of them together."""
+"""Kubernetes manifests as kubectl would apply them: their objects, and values derived from several objects."""

@@ -1,4 +1,4 @@
-"""Plain YAML values taken for what they should be; a value of another type counts as empty."""
+"""Typed access to plain YAML values; a value of the wrong type counts as empty."""
 
 from __future__ import annotations
 

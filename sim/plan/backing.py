@@ -1,4 +1,4 @@
-"""What a service uses, without the service: servers for a program that takes its place."""
+"""Finds the servers that a service depends on, for a stack in which the user's own program replaces the service."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ def services_named(topology: Topology, servers: Sequence[ServerSpec], names: Seq
 
 
 def deployment(topology: Topology, name: str) -> str:
-    """Of a service's key; any other name as it is."""
+    """The Deployment's name for a service's key; any other name is returned unchanged."""
     keys = {"gateway": topology.gateway.name, **{key: service.name for key, service in topology.services.items()}}
     return keys.get(name, name)
 
 
 def backing_servers(servers: Sequence[ServerSpec], services: Sequence[ServerSpec]) -> frozenset[str]:
-    """Names of the servers that ``services`` connect to, and of what these start after; no service among them."""
+    """Names of the servers that ``services`` connect to, and of their dependencies; services are left out."""
     others = {server.name for server in servers if server.kind not in _PROGRAMS}
     used = [name for service in services for name in service.after if name in others]
     return with_dependencies(used, {server.name: server.after for server in servers})

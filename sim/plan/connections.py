@@ -23,7 +23,7 @@ def service_variables(
 ) -> dict[str, str]:
     """The environment of the service's container, with addresses reachable from this machine, and connection URLs."""
     found = {name: with_secrets(value, secrets) for name, value in service.environment.items()}
-    if not plan.of_kind("jaeger"):  # traces are optional, so a stack without their server serves all the same
+    if not plan.of_kind("jaeger"):  # traces are optional, so a stack without Jaeger works too
         found = {name: value for name, value in found.items() if not name.startswith("OTEL_")}
     for host_name, port_name in _HOST_AND_PORT:
         if host_name in found:
@@ -76,8 +76,8 @@ def stack_variables(plan: Plan, published: PublishedPort, secrets: Mapping[str, 
 def server_called(name: str, plan: Plan) -> ServerSpec:
     """Find a server by its own name, its Kubernetes Service's name or the service's short name; the first of replicas.
 
-    The kind will do where the plan has one application of that kind: ``gateway``, ``rabbitmq``.
-    Raises BadInput when none matches.
+    The kind is accepted where the plan has one application of that kind: ``gateway``, ``rabbitmq``. Raises BadInput
+    when none matches.
     """
     wanted = name.strip().lower()
     for server in plan.servers:

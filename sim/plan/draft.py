@@ -12,7 +12,6 @@ from sim.resolved_image import ResolvedImage
 from sim.topology.model import Environment, EnvironmentName, Resources, Topology
 
 # Host .1 is the bridge, .2 the DNS server. Pods start at .10; the addresses in between are spare.
-_DNS_HOST = 2
 FIRST_POD_HOST = 10
 LAST_POD_HOST = 249
 FIRST_FREE_HOST = LAST_POD_HOST + 1
@@ -69,10 +68,6 @@ class Draft:
     def requested(self, server: str) -> bool:
         """For a server that runs on request only: whether this stack was asked for it."""
         return self.running is not None and server in self.running
-
-    @property
-    def dns_address(self) -> str:
-        return str(ipaddress.ip_network(self.subnet)[_DNS_HOST])
 
     def names(self, service: str, namespace: str) -> tuple[str, ...]:
         """The DNS names of a Kubernetes Service, from relative to fully qualified ("DNS for Services and Pods")."""

@@ -19,7 +19,7 @@ def requested_ports(given: Sequence[str]) -> Mapping[str, int]:
     for pair in given:
         name, _, number = pair.partition("=")
         if not name.strip() or not (number.isdecimal() and 0 < int(number) <= _LAST_PORT):
-            raise BadInput(f"{pair!r} gives no server a port.", next_step=_EXAMPLE)
+            raise BadInput(f"{pair!r} is not SERVER=PORT with a valid port.", next_step=_EXAMPLE)
         if name in found or int(number) in found.values():
             raise BadInput(f"{pair}: that name or port was given before.", next_step="leave one of them out")
         found[name] = int(number)
@@ -27,7 +27,7 @@ def requested_ports(given: Sequence[str]) -> Mapping[str, int]:
 
 
 def with_fixed_ports(plan: Plan, requested: Mapping[str, int]) -> Plan:
-    """The plan with these host ports alone. Raises BadInput for a server or port that it does not have."""
+    """The plan with only these fixed host ports. Raises BadInput for a server or port that it does not have."""
     free = tuple(replace(s, ports=tuple(replace(port, host_port=None) for port in s.ports)) for s in plan.servers)
     plan = replace(plan, servers=free)
     for name, host_port in requested.items():

@@ -141,7 +141,7 @@ class Plan:
 
     ``policies`` are the documented network policies and the additional ones they need. The container of ``pause_image``
     owns each pod's network namespace. ``tools_image`` runs commands in that namespace where sim itself lacks the
-    permission; it is None in plans stored by older versions. With ``audit_policies`` the policies close nothing, and
+    permission; it is None in plans stored by older versions. With ``audit_policies`` the policies drop nothing, and
     count what they would have denied.
     """
 

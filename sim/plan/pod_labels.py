@@ -21,7 +21,7 @@ OBJECT_STORE = "object-store"
 BROKER = "rabbitmq"
 MONITORING = "monitoring"
 OUTSIDE = "outside"
-"""What stands for a server outside the cluster, which is in none of its zones."""
+"""The label of a pod that represents a server outside the cluster; it is in no zone."""
 
 
 def own_labels(app: str, component: str) -> Mapping[str, str]:

@@ -52,7 +52,7 @@ def build_plan(
         chosen |= _chosen(topology, servers, named_servers, kinds)
     if also:
         chosen |= _chosen(topology, servers, also, None)
-    if chosen != _usual(servers):
+    if chosen != _default_servers(servers):
         # Plan again, now knowing which servers will run, so that monitoring is configured only for those.
         draft = Draft(topology, environment, images, subnet, environment_limits, chosen, declares_queues)
         servers = _servers(draft)
@@ -74,6 +74,13 @@ def build_plan(
             topology, environment, metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
         ),
     )
+
+
+def server_kinds(
+    topology: Topology, environment: EnvironmentName, images: Mapping[str, ResolvedImage], subnet: str
+) -> set[ServerKind]:
+    """The kinds of which this environment has a server, also those that run on request only."""
+    return {server.kind for server in _servers(Draft(topology, environment, images, subnet))}
 
 
 def _servers(draft: Draft) -> tuple[ServerSpec, ...]:
@@ -102,16 +109,16 @@ def _chosen(
         return with_dependencies([name for given in only for name in _needed_by(topology, servers, given)], after)
     if kinds is not None:
         return with_dependencies([server.name for server in servers if server.kind in kinds], after)
-    return _usual(servers)
+    return _default_servers(servers)
 
 
-def _usual(servers: Sequence[ServerSpec]) -> frozenset[str]:
-    """The servers of a stack that was asked for nothing in particular."""
+def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
+    """The servers of a stack without ``only`` and ``kinds``."""
     return frozenset(server.name for server in servers if not KINDS[server.kind].on_request)
 
 
 def _without(topology: Topology, services: Sequence[ServerSpec], names: Sequence[str]) -> tuple[str, ...]:
-    """``names`` that are none of the services'."""
+    """``names`` without the services' own pods."""
     apps = {service.app for service in services}
     return tuple(name for name in names if deployment(topology, name) not in apps)
 

@@ -2,8 +2,8 @@
 
 A rule becomes an egress policy on the client's pods and an ingress policy on the server's, each only where that end is
 isolated: the main namespace by deny-all, RabbitMQ by its own policy (section 6), the object store because a rule that
-allows its clients must deny all others. The document has no policy for monitoring; where Jaeger runs it is isolated all
-the same, since traces tell what customers did, and so is the log agent, which reads every log.
+allows its clients must deny all others. The document has no policy for monitoring; where Jaeger runs it is isolated
+anyway, since traces reveal what customers did, and so is the log agent, which reads every log.
 """
 
 from __future__ import annotations
@@ -136,12 +136,12 @@ def _groups(topology: Topology, main: str) -> Mapping[str, tuple[_Group, ...]]:
 
 
 def _jaeger(topology: Topology) -> tuple[_Group, ...]:
-    """Isolated where this topology runs it: traces tell what customers did."""
+    """Jaeger is isolated where this topology runs it: traces reveal what customers did."""
     return _watcher(topology, "jaeger", topology.observability.jaeger, Direction.INGRESS)
 
 
 def _log_agent(topology: Topology) -> tuple[_Group, ...]:
-    """Where this topology runs it, it reaches Redis and nobody else: it reads every log."""
+    """The log agent, where this topology runs it, may reach only Redis: it reads every log."""
     return _watcher(topology, "log-agent", topology.observability.fluentbit, Direction.EGRESS)
 
 

@@ -32,11 +32,11 @@ def with_replicas(plan: Plan, app: str, most: int) -> Plan:
         address = next(free, None)
         if address is None:
             raise RigError(f"{plan.subnet} has no address left for {app}-{number}.", next_step="fewer replicas")
-        more.append(_like(there[0], number, address))
+        more.append(_replica_of(there[0], number, address))
     return replace(plan, servers=(*plan.servers, *more))
 
 
-def _like(first: ServerSpec, number: int, address: str) -> ServerSpec:
+def _replica_of(first: ServerSpec, number: int, address: str) -> ServerSpec:
     """Copy the pod. It keeps the names of the Service, and its own name gets the new ordinal."""
     own = f"{first.app}-0."
     return replace(

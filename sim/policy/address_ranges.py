@@ -40,7 +40,10 @@ def outside_address(cluster: Cluster) -> str:
 
 
 def address_ranges(cluster: Cluster) -> tuple[AddressRange, ...]:
-    """The address ranges, sorted by address. "0.0.0.0/0" is not one of them: it stands for the outside world."""
+    """The address ranges, sorted by address. "0.0.0.0/0" is not one of them: it stands for the outside world.
+
+    "::/0" is one, because the address of the outside world is not in it.
+    """
     rules = _rules(cluster)
     written = _networks(chain.from_iterable(rules))
     taken = {parsed_address(text) for pod in cluster.pods for text in pod.addresses}
@@ -50,7 +53,7 @@ def address_ranges(cluster: Cluster) -> tuple[AddressRange, ...]:
     networks = sorted(written, key=lambda network: (network.version, network.network_address, network.prefixlen))
     for number, network in enumerate(networks):
         address = _free_address(network, networks[number + 1 :], taken)
-        if network.prefixlen and address is not None:
+        if (network.prefixlen or isinstance(network, ipaddress.IPv6Network)) and address is not None:
             holding = frozenset(
                 index for index, blocks in enumerate(parsed) if any(address in block for block in blocks)
             )

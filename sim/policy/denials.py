@@ -1,4 +1,4 @@
-"""What audited policies would have denied: who asked whom, how often, and which policies isolate them."""
+"""The connections that audited policies would have denied: source, destination, count, and the isolating policies."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ _Key = tuple[str, str, Protocol, int]
 class Denial:
     """``source`` and ``destination`` are pods (``namespace/name``), :data:`NODE`, or addresses outside the cluster.
 
-    ``times`` counts connections, or packets where nobody answered. ``isolated_by`` are the policies without a rule for
-    it.
+    ``times`` counts connections, or packets for connections that got no answer. ``isolated_by`` are the policies
+    without a rule for it.
     """
 
     source: str
@@ -34,7 +34,10 @@ class Denial:
 
 
 def denials(resolved: Resolved, tables: Mapping[str, str]) -> tuple[Denial, ...]:
-    """Pod → its table, as ``nft -j`` lists it. What both ends would have denied is one denial. Most frequent first."""
+    """Pod → its table, as ``nft -j`` lists it.
+
+    A connection that both ends would have denied counts once. Most frequent first.
+    """
     cluster = resolved.cluster
     names = {address: pod.full_name for pod in cluster.pods for address in pod.addresses}
     names |= dict.fromkeys(cluster.node_addresses, NODE)

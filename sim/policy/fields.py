@@ -45,6 +45,10 @@ class Field:
             data = unquoted(data)
         return Field(self.document, path, data)
 
+    def unless_empty(self) -> Field:
+        """The same, for a field in which the API treats an empty string as a missing value."""
+        return Field(self.document, self.path, None) if self.data == "" else self
+
     def mapping(self, known: Collection[str] | None = None) -> dict[str, Field]:
         """The members of a mapping. Anything else is an error, and so is a key that is not in ``known``."""
         if self.data is None:

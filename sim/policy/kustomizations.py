@@ -48,6 +48,7 @@ class _Kustomization:
     folders: list[Path] = field(default_factory=list)  # folders of other kustomizations
     files: set[Path] = field(default_factory=set)
     charts: bool = False
+    remote: bool = False
     wide: bool = False  # has a UTF-16 or UTF-32 file, which kustomize would misread
     problems: list[Problem] = field(default_factory=list)
 
@@ -75,7 +76,7 @@ def sources_of(root: Path, errors: ManifestErrors) -> Sources:
     for folder in reader.reached(builds):
         kustomization = reader.known[folder]
         errors.add_document(kustomization.file, "kustomization", kustomization.problems)
-        if kustomization.problems and not kustomization.wide:
+        if (kustomization.remote or kustomization.charts) and not kustomization.wide:
             charts = any(reader.known[each].charts for each in reader.reached(builds))
             errors.next_step = build_yourself(builds[0], " --enable-helm" if charts else "")
     governed = [file for file in files if _is_governed(file, root, reader.known)]
@@ -116,11 +117,14 @@ class _Reader:
                 pending += self.known[folder].folders
 
     def builds(self) -> list[Path]:
-        """Kustomizations that no other refers to; if some refer to each other in a cycle, the first of them."""
+        """Kustomizations that no other refers to; if some refer to each other in a cycle, the first of them.
+
+        One that a Component refers to is deployed with that Component, or not at all.
+        """
         whole = [folder for folder, each in self.known.items() if not each.component]
-        referred = {inner for folder in whole for inner in self.known[folder].folders if inner != folder}
+        referred = {inner for folder, each in self.known.items() for inner in each.folders if inner != folder}
         builds = [folder for folder in whole if folder not in referred]
-        reached = set(self.reached(builds))
+        reached = set(self.reached(folder for folder in self.known if folder not in referred))
         for folder in whole:
             if folder not in reached:
                 builds.append(folder)
@@ -191,6 +195,7 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
     elif path is not None:
         kustomization.folders.append(path)
     elif _REMOTE.match(text) or _REMOTE.match(name):
+        kustomization.remote = True
         entry.refuse(f"{shown(text, width=200)} is remote: nothing is fetched")
     elif resource:
         entry.refuse(f"{shown(text)}: no such file or folder")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -184,7 +184,7 @@ class _Reader:
             for each in self.workloads
             if each.replicas > MAX_REPLICAS
         )
-        pods = _distinct(self.workloads)
+        pods = _distinct(self.workloads, _selected_keys(self.policies))
         used = {pod.namespace for pod in pods} | {policy.namespace for policy in self.policies}
         namespaces = {name: Namespace.named(name) for name in used} | self.namespaces
         cluster = Cluster(
@@ -209,15 +209,30 @@ def _title(document: FileDocument) -> str:
     return " ".join(words)
 
 
-def _distinct(workloads: Iterable[Workload]) -> list[Pod]:
-    """All pods, sorted by namespace and name, with unique names even if a StatefulSet and a Deployment share theirs."""
+def _selected_keys(policies: Iterable[NetworkPolicy]) -> set[str]:
+    """The label keys by which ``policies`` select pods, as their subject or as peers."""
+    keys: set[str] = set()
+    for policy in policies:
+        peers = (peer.pod_selector for rule in (*policy.ingress, *policy.egress) for peer in rule.peers)
+        for selector in filter(None, (policy.pod_selector, *peers)):
+            keys.update(key for key, _ in selector.match_labels)
+            keys.update(each.key for each in selector.match_expressions)
+    return keys
+
+
+def _distinct(workloads: Iterable[Workload], selected_keys: Collection[str]) -> list[Pod]:
+    """All pods, sorted by namespace and name, with unique names even if a StatefulSet and a Deployment share theirs.
+
+    They get those labels of their controller that a policy asks for; the others decide nothing.
+    """
     pods: dict[tuple[str, str], Pod] = {}
     for workload in workloads:
         for pod in workload.pods:
             name = pod.name
             if (pod.namespace, name) in pods:
                 name = f"{pod.name}-{workload.kind.lower()}"
-            pods[pod.namespace, name] = replace(pod, name=name)
+            added = {key: value for key, value in workload.controller_labels[pod.name].items() if key in selected_keys}
+            pods[pod.namespace, name] = replace(pod, name=name, labels={**pod.labels, **added})
     return [pods[key] for key in sorted(pods)]
 
 

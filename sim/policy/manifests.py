@@ -95,7 +95,7 @@ def read_name(metadata: Field) -> str:
 
 
 def read_namespace(metadata: Field) -> str:
-    return metadata.child("namespace").text(dns_label_fault) or "default"
+    return metadata.child("namespace").unless_empty().text(dns_label_fault) or "default"
 
 
 def read_labels(field: Field) -> dict[str, str]:

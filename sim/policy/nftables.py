@@ -40,7 +40,7 @@ _MAX_COMMENT = 120  # the kernel's limit is 128 bytes
 _VERSIONS = (4, 6)
 _ELEMENTS_PER_LINE = 6
 _MOST_DENIED = 65535
-"""Further kinds of connections pass without being noted."""
+"""Beyond this many distinct connections, further ones pass without being counted."""
 _ESTABLISHED = "ct state established,related accept"
 
 
@@ -69,7 +69,7 @@ def node_comment(direction: Direction) -> str:
 
 
 def denied_set(direction: Direction, version: int) -> str:
-    """The name of the set in which audited policies note the other end, protocol and port of what they would deny."""
+    """The name of the set in which audited policies record the peer, protocol and port of what they would deny."""
     return f"denied_{direction}_v{version}"
 
 
@@ -152,7 +152,7 @@ class _Writer:
         return lines
 
     def _deny(self, direction: Direction, match: str = "") -> list[str]:
-        """Drop the packets that ``match``, or note them if the policies are only audited."""
+        """Drop the packets that ``match``, or count them if the policies are only audited."""
         ending = f'comment "{drop_comment(direction)}"'
         if not self.resolved.cluster.audited:
             return [f"{match}counter drop {ending}"]

@@ -229,7 +229,7 @@ class Namespace:
 class Cluster:
     """Pods, policies and namespaces, and the addresses of the nodes, from which kubelet probes come.
 
-    ``audited`` policies close nothing: what they would have denied passes, and is counted.
+    ``audited`` policies drop nothing: what they would have denied passes, and is counted.
     """
 
     namespaces: tuple[Namespace, ...] = ()

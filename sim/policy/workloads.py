@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from sim.policy.fields import Field
 from sim.policy.manifests import read_labels, read_name, read_namespace, read_selector
@@ -36,13 +36,17 @@ WORKLOADS: Mapping[str, _Kind] = {
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """``replicas`` is the number in the manifest; ``pods`` has at most ``MAX_REPLICAS`` of them."""
+    """``replicas`` is the number in the manifest; ``pods`` has at most ``MAX_REPLICAS`` of them.
+
+    ``controller_labels`` has, by a pod's name, the labels that Kubernetes adds to those of the template.
+    """
 
     kind: str
     namespace: str
     name: str
     replicas: int
     pods: tuple[Pod, ...]
+    controller_labels: Mapping[str, Mapping[str, str]] = field(hash=False)
 
 
 def read_namespace_object(document: Field) -> Namespace | None:
@@ -73,9 +77,21 @@ def read_workload(document: Field, kind: str) -> Workload:
     replicas = _replicas(document) if form.replicated else 1
     host_network = spec.child("hostNetwork").data is True
     addresses = _addresses(document) if kind == "Pod" else ()
-    names = [name] if kind == "Pod" else [f"{name}-{number}" for number in range(min(replicas, MAX_REPLICAS))]
+    first = document.child("spec").child("ordinals").child("start").integer() or 0
+    numbers = range(first, first + min(replicas, MAX_REPLICAS))
+    names = {name: 0} if kind == "Pod" else {f"{name}-{number}": number for number in numbers}
     pods = tuple(Pod(pod, namespace, labels, addresses, ports, host_network) for pod in names)
-    return Workload(kind, namespace, name, replicas, pods)
+    added = {pod: _controller_labels(document, kind, name, number) for pod, number in names.items()}
+    return Workload(kind, namespace, name, replicas, pods, added)
+
+
+def _controller_labels(document: Field, kind: str, name: str, number: int) -> dict[str, str]:
+    """Only those that are known before the pod exists: no hashes, no identifiers, no names of a CronJob's jobs."""
+    if kind == "StatefulSet":
+        return {"statefulset.kubernetes.io/pod-name": f"{name}-{number}", "apps.kubernetes.io/pod-index": str(number)}
+    if kind == "Job" and document.child("spec").child("manualSelector").data is not True:
+        return {"job-name": name, "batch.kubernetes.io/job-name": name}
+    return {}
 
 
 def _refuse_mismatch(document: Field, template: Field, labels: Mapping[str, str]) -> None:
@@ -104,8 +120,8 @@ def _ports(spec: Field) -> tuple[PodPort, ...]:
         if not number_field.given:
             number_field.refuse("required")
         number = number_field.integer(port_number_fault)
-        name = entry.child("name").text(port_name_fault) if entry.child("name").data != "" else None
-        protocol = entry.child("protocol").choice(list(Protocol)) or Protocol.TCP
+        name = entry.child("name").unless_empty().text(port_name_fault)
+        protocol = entry.child("protocol").unless_empty().choice(list(Protocol)) or Protocol.TCP
         if number is not None:
             ports.append(PodPort(number, Protocol(protocol), name))
     return tuple(dict.fromkeys(ports))
@@ -115,7 +131,7 @@ def _addresses(document: Field) -> tuple[str, ...]:
     """The pod's addresses, if the manifest was exported from a running cluster."""
     status = document.child("status")
     fields = [entry.child("ip") for entry in status.child("podIPs").items()] or [status.child("podIP")]
-    return tuple(text for text in (field.text(_address_fault) for field in fields) if text)
+    return tuple(text for text in (each.text(_address_fault) for each in fields) if text)
 
 
 def _address_fault(text: str) -> str | None:

@@ -1,4 +1,4 @@
-"""Sends HTTPS requests from the network namespace in which it is run, and prints what came of each.
+"""Sends HTTPS requests from the network namespace in which it is run, and prints the result of each.
 
 A program of its own, which needs nothing but Python: :mod:`sim.probing.calls` passes its text to the pod's network.
 """
@@ -18,7 +18,7 @@ _KEPT_BYTES = 64
 
 
 class _Connection(HTTPConnection):
-    """Asks for ``server_name`` and takes whatever certificate it gets: who attacks is not choosy."""
+    """Sends ``server_name`` as SNI and accepts any certificate, like the abusive client that it simulates."""
 
     def __init__(self, address: str, port: int, server_name: str) -> None:
         super().__init__(address, port)
@@ -26,7 +26,7 @@ class _Connection(HTTPConnection):
 
     def connect(self) -> None:
         super().connect()
-        context = ssl.create_default_context()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         self.sock = context.wrap_socket(self.sock, server_hostname=self._server_name)
 
@@ -60,7 +60,7 @@ Answer = tuple[float, int, float, str]
 
 
 def answers(caller: Caller, series: Mapping[str, Any]) -> Iterator[Answer]:
-    """What came of each request of a series, as :class:`sim.probing.calls.Series`."""
+    """The result of each request of a :class:`sim.probing.calls.Series`."""
     began_s = time.monotonic()
     for number in range(series["times"]):
         sent_s = time.monotonic()

@@ -1,4 +1,4 @@
-"""HTTPS requests that a pod sends, at its own address, and what came of them."""
+"""HTTPS requests that a pod sends from its own address, and their results."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def command(target: Target, series: Sequence[Series]) -> tuple[str, ...]:
 
 
 def read(output: str) -> tuple[tuple[Called, ...], ...]:
-    """What that program printed. Raises ValueError when it is something else."""
+    """Parse that program's output. Raises ValueError when it has another format."""
     found = json.loads(output)
     try:
         return tuple(tuple(Called(*one) for one in series) for series in found)

@@ -67,7 +67,7 @@ class PodNetwork(TypingProtocol):
         ...
 
     def call(self, pod: str, target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
-        """Send these HTTPS requests from ``pod``, one after the other; returns what came of each, by series."""
+        """Send these HTTPS requests from ``pod``, one after the other; returns their results, by series."""
         ...
 
     def first_packets(self, pod: str, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:

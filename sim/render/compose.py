@@ -46,7 +46,7 @@ def project_subnet(topology: Topology, environment: str) -> str:
 def render_compose(plan: Plan, topology: Topology, *, initialised: bool) -> str:
     """The project as YAML. ``initialised``: MySQL images contain a data directory; else each server creates its own.
 
-    Nothing can tell a log agent which containers Compose created, so the project has none: ``docker compose logs``.
+    The project has no log agent, which would need the ids of Compose's containers: use ``docker compose logs``.
     """
     plan = replace(plan, servers=tuple(server for server in plan.servers if not server.container_logs))
     configs: dict[str, Any] = {}
@@ -89,7 +89,7 @@ def _arrange(server: ServerSpec, service: dict[str, Any], plan: Plan, setups: Se
     """Add what depends on the whole project: start order, DNS search domains, labels, the bridge's address."""
     waits: dict[str, Any] = {name: {"condition": "service_started"} for name in server.after}
     if server.sidecar_of:
-        waits[server.sidecar_of] = {"condition": "service_started", "restart": True}  # its network ends with it
+        waits[server.sidecar_of] = {"condition": "service_started", "restart": True}  # the sidecar uses its network
     if server.kind in {"gateway", "service"}:
         waits |= {name: {"condition": "service_completed_successfully"} for name in setups}
     if waits:

@@ -74,7 +74,7 @@ def _buckets(plan: Plan, topology: Topology, store: ServerSpec) -> SetupService:
     return SetupService(
         name=f"{store.app}-setup",
         image=next((s.image.reference for s in plan.servers if s.image.component == COMPONENT), _SERVICE_IMAGE),
-        entrypoint=("python3", "-m", "sim.services.chassis.bucket_setup", _BUCKETS_FILE),
+        entrypoint=("python3", "-m", "sim.services.framework.bucket_setup", _BUCKETS_FILE),
         environment={},
         files={_BUCKETS_FILE: json.dumps(wanted, indent=1) + "\n"},
         after=(store.name,),

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sim.resolved_image import ResolvedImage
+from sim.servers.kinds import OWN_SOFTWARE
 from sim.servers.service.plan import COMPONENT, given_images
 from sim.topology.model import Topology
 from sim.topology.software import component_images, software_of
@@ -16,17 +17,11 @@ def documented_images(topology: Topology) -> Mapping[str, ResolvedImage]:
     """Component → image in the topology. sim's own components have none there and keep their local image names."""
     named = {
         **{name: (software_of(name, image) or name, image) for name, image in component_images(topology).items()},
-        "alert-sink": ("alert-sink", "sim/alert-sink:latest"),
-        "acme-server": ("pebble", "sim/acme-server:latest"),
-        "log-agent": ("syslog-ng", "sim/log-agent:latest"),
-        "pause": ("pause", "sim/pause:latest"),
-        "network-tools": ("nftables", "sim/network-tools:latest"),
+        **{name: (software, f"sim/{name}:latest") for name, software in OWN_SOFTWARE.items()},
         **{deployment: (deployment, reference) for deployment, reference in given_images(topology).items()},
     }
-    return {
-        **{component: _image(component, software, reference) for component, (software, reference) in named.items()},
-        COMPONENT: replace(_image(COMPONENT, "sim-service", "sim/service:latest"), fidelity=Fidelity.STAND_IN),
-    }
+    images = {component: _image(component, software, reference) for component, (software, reference) in named.items()}
+    return {**images, COMPONENT: replace(images[COMPONENT], fidelity=Fidelity.STAND_IN)}
 
 
 def _image(component: str, software: str, reference: str) -> ResolvedImage:

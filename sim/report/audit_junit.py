@@ -1,4 +1,4 @@
-"""An audit as JUnit XML: a test case for each rule. Warnings are told, but do not fail."""
+"""An audit as JUnit XML: a test case for each rule. Warnings are listed, but do not fail."""
 
 from __future__ import annotations
 

@@ -11,9 +11,6 @@ from sim.capacity.calibration import Calibration
 from sim.capacity.findings import Finding
 from sim.capacity.forecast import Forecast, Row
 
-_SHOWN_SHARE = 0.005
-"""Deployments with a smaller share (and no more pods than their minimum) get no line of their own."""
-
 
 @dataclass(frozen=True, slots=True)
 class Line:

@@ -32,7 +32,7 @@ _DEEPEST = 8
 _REPEATED = frozenset(
     {"ts", "level", "service", "pod", "message", "trace_id", "span_id", "parent_span_id", "request_id"}
 )
-"""What stands in every line of a service and beside it on the page, or leads nowhere from there."""
+"""Log fields that the page leaves out: it shows them elsewhere, or they do not help there."""
 _BAD = at_least("warning")
 _NOTHING_RED = (
     "No panel of the boards turned red: Prometheus looks every half minute, and a short failure is over by then. The"
@@ -42,7 +42,7 @@ _NOTHING_RED = (
 
 @dataclass(frozen=True, slots=True)
 class SpanRow:
-    """``bar`` shows when it was within its trace."""
+    """``bar`` shows the span's position within its trace."""
 
     depth: int
     service: str
@@ -62,7 +62,7 @@ class LineRow:
 
 @dataclass(frozen=True, slots=True)
 class RequestView:
-    """``lines`` is None where they are still to be asked for."""
+    """``lines`` is None if the log lines are loaded on demand."""
 
     asked: str
     status: int
@@ -101,7 +101,7 @@ def failure_views(observations: Iterable[Observation]) -> Mapping[str, FailuresV
 
 
 def traced_view(trace: Trace) -> RequestView:
-    """A request of which nothing but its trace is known."""
+    """A request for which only the trace is known."""
     status = int(trace.entry.attributes.get("http.response.status_code", 0))
     return RequestView(
         asked=operation(trace.entry),

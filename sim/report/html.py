@@ -10,7 +10,6 @@ import base64
 import hashlib
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -21,11 +20,14 @@ from sim import leadership
 from sim import operations as ops
 from sim.history import Observation
 from sim.judging import collector_paused
-from sim.record import Record, ServerRow
-from sim.report.charts import isolation, isolation_matrix, operations, platform_diagram, startup
+from sim.record import Record
+from sim.report import run_details
+from sim.report.charts import isolation, operations, platform_diagram, thumbnails
 from sim.report.charts.chart import Chart
-from sim.report.charts.scenario_charts import charts
+from sim.report.charts.scenario_charts import charts, with_expected_errors
 from sim.report.failed_requests import failure_views
+from sim.report.key_number import key_number
+from sim.report.overview import tiles
 from sim.report.printable import one_line, printable, tail
 from sim.report.resets import resets
 from sim.report.summary import (
@@ -58,9 +60,10 @@ _EVIDENCE_LINES = 40
 _NUMBERS_SHOWN = 12
 _OPENED = 8
 """In a run of at most this many scenarios, those with charts start expanded. A longer page starts as a list."""
+_HEADLINES = 3
+"""In a run of at most this many scenarios, their claims are the headline. A longer one begins with the overview."""
 _LOG_LINES = 200
 _LOG_COLUMNS = 2000
-_SERVERS_NAMED = 3
 _SYMBOLS = {"pass": "✓", "fail": "✗", "unknown": "?", "beyond": "≈", "known": "≠"}
 _WORDS = {"pass": "PASS", "fail": "FAIL", "unknown": "UNKNOWN", "beyond": "UNKNOWN", "known": "FAIL"}
 _EDGES = (
@@ -84,7 +87,7 @@ def render_html(
     not_run = tuple(r for r in bad if r.verdict is Status.UNKNOWN and not r.observations and not r.evidence)
     apart, known = not_provable(record), known_contradictions(record)
     groups = by_group(r for r in record.scenarios if r.verdict is Status.PASS)
-    departures = _departures(record)
+    departures = run_details.departures(record)
     seen = _by_scenario(record, observations)
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
     bad_title = "What failed" if record.verdict is Status.FAIL else "What is undecided"
@@ -116,7 +119,7 @@ def render_html(
             tally=count(record),
             started=_minute(record.started_at),
             sections=[(anchor, title) for anchor, title, present in sections if present],
-            facts=_facts(record),
+            facts=run_details.facts(record),
             bad=[result for result in bad if result not in not_run],
             not_run=not_run,
             commands={result.name: rerun_command(record, result) for result in bad},
@@ -126,15 +129,16 @@ def render_html(
             left_out=left_out(record),
             known=known,
             failures=failures,
-            charts=_charts(seen, _promise(topology)),
+            charts=_charts(record, seen, _promise(topology)),
+            **_first_screen(record, seen),
             resets=between,
             logs={name: tail(text, _LOG_LINES, _LOG_COLUMNS) for name, text in logs.items()},
             log_links=log_links,
             topology=topology,
             picture=platform_diagram.platform_diagram(topology, record) if topology else None,
             picture_summary=platform_diagram.summary(topology, record) if topology else "",
-            startups=_startups(record),
-            houses=_servers_by_stack(record),
+            startups=run_details.startups(record),
+            servers_by_stack=run_details.servers_by_stack(record),
             departures=departures,
             edges=_EDGES,
             symbols=_SYMBOLS,
@@ -145,7 +149,7 @@ def render_html(
             evidence_lines=_EVIDENCE_LINES,
             numbers_shown=_NUMBERS_SHOWN,
             few=len(record.scenarios) <= _OPENED,
-            images_summary=_images_summary(record),
+            images_summary=run_details.images_summary(record),
         )
     )
 
@@ -158,68 +162,9 @@ def _minute(time: str) -> str:
         return time
 
 
-def _images_summary(record: Record) -> str:
-    """A summary such as ``2 documented, 3 same software, 1 stand-in, 4 the rig's own``."""
-    words = [fidelity_word(record, i.fidelity) if i.documented else "the rig's own" for i in record.images]
-    return ", ".join(f"{words.count(word)} {word}" for word in dict.fromkeys(words))
-
-
 def _policy_hash(script: str) -> str:
     """The hash by which a content security policy allows an inline script: of all text between its tags."""
     return f"sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}"
-
-
-@dataclass(frozen=True, slots=True)
-class SharedDeparture:
-    """One difference from the document, with all servers that have it."""
-
-    who: str
-    what: str
-    reason: str
-    section: str
-
-
-@dataclass(frozen=True, slots=True)
-class Startup:
-    """How one stack started. ``stack`` is empty if there was only one."""
-
-    stack: str
-    summary: str
-    picture: Markup
-
-
-def _startups(record: Record) -> tuple[Startup, ...]:
-    """One per stack, each with times from its own start."""
-    spans = [(stack, [s for s in record.timeline if s.stack == stack]) for stack in _stacks(record)]
-    return tuple(
-        Startup(stack, startup.summary(members), startup.startup_timeline(members))
-        for stack, members in spans
-        if members
-    )
-
-
-def _servers_by_stack(record: Record) -> tuple[tuple[str, tuple[ServerRow, ...]], ...]:
-    """The servers of each stack."""
-    return tuple((stack, tuple(s for s in record.servers if s.stack == stack)) for stack in _stacks(record))
-
-
-def _stacks(record: Record) -> tuple[str, ...]:
-    return record.stacks or ("",)
-
-
-def _departures(record: Record) -> tuple[SharedDeparture, ...]:
-    """Merges equal differences of several servers into one row."""
-    servers: dict[tuple[str, str, str], list[str]] = {}
-    for departure in record.departures:
-        servers.setdefault((departure.what, departure.reason, departure.section), []).append(departure.server)
-    return tuple(SharedDeparture(_several(names), *key) for key, names in servers.items())
-
-
-def _several(names: list[str]) -> str:
-    if len(names) <= _SERVERS_NAMED:
-        return ", ".join(names)
-    suffix = isolation_matrix.common_suffix(names)
-    return f"{len(names)} servers: *{suffix}" if suffix else f"{', '.join(names[:2])} and {len(names) - 2} more"
 
 
 def _promise(topology: Topology | None) -> Promise:
@@ -240,28 +185,28 @@ def _by_scenario(record: Record, observations: Iterable[Observation]) -> dict[st
     return series
 
 
-def _charts(seen: Mapping[str, list[Observation]], promise: Promise) -> dict[str, tuple[Chart, ...]]:
+def _charts(record: Record, seen: Mapping[str, list[Observation]], promise: Promise) -> dict[str, tuple[Chart, ...]]:
+    passed = {result.name for result in record.scenarios if result.verdict is Status.PASS}
     with collector_paused():
         drawn = {name: charts(members, promise) for name, members in seen.items()}
-    return {name: pictures for name, pictures in drawn.items() if pictures}
+    return {
+        name: tuple(map(with_expected_errors, pictures)) if name in passed else pictures
+        for name, pictures in drawn.items()
+        if pictures
+    }
 
 
-def _facts(record: Record) -> list[tuple[str, str]]:
-    host = record.host
-    memory = f"{host.memory_bytes / 2**30:.1f} GiB"
-    took = [f"{name.removesuffix('_s')} {number_text(round(s, 1))} s" for name, s in record.durations.items()]
-    facts = [
-        ("Environment", record.environment),
-        ("Started", record.started_at),
-        ("Run", record.run_id),
-        ("Seed", str(record.seed)),
-        ("Stacks", ", ".join(record.stacks)),
-        ("Runtime", f"{record.runtime}, {host.engine}" if host.engine else record.runtime),
-        ("Machine", f"{host.cpus} cores, {memory}" if host.memory_bytes else f"{host.cpus} cores"),
-        ("Kernel, Python", f"{host.kernel}, {host.python}"),
-        ("Took", ", ".join(took)),
-    ]
-    return [(name, value) for name, value in facts if value]
+def _first_screen(record: Record, seen: Mapping[str, list[Observation]]) -> dict[str, object]:
+    """The template's variables for the headline or the overview."""
+    if len(record.scenarios) <= _HEADLINES:
+        return {"headlines": record.scenarios, "tiles": ()}
+    servers = run_details.servers_by_stack(record)[0][1]
+    return {
+        "headlines": (),
+        "tiles": tiles(record, seen),
+        "servers_thumbnail": thumbnails.topology(servers) if servers else None,
+        "servers_running": sum(server.state in {"ready", "running"} for server in servers),
+    }
 
 
 def page_environment() -> Environment:
@@ -273,7 +218,9 @@ def page_environment() -> Environment:
         trim_blocks=True,
         finalize=_fit,
     )
-    environment.filters.update(anchor=_anchor, line=one_line, number=number_text, short=_short_digest, word=word)
+    environment.filters.update(
+        anchor=_anchor, line=one_line, key_number=key_number, number=number_text, short=_short_digest, word=word
+    )
     return environment
 
 

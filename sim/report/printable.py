@@ -5,17 +5,17 @@ from __future__ import annotations
 import re
 
 _ESCAPE_SEQUENCE = re.compile(r"\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])")
-_UNFIT = re.compile(
+_UNPRINTABLE = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f"  # control characters except tab and newline
-    "\u202a-\u202e\u2066-\u2069"  # direction overrides: they make a line look like another one
+    "\u202a-\u202e\u2066-\u2069"  # direction overrides: they reorder the text shown
     "\ud800-\udfff\ufffe\uffff]"  # invalid in UTF-8 or XML
 )
 _MARK = "\N{REPLACEMENT CHARACTER}"
 
 
 def printable(text: str) -> str:
-    """``text`` without colour codes, with every other unprintable character replaced by a visible mark."""
-    return _UNFIT.sub(_MARK, _ESCAPE_SEQUENCE.sub("", text.replace("\r\n", "\n")))
+    """``text`` without colour codes, with each remaining unprintable character replaced by a visible mark."""
+    return _UNPRINTABLE.sub(_MARK, _ESCAPE_SEQUENCE.sub("", text.replace("\r\n", "\n")))
 
 
 def one_line(text: str) -> str:
@@ -33,3 +33,11 @@ def tail(text: str, lines: int, columns: int) -> str:
     if left_out > 0:
         shown.insert(0, f"… {left_out} earlier lines are in the log file")
     return "\n".join(shown)
+
+
+def shortened(text: str, columns: int, ellipsis: str = "…") -> str:
+    """``text`` within ``columns`` characters, cut between two words. Empty if not even its first word fits."""
+    if len(text) <= columns:
+        return text
+    kept = text[: max(0, columns - len(ellipsis))].rpartition(" ")[0].rstrip()
+    return f"{kept} {ellipsis}" if kept else ""

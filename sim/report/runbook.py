@@ -18,6 +18,7 @@ from sim.history import Observation, Outcome, only
 from sim.leadership import leader_terms
 from sim.operations import FAULT, QUEUE, REQUESTED
 from sim.record import Record, ScenarioResult
+from sim.report.runbook_advice import advice
 from sim.topology.model import Topology
 from sim.verdict import Status
 
@@ -36,7 +37,6 @@ class Section:
 
 
 def runbook(record: Record, result: ScenarioResult, seen: Sequence[Observation], topology: Topology) -> list[Section]:
-    faults = _faults(seen)
     return [
         Section(
             "The drill",
@@ -51,7 +51,7 @@ def runbook(record: Record, result: ScenarioResult, seen: Sequence[Observation],
         Section("What happened", tuple(_events(seen))),
         Section("What users would have seen", tuple(_effect_on_users(result, seen))),
         Section("Recovery", tuple(_recovery(seen)) or ("No recovery was recorded.",)),
-        Section("What to do in production", *_advice(faults, topology)),
+        Section("What to do in production", *advice(seen, record.servers, topology.broker)),
         Section("Evidence", result.evidence or ("none",)),
     ]
 
@@ -98,10 +98,6 @@ def braced(target: str) -> str:
     return f"{head}{{{','.join(name.removeprefix(head) for name in names)}}}" if len(names) > 1 and head else target
 
 
-def _faults(seen: Sequence[Observation]) -> list[str]:
-    return list(dict.fromkeys(str(o.detail.get("name", "")) for o in only(seen, FAULT)))
-
-
 def _events(seen: Sequence[Observation]) -> Iterable[str]:
     """Faults, leader changes and outages in chronological order, in seconds since the first observation."""
     if not seen:
@@ -132,7 +128,7 @@ def _effect_on_users(result: ScenarioResult, seen: Sequence[Observation]) -> Ite
     numbers = result.numbers
     tried = Counter((o.op, o.outcome) for o in seen if o.op in REQUESTED)
     for op in dict.fromkeys(op for op, _ in tried):
-        ok, refused, unsure = (tried[op, outcome] for outcome in (Outcome.OK, Outcome.FAILED, Outcome.UNSURE))
+        ok, refused, unsure = (tried[op, outcome] for outcome in (Outcome.OK, Outcome.FAILED, Outcome.INDETERMINATE))
         yield (
             f"Of {ok + refused + unsure} {REQUESTED[op]}, {ok} were confirmed and {refused} refused; {unsure} had no "
             "known result, so the client must retry them."
@@ -167,40 +163,3 @@ def _recovery(seen: Sequence[Observation]) -> Iterable[str]:
     for o in only(seen, QUEUE):
         if o.detail.get("phase") == "after":
             yield f"The queue has online replicas on {', '.join(o.detail.get('online', ())) or 'no node'}."
-
-
-def _advice(faults: Sequence[str], topology: Topology) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Advice for the kinds of fault that were in force: what to check, what to do, what to avoid."""
-    namespace, broker = topology.broker.namespace, topology.broker.name
-    lines: list[str] = []
-    commands = [
-        f"kubectl -n {namespace} get pods -o wide",
-        f"kubectl -n {namespace} exec {broker}-server-0 -- rabbitmq-diagnostics cluster_status",
-        f"kubectl -n {namespace} exec {broker}-server-0 -- rabbitmq-queues check_if_node_is_quorum_critical",
-    ]
-    known = {
-        "kill": "A dead pod is started again by its controller: watch that it rejoins; do not delete its volume.",
-        "SIGTERM": "A stopped pod comes back by itself; before you stop one, check that it is not quorum critical.",
-        "pause": "A hanging node does more harm than a stopped one: if it does not respond, delete the pod.",
-        "partition": "Find the network fault first (policies, nodes, links). With quorum queues the majority continues;"
-        " do not restart it. Auto-heal restarts the losers when the partition ends (C9).",
-        "majorities": "As for a partition; without a majority nothing is confirmed until the network works again.",
-        "latency": "Slow links cause elections: raise the clients' timeouts, do not move data.",
-        "packet loss": "Look for the failing link; TCP hides loss as latency.",
-        "bandwidth": "Find what uses the bandwidth; publishers with confirms slow down by themselves.",
-        "zone loss": "Nothing moves while the zone is down: databases are pinned to it. Restore the zone, or its"
-        " databases from backup elsewhere.",
-        "drain": "A disruption budget blocks a drain that hangs (C18): add replicas, do not force it.",
-        "rolling": "Restart one node at a time, once the last one is ready and none is quorum critical.",
-        "disk full": "Publishers are blocked until there is disk space: enlarge the volume or consume stored messages.",
-        "CPU squeeze": "Check CPU throttling before you add nodes: raise the limit.",
-        "memory squeeze": "A pod killed for memory (137) restarts; find what used it before you raise the limit.",
-        "crash loop": "Read the log of the previous container: kubectl logs --previous. Rolling back is quicker.",
-        "restart": "Nothing to do once it is ready again.",
-    }
-    for name in faults:
-        lines += [text for word, text in known.items() if name.lower().startswith(word.lower())]
-    lines.append(
-        "Publishers must keep unconfirmed messages and send them again; consumers must drop duplicates by message id."
-    )
-    return tuple(dict.fromkeys(lines)), tuple(commands)

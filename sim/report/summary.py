@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
@@ -119,11 +120,14 @@ def in_memory(record: Record) -> bool:
 
 
 def rerun_command(record: Record, result: ScenarioResult) -> str:
-    """The command that runs one scenario again with the same random choices, and keeps the stack if it fails."""
-    parts = ["sim run", result.name]
-    if record.environment != _USUAL_ENVIRONMENT:
+    """The command that repeats one scenario with the run's options and seed; a new stack is kept if it fails."""
+    parts = ["sim run", result.name, *map(shlex.quote, record.options)]
+    starts_a_stack = not {"--reuse", "--compose"} & set(record.options)
+    if starts_a_stack and record.environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {record.environment}")
-    parts += [f"--seed {record.seed}", "--runtime fake" if in_memory(record) else "--keep on-failure"]
+    parts.append(f"--seed {record.seed}")
+    if starts_a_stack:
+        parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")
     return " ".join(parts)
 
 

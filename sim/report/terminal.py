@@ -13,11 +13,14 @@ from rich.console import Console
 from rich.text import Text
 
 from sim.record import Record, ScenarioResult
-from sim.report.printable import one_line
+from sim.report.key_number import key_number
+from sim.report.printable import one_line, shortened
 from sim.report.summary import (
+    FIDELITY_MARKS,
     by_group,
     count,
     fidelity_word,
+    in_memory,
     known_contradictions,
     left_out,
     not_passed,
@@ -26,14 +29,17 @@ from sim.report.summary import (
     sentence,
     word,
 )
-from sim.verdict import Status
+from sim.verdict import Fidelity, Status
 
 _SYMBOLS = {"pass": "✓", "fail": "✗", "unknown": "?", "beyond": "≈", "known": "≠"}
 _ASCII_SYMBOLS = {"pass": "+", "fail": "x", "unknown": "?", "beyond": "~", "known": "#"}
+_ASCII_FIDELITY_MARKS = {Fidelity.DOCUMENTED: "=", Fidelity.SAME_SOFTWARE: "~", Fidelity.STAND_IN: "o"}
 _STYLES = {"pass": "green", "fail": "bold red", "unknown": "yellow", "beyond": "cyan", "known": "magenta"}
 _STATUS_STYLES = {Status.PASS: "bold green", Status.FAIL: "bold red", Status.UNKNOWN: "bold yellow"}
 _MAX_NAME_COLUMNS = 46
-_FEWEST_REASON_COLUMNS = 32
+_FEWEST_REASON_COLUMNS = 16
+_FEW = 3
+"""Of at most this many scenarios, the reason for a pass is printed in full."""
 _EVIDENCE_LINES = 6
 
 
@@ -43,7 +49,10 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
     name_columns = min(max(names, default=0), _MAX_NAME_COLUMNS)
     for members in by_group(record.scenarios).values():
         for result in members:
-            _line(console, _row(console, record, result, name_columns))
+            _print_row(console, record, result, name_columns)
+    marks = {_mark(console, record, r.fidelity): fidelity_word(record, r.fidelity) for r in record.scenarios}
+    if marks:
+        _line(console, Text(f"Servers: {', '.join(f'{mark} {name}' for mark, name in marks.items())}", style="dim"))
     for title, apart in (
         ("Not provable on these images", not_provable(record)),
         ("Known contradictions in the document", known_contradictions(record)),
@@ -79,17 +88,30 @@ def _verdict(console: Console, record: Record, report: Path | None) -> None:
         console.print(Text(f"Report: {_fit(console, str(report))}"), soft_wrap=True)
 
 
-def _row(console: Console, record: Record, result: ScenarioResult, name_columns: int) -> Text:
-    kind = word(result)
+def _print_row(console: Console, record: Record, result: ScenarioResult, name_columns: int) -> None:
+    """Verdict, fidelity, name, key number, and as many whole words of the reason as fit."""
+    kind, number, reason = word(result), _fit(console, key_number(result)), _fit(console, one_line(result.reason))
     row = Text()
     row.append(f"{_symbol(console, kind)} {result.verdict:<7}", style=_STYLES[kind])
+    row.append(f" {_mark(console, record, result.fidelity)}", style="dim")
     row.append(f" {_fit(console, result.name):<{name_columns}}")
-    row.append(f" {fidelity_word(record, result.fidelity):<13}", style="dim")
-    if console.width - row.cell_len >= _FEWEST_REASON_COLUMNS:
-        row.append(f" {_fit(console, one_line(result.reason))}", style="dim")
-    else:
-        row.rstrip()
-    return row
+    if number:
+        row.append(f" {number}", style="bold")
+    in_full = len(record.scenarios) <= _FEW and result.verdict is Status.PASS
+    room = console.width - row.cell_len - 2
+    if not in_full and room >= _FEWEST_REASON_COLUMNS:
+        ellipsis = "..." if console.options.ascii_only else "…"
+        row.append(f"{'  ' if number else ' '}{shortened(reason, room, ellipsis)}", style="dim")
+    row.rstrip()
+    _wrapped(console, row, indent=0)
+    if in_full:
+        _wrapped(console, Text(reason), indent=2)
+
+
+def _mark(console: Console, record: Record, fidelity: Fidelity) -> str:
+    if in_memory(record):
+        return "-"
+    return (_ASCII_FIDELITY_MARKS if console.options.ascii_only else FIDELITY_MARKS)[fidelity]
 
 
 def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -> None:

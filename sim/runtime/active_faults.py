@@ -12,9 +12,10 @@ from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import RigError, SimError
 from sim.runtime import state
-from sim.scenario import Control
-from sim.undo import ActiveFault, apply_all
+from sim.undo import ActiveFault, UndoControl, apply_all
 
+DEV = "dev"
+"""The fault that stands for a service which ``sim dev`` has replaced."""
 _FAULTS = TypeAdapter(tuple[ActiveFault, ...])
 _FILE = "faults.json"
 # Timed faults begin and end on several threads of one process. Between processes, the stack's lock protects the file.
@@ -30,7 +31,7 @@ def load(stack_id: str, root: Path | None = None) -> tuple[ActiveFault, ...]:
         return ()
     except (ValidationError, json.JSONDecodeError, OSError) as error:
         raise RigError(
-            f"The faults in force on stack {stack_id} cannot be read.",
+            f"The active faults of stack {stack_id} cannot be read.",
             evidence=str(error)[:300],
             next_step=f"sim down --stack {stack_id}, then sim up",
         ) from error
@@ -63,7 +64,7 @@ def _write(stack_id: str, faults: Sequence[ActiveFault]) -> None:
 
 def heal(
     stack_id: str,
-    control: Control,
+    control: UndoControl,
     which: Callable[[ActiveFault], bool],
     wait_ready: Callable[[str], object] = lambda _: None,
 ) -> tuple[ActiveFault, ...]:

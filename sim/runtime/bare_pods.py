@@ -44,7 +44,7 @@ class BarePodBuilder:
     cluster_domain: str
 
     @property
-    def marks(self) -> dict[str, str]:
+    def stack_labels(self) -> dict[str, str]:
         return {labels.STACK: self.stack_id, labels.STATE: str(state_root())}
 
     @contextmanager
@@ -76,7 +76,7 @@ class BarePodBuilder:
             container = api.create_container(
                 self.pause_image,
                 name=labels.pause_name(self.stack_id, key),
-                labels={**self.marks, labels.ROLE: labels.ROLE_BARE},
+                labels={**self.stack_labels, labels.ROLE: labels.ROLE_BARE},
                 networking_config=api.create_networking_config({network: endpoint}),
                 host_config=options,
             )["Id"]
@@ -131,7 +131,7 @@ class BarePodBuilder:
                     name,
                     driver="bridge",
                     ipam=docker.types.IPAMConfig(pool_configs=[pool]),
-                    labels=self.marks,
+                    labels=self.stack_labels,
                     options={"com.docker.network.bridge.enable_ip_masquerade": "false"},
                 )
             except APIError as error:

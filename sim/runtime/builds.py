@@ -1,4 +1,4 @@
-"""Runs the same stack with other images of its services: same pods, another plan for some of them."""
+"""Switches a running stack to other images of its services, for comparisons of two builds."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ READY_S = 60.0
 def with_plan(stack: LiveStack, plan: Plan) -> LiveStack:
     """The same stack with another plan for the same pods; starts nothing. Raises RigError when the pods differ."""
     if [(s.name, s.address) for s in plan.servers] != [(s.name, s.address) for s in stack.plan.servers]:
-        raise RigError("The two builds make two different stacks: their pods are not the same.")
-    memory = replace(stack.memory, plan=plan)
-    return LiveStack(memory, PodEngine(stack.engine.client, plan, pod_settings(memory)), stack.clock)
+        raise RigError("The two builds need different stacks: their pods differ.")
+    saved = replace(stack.saved, plan=plan)
+    return LiveStack(saved, PodEngine(stack.engine.client, plan, pod_settings(saved)), stack.clock)
 
 
 def renew(stack: LiveStack, deployments: Collection[str]) -> None:

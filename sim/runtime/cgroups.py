@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from sim.scenario import Usage
+from sim.control import Usage
 from sim.services.alert_sink.memory import counters, groups, read_working_set_bytes
 
 ROOT = Path("/sys/fs/cgroup")

@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
-from sim.errors import BadInput, RigError
+from sim.errors import BadInput
 from sim.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, labelled_image
 from sim.plan.model import PLACEHOLDER, Plan
 from sim.plan.pods import secret_names_of
 from sim.resolved_image import ResolvedImage
+from sim.runtime.engine import no_answer
 from sim.runtime.env_file import env_values, read_env_text
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ class ComposeProject:
         unknown = sorted(self.containers.keys() - {server.name for server in plan.servers})
         if unknown:
             raise BadInput(
-                f"The Compose project {self.name} runs what this topology has not: {', '.join(unknown[:5])}.",
+                f"The Compose project {self.name} has servers outside this topology: {', '.join(unknown[:5])}.",
                 next_step="--topology FILE, the one it was rendered from",
             )
         servers = tuple(
@@ -95,12 +96,12 @@ def find_project(client: docker.DockerClient, given: str) -> ComposeProject:
         inspected = {c["Labels"][_SERVICE]: client.api.inspect_container(c["Id"]) for c in chosen}
         networks = [client.api.inspect_network(name) for name in _networks(inspected.values())]
     except (DockerException, RequestException) as error:
-        raise RigError("The engine does not answer.", evidence=str(error)[:300], next_step="sim doctor") from error
+        raise no_answer(error) from error
     labels = chosen[0]["Labels"]
     servers = {name: c for name, c in inspected.items() if IMAGE_LABEL in c["Config"]["Labels"]}
     if not servers:
         raise BadInput(
-            f"The Compose project {labels[_PROJECT]} says nothing of its images.",
+            f"The Compose project {labels[_PROJECT]} has no image labels.",
             next_step=f"sim render compose {labels[_FOLDER]}, and docker compose up --wait again",
         )
     subnets = [pool["Subnet"] for network in networks for pool in (network["IPAM"] or {}).get("Config") or ()]

@@ -11,16 +11,17 @@ from docker.errors import DockerException, NotFound
 from docker.models.containers import Container
 from requests.exceptions import RequestException
 
+from sim.control import HostLoad, Usage
 from sim.errors import RigError, Unreachable
 from sim.plan.model import Plan
 from sim.record import Host, ServerRow, StartupSpan
 from sim.runtime.compose_project import ComposeProject
 from sim.runtime.container_limits import usage
-from sim.runtime.container_view import ContainerView, said
+from sim.runtime.container_view import ContainerView
+from sim.runtime.engine import engine_message
 from sim.runtime.host import describe
 from sim.runtime.host import load as host_load
 from sim.runtime.rows import server_row
-from sim.scenario import HostLoad, Usage
 from sim.servers.clients import LiveServers
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import ready_probe
@@ -44,7 +45,7 @@ class ComposeControl(ContainerView):
             raise Unreachable(f"{server} has no container.", next_step="docker compose ps --all") from None
         except (DockerException, RequestException) as error:
             raise RigError(
-                f"The engine did not answer for {server}.", evidence=said(error), next_step="sim doctor"
+                f"The engine did not answer for {server}.", evidence=engine_message(error), next_step="sim doctor"
             ) from error
 
     def endpoints(self, server: str) -> Mapping[int, Endpoint]:
@@ -86,6 +87,7 @@ class ComposeControl(ContainerView):
 
     kill = start = stop = pause = unpause = limit = replace = retag_image = spare_database = _untouched
     reserve_pods = release_pods = add = renew = remove = ready = run_one_off = record_fault = clear_fault = _untouched
+    restore_access = _untouched
     network = bare_network = in_network = _unenforced
 
 

@@ -11,17 +11,16 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
+from sim.control import Control, Limits
 from sim.errors import SimError
 from sim.plan.model import Plan, ServerSpec
 from sim.record import Host
 from sim.reset_report import LIMITS, POLICIES, SETTINGS, Restored
 from sim.runtime.stack_network import StackNetworking
-from sim.scenario import Control, Limits
 from sim.servers.clients import LiveServers
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, components
 from sim.servers.settings import ServerSettings, Settings, changed
 
-BROKER = "the broker"
 _MIB = 2**20
 _CORES_TOLERANCE = 1e-6
 
@@ -43,7 +42,7 @@ class Configured(Protocol):
         ...
 
 
-def put_right(one: Configured) -> Restored:
+def reconcile(one: Configured) -> Restored:
     """Compare, restore the differences, and compare again."""
     found = tuple(one.differences())
     if not found:
@@ -149,10 +148,8 @@ class ConfiguredServer:
 
 
 def settings_of(servers: LiveServers, plan: Plan) -> Mapping[str, ServerSettings]:
-    """Component name → its settings. The RabbitMQ nodes share one entry."""
-    kinds = [kind for kind, row in KINDS.items() if row.settings and kind != "rabbitmq"]
-    named = {server.name: server.name for kind in kinds for server in plan.of_kind(kind)}
-    if nodes := plan.of_kind("rabbitmq"):
-        named[BROKER] = nodes[0].name
+    """Component name → its settings. The nodes of a cluster share one entry, after those of single servers."""
+    kinds = sorted((kind for kind, row in KINDS.items() if row.settings), key=lambda kind: KINDS[kind].cluster_name)
+    named = {name: server.name for kind in kinds for name, server in components(plan, kind).items()}
     found = {name: servers.settings(server) for name, server in named.items()}
     return {name: settings for name, settings in found.items() if settings is not None}

@@ -9,9 +9,10 @@ import docker
 from docker.errors import APIError, DockerException
 from requests.exceptions import RequestException
 
+from sim.control import Usage
 from sim.errors import RigError
 from sim.runtime import labels
-from sim.scenario import Usage
+from sim.runtime.engine import engine_message
 from sim.services.alert_sink.memory import working_set_bytes
 
 _NANO = 1_000_000_000
@@ -38,7 +39,7 @@ def change_limits(
         answer = client.api._post_json(client.api._url("/containers/{0}/update", container), data=wanted)  # noqa: SLF001
         client.api._raise_for_status(answer)  # noqa: SLF001 - as above
     except (DockerException, RequestException) as error:
-        raise RigError(f"The limits of {server} could not be changed.", evidence=_said(error)) from error
+        raise RigError(f"The limits of {server} could not be changed.", evidence=engine_message(error)) from error
 
 
 def usage(client: docker.DockerClient, container: str, server: str) -> Usage:
@@ -54,7 +55,7 @@ def usage(client: docker.DockerClient, container: str, server: str) -> Usage:
             cpu_s=int(cpu["cpu_usage"]["total_usage"]) / _NANO,
         )
     except (DockerException, RequestException, KeyError, ValueError) as error:
-        raise RigError(f"The engine did not measure {server}.", evidence=_said(error)) from error
+        raise RigError(f"The engine returned no statistics for {server}.", evidence=engine_message(error)) from error
 
 
 def make_variant(client: docker.DockerClient, stack_id: str, server: str, reference: str) -> str:
@@ -64,7 +65,7 @@ def make_variant(client: docker.DockerClient, stack_id: str, server: str, refere
     try:
         client.images.build(fileobj=io.BytesIO(recipe.encode()), tag=tag, rm=True, forcerm=True)
     except (DockerException, RequestException, TypeError) as error:
-        raise RigError(f"No second image for {server} could be made.", evidence=_said(error)) from error
+        raise RigError(f"No second image for {server} could be made.", evidence=engine_message(error)) from error
     return tag
 
 
@@ -85,7 +86,3 @@ def remove_variants(client: docker.DockerClient, stack_id: str) -> int:
                 else:
                     gone += 1
     return gone
-
-
-def _said(error: BaseException) -> str:
-    return str(getattr(error, "explanation", None) or error)[:300]

@@ -11,12 +11,13 @@ from pathlib import Path
 from docker.errors import DockerException
 from docker.models.containers import Container
 
+from sim.control import ServerState
 from sim.errors import RigError, Unreachable
 from sim.released_names import CONTROL, also_called
 from sim.runtime import log_lines
+from sim.runtime.engine import engine_message
 from sim.runtime.exec_stream import stream_command
 from sim.runtime.network_namespaces import is_process_of
-from sim.scenario import ServerState
 
 _NANO = 1_000_000_000
 
@@ -54,7 +55,7 @@ class ContainerView(ABC):
         try:
             result = self._container(server).exec_run(list(argv), environment=dict(environment or {}))
         except (DockerException, OSError) as error:
-            raise Unreachable(f"{server} runs no command now.", evidence=said(error)) from error
+            raise Unreachable(f"{server} cannot run a command now.", evidence=engine_message(error)) from error
         return int(result.exit_code), result.output.decode(errors="replace")
 
     def stream(
@@ -65,7 +66,7 @@ class ContainerView(ABC):
         return stream_command(container.client, str(container.name), argv, environment, stdin)
 
     def files(self, server: str) -> Path | None:
-        """Where this process sees the files of the server's container: root does, on the engine's own machine."""
+        """The container's root file system as a local path; only for root on the engine's own machine."""
         container = self._container(server)
         pid = int(container.attrs["State"]["Pid"])
         return Path(f"/proc/{pid}/root") if os.geteuid() == 0 and is_process_of(str(container.id), pid) else None
@@ -76,7 +77,7 @@ class ContainerView(ABC):
         return tuple(sorted(entry.partition("=")[0] for entry in given))
 
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
-        """Of the named values, those that anybody sees who may inspect the container."""
+        """The names of those values that appear in the container's environment or command line."""
         given = self._container(server).attrs["Config"]
         texts = [*(given["Env"] or ()), *(given["Entrypoint"] or ()), *(given["Cmd"] or ())]
         return tuple(sorted(name for name, value in values.items() if any(value in text for text in texts)))
@@ -84,7 +85,7 @@ class ContainerView(ABC):
     def resolve(self, server: str, name: str) -> tuple[str, ...]:
         code, output = self.execute(server, ("getent", "ahostsv4", name))
         if code not in {0, 2}:
-            raise RigError(f"{server} cannot look names up.", evidence=output[-300:])
+            raise RigError(f"{server} cannot resolve names.", evidence=output[-300:])
         return tuple(sorted({line.split()[0] for line in output.splitlines() if line.strip()}))
 
     def logs(self, server: str, tail: int | str = "all") -> str:
@@ -124,9 +125,3 @@ class ContainerView(ABC):
         began_s = time.time() - time.monotonic()
         raw: bytes = self._container(server).logs(timestamps=True, since=began_s + since_s)
         return log_lines.parse_log(raw.decode(errors="replace"), began_s)
-
-
-def said(error: BaseException) -> str:
-    """The engine's error message."""
-    explanation = getattr(error, "explanation", None)
-    return str(explanation or error)[:500]

@@ -177,3 +177,13 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     else:
         step = "sim doctor --provision (Debian or Ubuntu, as root), or install Docker or Podman and start it"
     return RigError("No container engine answers.", evidence=evidence, next_step=step)
+
+
+def engine_message(error: BaseException) -> str:
+    """The engine's error message."""
+    return str(getattr(error, "explanation", None) or error)[:500]
+
+
+def no_answer(error: BaseException) -> RigError:
+    """The error for an engine that was found, and then failed to answer a call."""
+    return RigError("The engine does not answer.", evidence=engine_message(error), next_step="sim doctor")

@@ -36,10 +36,10 @@ def stream_command(
         stream = client.api.exec_start(command, socket=True)
     except (DockerException, OSError) as error:
         raise Unreachable(
-            f"{container} runs no command now.", evidence=str(error)[:300], next_step="sim status"
+            f"{container} cannot run a command now.", evidence=str(error)[:300], next_step="sim status"
         ) from error
     connection: socket.socket = getattr(stream, "_sock", stream)
-    connection.settimeout(None)  # a long statement accepts no input for as long as it takes
+    connection.settimeout(None)  # a long SQL statement reads no input until it has finished
     failures: list[BaseException] = []
     feeder = Thread(target=_feed, args=(connection, stdin, failures), name=f"input of {argv[0]}", daemon=True)
     feeder.start()
@@ -51,7 +51,7 @@ def stream_command(
             else:
                 yield chunk
     finally:
-        _hang_up(connection)
+        _shut_down(connection)
         feeder.join()
         stream.close()
     if failures:
@@ -73,10 +73,10 @@ def _feed(connection: socket.socket, stdin: Iterable[bytes], failures: list[Base
         return
     except BaseException as error:  # noqa: BLE001 - raised again in the thread that reads the output
         failures.append(error)
-        _hang_up(connection)
+        _shut_down(connection)
 
 
-def _hang_up(connection: socket.socket) -> None:
+def _shut_down(connection: socket.socket) -> None:
     with suppress(OSError):
         connection.shutdown(socket.SHUT_RDWR)
 
@@ -85,4 +85,4 @@ def _exit_code(client: docker.DockerClient, command: str) -> Any:
     try:
         return client.api.exec_inspect(command)["ExitCode"]
     except (DockerException, OSError) as error:
-        raise RigError("The engine did not say how a command ended.", evidence=str(error)[:300]) from error
+        raise RigError("The engine returned no exit code for a command.", evidence=str(error)[:300]) from error

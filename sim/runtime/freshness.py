@@ -7,37 +7,16 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import RigError
 from sim.runtime import state
-from sim.servers.mysql.contents import Tables
-from sim.servers.object_store.contents import Objects
-from sim.servers.rabbitmq.contents import Definitions
-from sim.servers.settings import Settings
+from sim.servers.data_parts import RecordedContents
 
 _FILE = "fresh.json"
 _BEGUN = "reset-begun"
-
-
-@dataclass(frozen=True, slots=True)
-class RecordedContents:
-    """The recorded contents.
-
-    ``databases``: server → tables of its one schema. ``broker`` and ``objects`` are None where the stack has no such
-    server. ``settings`` are per server; None in a file written by an earlier version of sim.
-    """
-
-    databases: Mapping[str, Tables]
-    broker: Definitions | None
-    objects: Objects | None
-    settings: Mapping[str, Settings] | None = None
-
-
 _FRESH = TypeAdapter(RecordedContents)
 
 
@@ -58,13 +37,15 @@ def load(stack_id: str) -> RecordedContents:
         return _FRESH.validate_json((state.folder(stack_id) / _FILE).read_bytes())
     except FileNotFoundError:
         raise RigError(
-            f"Nobody wrote down what stack {stack_id} held when it came up.",
-            evidence="it was raised by an earlier sim, or did not come up whole",
+            f"The initial contents of stack {stack_id} were not recorded.",
+            evidence="it was started by an earlier sim, or its startup did not finish",
             next_step=again,
         ) from None
     except (ValidationError, json.JSONDecodeError, OSError) as error:
         raise RigError(
-            f"What stack {stack_id} held when it came up cannot be read.", evidence=str(error)[:300], next_step=again
+            f"The recorded initial contents of stack {stack_id} cannot be read.",
+            evidence=str(error)[:300],
+            next_step=again,
         ) from error
 
 

@@ -7,9 +7,9 @@ import platform
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from sim.errors import RigError
+from sim.control import HostLoad
 from sim.record import Host
-from sim.scenario import HostLoad
+from sim.runtime.engine import no_answer
 
 if TYPE_CHECKING:
     import docker
@@ -63,4 +63,4 @@ def _info(client: docker.DockerClient) -> dict[str, Any]:
     try:
         return dict(client.info())
     except (DockerException, OSError) as error:
-        raise RigError("The engine does not answer.", evidence=str(error)[:300], next_step="sim doctor") from error
+        raise no_answer(error) from error

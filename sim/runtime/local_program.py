@@ -1,4 +1,4 @@
-"""Runs a developer's command on this machine, and runs it again when its source changes."""
+"""Runs a developer's command on this machine, and restarts it when its source changes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Self
 
+from sim.clock import SystemClock
 from sim.errors import BadInput
+from sim.waiting import poll
 
 _POLL_S = 0.3
 _GRACE_S = 10.0
@@ -21,12 +23,16 @@ _NOT_SOURCE = frozenset({"__pycache__", "node_modules", "vendor", "venv"})
 
 
 class LocalProgram:
-    """``command`` is a shell's; ``port`` is where it listens. A ``with`` block ends the program and its children."""
+    """``command`` is a shell command; ``port`` is where it listens.
+
+    A ``with`` block ends the program and its children.
+    """
 
     def __init__(self, command: str, environment: Mapping[str, str], port: int) -> None:
         self._command, self._port = command, port
         self._environment = {**os.environ, **environment}
         self._process: subprocess.Popen[bytes] | None = None
+        self._noted: frozenset[tuple[str, int]] | None = None
 
     def __enter__(self) -> Self:
         self.start()
@@ -45,12 +51,13 @@ class LocalProgram:
         """SIGTERM for the whole group, SIGKILL after 10 s. The shell may end before the server that it started."""
         if self._process is None:
             return
-        ends_s = time.monotonic() + _GRACE_S
         self._signal(signal.SIGTERM)
-        while (self.exit_code is None or self._listens()) and time.monotonic() < ends_s:
-            time.sleep(_POLL_S / 3)
+        poll(self._has_stopped, SystemClock(), deadline_s=_GRACE_S, poll_s=_POLL_S / 3)
         self._signal(signal.SIGKILL)
         self._process.wait()
+
+    def _has_stopped(self) -> bool:
+        return self.exit_code is not None and not self._listens()
 
     def _signal(self, number: signal.Signals) -> None:
         if self._process is not None:
@@ -64,28 +71,34 @@ class LocalProgram:
 
     def wait_listening(self) -> None:
         """Raises BadInput when the command ends, or does not listen in time."""
-        ends_s = time.monotonic() + _LISTENS_WITHIN_S
-        while not self._listens():
-            if self.exit_code is not None:
-                raise BadInput(f"The command ended with code {self.exit_code}, before it listened on {self._port}.")
-            if time.monotonic() > ends_s:
-                raise BadInput(
-                    f"The command does not listen on 127.0.0.1:{self._port} after {_LISTENS_WITHIN_S:g} s.",
-                    next_step="let it listen on $HTTP_PORT, or name its port: --port N",
-                )
-            time.sleep(_POLL_S)
+        if not poll(self._has_started, SystemClock(), deadline_s=_LISTENS_WITHIN_S, poll_s=_POLL_S):
+            raise BadInput(
+                f"The command does not listen on 127.0.0.1:{self._port} after {_LISTENS_WITHIN_S:g} s.",
+                next_step="let it listen on $HTTP_PORT, or name its port: --port N",
+            )
+
+    def _has_started(self) -> bool:
+        listens = self._listens()
+        if not listens and self.exit_code is not None:
+            raise BadInput(f"The command ended with code {self.exit_code}, before it listened on {self._port}.")
+        return listens
 
     def _listens(self) -> bool:
         with suppress(OSError), socket.create_connection(("127.0.0.1", self._port), timeout=1):
             return True
         return False
 
+    def note_source(self, source: Path | None) -> None:
+        """Let :meth:`supervise` count changes from now on, although it is called later."""
+        self._noted = _changes(source)
+
     def supervise(self, source: Path | None, say: Callable[[str], None]) -> int:
         """Start the program again whenever a file below ``source`` changes; returns its exit code.
 
-        With a ``source`` a program that has ended waits for the next change, so that a typing error ends nothing.
+        With a ``source`` a program that has ended waits for the next change, so that a syntax error does not end the
+        session.
         """
-        before, told = _changes(source), False
+        before, told = _changes(source) if self._noted is None else self._noted, False
         while True:
             time.sleep(_POLL_S)
             now = _changes(source)

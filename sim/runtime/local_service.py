@@ -1,4 +1,4 @@
-"""Lets a program on this machine answer in a service's place, under its name on the pod network."""
+"""Replaces a service with a program on this machine, which answers under the service's name on the pod network."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from requests.exceptions import RequestException
 from sim.errors import RigError
 from sim.plan.model import ServerSpec
 from sim.runtime import active_faults, labels, pod_relay, state
-from sim.runtime.container_view import said
+from sim.runtime.engine import engine_message
 from sim.runtime.pod_containers import PodContainers
 from sim.runtime.stack import LiveStack, pod_settings
 from sim.servers.endpoint import Endpoint
 from sim.undo import ActiveFault, UndoStep
 
 _WAITING = 16
-"""Connections that wait in the pod for clients. Each one in use is replaced at once."""
+"""How many idle tunnel connections wait in the pod for clients. Each one that gets a client is replaced at once."""
 _CONNECT_FOR_S = 10.0
 _RETRY_S = 0.1
 _CHUNK_BYTES = 1 << 16
@@ -33,13 +33,13 @@ _CHUNK_BYTES = 1 << 16
 def in_place_of(stack: LiveStack, server: ServerSpec, port: int) -> Iterator[None]:
     """In the block, clients of ``server`` reach ``port`` of this machine; afterwards its container runs again.
 
-    The undo steps are on record: ``sim fault heal`` brings the container back should this process be killed.
+    The undo steps are stored: ``sim fault heal`` restores the container if this process is killed.
     """
     token, inside = secrets.token_hex(16), str(server.port("http").number)
     program = ("python3", "-c", Path(pod_relay.__file__).read_text())
     undo = (UndoStep("network", server.name, (*program, "end", inside, token)), UndoStep("start", server.name))
     now = datetime.now(UTC).isoformat(timespec="microseconds")
-    record = ActiveFault("dev", (server.name,), undo, now, by_hand=True)
+    record = ActiveFault(active_faults.DEV, (server.name,), undo, now, by_hand=True)
     with state.ownership(stack.id):
         stack.engine.record_fault(record)
     try:
@@ -53,23 +53,25 @@ def in_place_of(stack: LiveStack, server: ServerSpec, port: int) -> Iterator[Non
 
 
 def _start_relay(stack: LiveStack, server: ServerSpec, command: tuple[str, ...]) -> None:
-    """In a container of the tools image that shares the pod's network, and is removed when the relay ends."""
+    """Start the relay in a container of the tools image that shares the pod's network; removed when the relay ends."""
     api, image = stack.engine.client.api, stack.plan.tools_image
     if image is None:
         raise RigError("This stack has no tools image: an earlier sim started it.", next_step="sim down, then sim up")
     options = api.create_host_config(
         network_mode=f"container:{labels.pause_name(stack.id, server.name)}", cap_drop=["ALL"], auto_remove=True
     )
-    marks = PodContainers(stack.engine.client, pod_settings(stack.memory)).marks(server)
+    stack_labels = PodContainers(stack.engine.client, pod_settings(stack.saved)).stack_labels(server)
     try:
-        api.start(api.create_container(image.reference, list(command), host_config=options, labels=marks)["Id"])
+        api.start(api.create_container(image.reference, list(command), host_config=options, labels=stack_labels)["Id"])
     except (DockerException, RequestException) as error:
-        raise RigError(f"Nothing could take the place of {server.name}.", evidence=said(error)) from error
+        raise RigError(
+            f"The relay that replaces {server.name} could not be started.", evidence=engine_message(error)
+        ) from error
 
 
 @contextmanager
 def _running(tunnels: _Tunnels) -> Iterator[None]:
-    """Serve clients in a thread, beside the program's own work."""
+    """Serve clients in a background thread."""
     loop = asyncio.new_event_loop()
     task = loop.create_task(tunnels.keep_open())
 

@@ -22,6 +22,7 @@ from requests.exceptions import RequestException
 
 from sim.errors import RigError
 from sim.runtime import labels
+from sim.runtime.engine import no_answer
 from sim.runtime.prober import ChildProcessConnection, ContainerConnection, Prober, start
 from sim.runtime.state import state_root
 
@@ -81,7 +82,7 @@ class NetworkNamespaces:
             except NotFound as error:
                 raise RigError(f"{server} has no pod.", evidence=str(error)[:200], next_step="sim status") from error
             except (DockerException, RequestException) as error:
-                raise _silent(error) from error
+                raise no_answer(error) from error
             pid = int(inspected["State"]["Pid"])
             if not pid:
                 raise RigError(
@@ -136,8 +137,8 @@ class NetworkNamespaces:
         if not self._tools_image:
             raise RigError(
                 "The pods' networks cannot be entered from here.",
-                evidence="the stack was raised without the tools image",
-                next_step="run as root on the engine's host, or raise the stack again: sim down, then sim up",
+                evidence="the stack was started without the tools image",
+                next_step="run as root on the engine's host, or start the stack again: sim down, then sim up",
             )
         return self._tools_image
 
@@ -150,10 +151,10 @@ class NetworkNamespaces:
         options = api.create_host_config(
             network_mode=f"container:{pause}", cap_drop=["ALL"], cap_add=["NET_ADMIN", "NET_RAW"]
         )
-        marks = {**self._marks(), labels.SERVER: server}
+        stack_labels = {**self._marks(), labels.SERVER: server}
         try:
             made = api.create_container(
-                self._tools(), [*_WITH_INPUT, *argv], user="root", host_config=options, labels=marks
+                self._tools(), [*_WITH_INPUT, *argv], user="root", host_config=options, labels=stack_labels
             )["Id"]
             try:
                 api.put_archive(made, "/", _archived(stdin))
@@ -178,7 +179,3 @@ def _archived(text: str) -> bytes:
         info.size = len(data)
         tar.addfile(info, io.BytesIO(data))
     return held.getvalue()
-
-
-def _silent(error: Exception) -> RigError:
-    return RigError("The engine does not answer.", evidence=str(error)[:300], next_step="sim doctor")

@@ -12,8 +12,8 @@ from docker.errors import APIError, DockerException
 from docker.models.containers import Container
 from requests.exceptions import RequestException
 
+from sim.control import Limits, OneOffResult, ServerState
 from sim.errors import RigError
-from sim.scenario import Limits, OneOffResult, ServerState
 
 _POLL_S = 0.25
 _NANO = 1_000_000_000
@@ -46,7 +46,7 @@ def run_one_off(
             security_opt=["no-new-privileges"],
             **options,
         )
-        return _watched(container, ready, within_s)
+        return _run_until_ready(container, ready, within_s)
     except (DockerException, RequestException) as error:
         raise RigError(f"{image} could not be run by itself.", evidence=str(error)[:500]) from error
     finally:
@@ -55,7 +55,7 @@ def run_one_off(
                 container.remove(force=True, v=True)
 
 
-def _watched(container: Container, ready: Sequence[str], within_s: float) -> OneOffResult:
+def _run_until_ready(container: Container, ready: Sequence[str], within_s: float) -> OneOffResult:
     began_s = time.monotonic()
     while time.monotonic() < began_s + within_s:
         container.reload()

@@ -14,15 +14,15 @@ import docker
 from testcontainers.core.config import testcontainers_config
 from testcontainers.core.container import DockerContainer
 
-from sim.plan.model import PLACEHOLDER, SHARED_VOLUME, Plan, ServerSpec
+from sim.plan.model import LOOPBACK, PLACEHOLDER, SHARED_VOLUME, Plan, ServerSpec
 from sim.runtime import cgroups, labels
 from sim.runtime.state import state_root
 from sim.services.alert_sink import restarts
 
-LOOPBACK = "127.0.0.1"
 ENGINE_LOGS = PurePosixPath("/host/containers")
 """Where a server that collects logs finds the engine's files."""
-# A broker that dumps its state fills a file in minutes; the previous file still has the lines of the running scenario.
+# RabbitMQ's crash reports can fill a log file in minutes; the previous file still has the lines of the running
+# scenario.
 _LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
 _TMP_OPTIONS = "rw,noexec,nosuid,nodev,size=16m"
 _NANO = 1_000_000_000
@@ -63,7 +63,7 @@ class PodContainers:
         container.ports = bindings
         domain = plan.cluster_domain
         return container.with_kwargs(
-            labels=self.marks(server, labels.ROLE_PAUSE),
+            labels=self.stack_labels(server, labels.ROLE_PAUSE),
             network=network,
             networking_config={network: endpoint},
             hostname=server.hostname,
@@ -90,7 +90,7 @@ class PodContainers:
         for file in server.files:
             container.with_copy_into_container(self._filled(file.content).encode(), file.path, file.mode)
         options: dict[str, Any] = {
-            "labels": self.marks(server, labels.ROLE_SERVER),
+            "labels": self.stack_labels(server, labels.ROLE_SERVER),
             "network": None,
             "network_mode": f"container:{labels.pause_name(self._settings.stack_id, server.pod)}",
             "security_opt": ["no-new-privileges"],
@@ -106,11 +106,13 @@ class PodContainers:
             options |= _limit_options(server)
         if server.persistent and server.data_path:
             volume = labels.volume_name(self._settings.stack_id, server.name)
-            self._client.volumes.create(volume, labels=self.marks(server))
+            self._client.volumes.create(volume, labels=self.stack_labels(server))
             container.volumes = {volume: {"bind": server.data_path, "mode": "rw"}}
         if server.shared_path:
             shared = labels.shared_volume_name(self._settings.stack_id, server.pod)
-            self._client.volumes.create(shared, driver="local", driver_opts=dict(SHARED_VOLUME), labels=self.marks())
+            self._client.volumes.create(
+                shared, driver="local", driver_opts=dict(SHARED_VOLUME), labels=self.stack_labels()
+            )
             container.volumes |= {shared: {"bind": server.shared_path, "mode": "rw"}}
         if server.capabilities:
             options["cap_add"] = list(server.capabilities)
@@ -129,12 +131,12 @@ class PodContainers:
         mount = docker.types.Mount(str(ENGINE_LOGS), source, type="bind", read_only=True)
         return mount | {"BindOptions": {"NonRecursive": True}}
 
-    def marks(self, server: ServerSpec | None = None, role: str = "") -> dict[str, str]:
+    def stack_labels(self, server: ServerSpec | None = None, role: str = "") -> dict[str, str]:
         """Labels that identify what belongs to the stack, or to one of its servers."""
-        marks = {labels.STACK: self._settings.stack_id, labels.STATE: str(state_root())}
+        stack_labels = {labels.STACK: self._settings.stack_id, labels.STATE: str(state_root())}
         if server is not None:
-            marks |= {labels.SERVER: server.name, labels.KIND: server.kind}
-        return marks | ({labels.ROLE: role} if role else {})
+            stack_labels |= {labels.SERVER: server.name, labels.KIND: server.kind}
+        return stack_labels | ({labels.ROLE: role} if role else {})
 
     def _filled(self, text: str) -> str:
         return filled(text, self._settings.secrets)

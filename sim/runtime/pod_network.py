@@ -47,7 +47,7 @@ class EnginePodNetwork:
 
     def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
         self._before_change()
-        # Policies on trial are enforced, also where the stack's own are only audited.
+        # Policies under test are enforced, even where the stack's own are only audited.
         self._enforcer.enforce(replace(cluster, audited=False), established)
 
     def leave_open(self, direction: Direction) -> None:
@@ -91,7 +91,7 @@ class EnginePodNetwork:
         return self._asked("ask", 1, flows=[str(edge)], timeout_s=timeout_s)[0]
 
     def call(self, pod: str, target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
-        """Runs a program of its own in the pod's network: it may take long, and the prober serves all pods."""
+        """Runs a separate program in the pod's network: the requests may take long, and the prober serves all pods."""
         code, output = self._networks.run(self._pods[pod], command(target, series))
         try:
             return read(output)

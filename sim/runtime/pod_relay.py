@@ -1,4 +1,4 @@
-"""Takes a service's place in its pod, and passes each connection on to a program on the developer's machine.
+"""Replaces a service in its pod, and forwards each connection to a program on the developer's machine.
 
 The pod network cannot reach that machine. So ``sim dev`` connects first, through the pod's published port, and begins
 with a token; the relay keeps such connections until a client comes. It runs in a container without sim's packages:
@@ -12,7 +12,7 @@ import sys
 from contextlib import suppress
 
 TUNNEL, END = b"\n", b"."
-"""What follows the token: this connection is to wait for a client, or the relay is to end."""
+"""The byte after the token: keep this connection for the next client, or stop the relay."""
 
 _CHUNK_BYTES = 1 << 16
 _POLL_S = 0.05
@@ -21,7 +21,7 @@ Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 async def join(one: Connection, other: Connection) -> None:
-    """Pass on what each side sends until both have finished; then close both."""
+    """Forward data in both directions until both sides have finished; then close both."""
     try:
         await asyncio.gather(_pass_on(one[0], other[1]), _pass_on(other[0], one[1]))
     finally:
@@ -30,7 +30,7 @@ async def join(one: Connection, other: Connection) -> None:
 
 
 async def _pass_on(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    with suppress(OSError):  # one side has gone: the other is told by the end of its connection
+    with suppress(OSError):  # one side has closed; the other sees end of file
         while data := await reader.read(_CHUNK_BYTES):
             writer.write(data)
             await writer.drain()
@@ -47,7 +47,7 @@ class Relay:
         """Returns when a client has sent the token with :data:`END`."""
         server = await asyncio.start_server(self._accept, "0.0.0.0", port)  # noqa: S104 - the pod's own network
         await self._ended.wait()
-        server.close()  # without waiting for its connections: those in wait would never end
+        server.close()  # without waiting for its connections: idle tunnels never close
 
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         first = await reader.read(_CHUNK_BYTES)

@@ -12,11 +12,11 @@ from requests.exceptions import ReadTimeout
 from sim.errors import RigError
 from sim.plan.model import ServerSpec
 
-PATIENCE_S = 300.0
+LONGEST_WAIT_S = 300.0
 """The longest that sim waits. A pod's grace period may be longer: RabbitMQ's cluster operator gives a node a week."""
 
 
-def terminate(container: Container, server: ServerSpec, patience_s: float = PATIENCE_S) -> None:
+def terminate(container: Container, server: ServerSpec, patience_s: float = LONGEST_WAIT_S) -> None:
     """Return when the container has exited.
 
     Raises RigError when its grace period is longer than ``patience_s`` and it has not exited by then.
@@ -32,7 +32,7 @@ def terminate(container: Container, server: ServerSpec, patience_s: float = PATI
             raise
     except (ReadTimeout, Dropped) as error:
         raise RigError(
-            f"{server.name} has not ended {patience_s:g} s after it was asked to.",
+            f"{server.name} has not ended {patience_s:g} s after its stop signal.",
             evidence=f"Kubernetes would wait {server.stop_grace_s:g} s before it kills the pod",
             next_step=f"sim logs {server.name}",
         ) from error

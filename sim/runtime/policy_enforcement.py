@@ -28,8 +28,8 @@ _PARALLEL = 8
 _LIST = ("nft", "-s", "list", "table", FAMILY, TABLE)
 """Without packet counters, so that two tables with the same rules have the same text."""
 _LIST_JSON = ("nft", "-j", "list", "table", FAMILY, TABLE)
-_NOTED = re.compile(r"(?<=\n\t\tcounter\n)\t\telements = \{[^}]*\}\n")
-"""What audited policies have noted: it is not part of the rules. Only their sets have counters."""
+_AUDIT_COUNTERS = re.compile(r"(?<=\n\t\tcounter\n)\t\telements = \{[^}]*\}\n")
+"""The flows that audited policies have counted, which are not part of the rules. Only their sets have counters."""
 _DORMANT = f"{TABLE}_expected"
 # A dormant table filters nothing. Loading the expected rules into one makes nft list them in the same form as the
 # active ones.
@@ -109,7 +109,7 @@ class PolicyEnforcer:
 
     def _found(self, pod: str) -> str:
         code, output = self._networks.run(self._pods[pod], _LIST)
-        return "" if code else _NOTED.sub("", output)
+        return "" if code else _AUDIT_COUNTERS.sub("", output)
 
     def _normalised(self, pod: str) -> str:
         """The expected table of ``pod``, as nft lists it."""
@@ -146,9 +146,9 @@ class PolicyEnforcer:
         code, output = self._networks.run(self._pods[pod], ("nft", "-f", "-"), text)
         if code:
             raise RigError(
-                f"The network policies of {pod} could not be put in force.",
+                f"The network policies of {pod} could not be applied.",
                 evidence=output[-400:],
-                next_step="sim doctor (nftables), or --no-policies to go without",
+                next_step="sim doctor (nftables), or --no-policies to run without them",
             )
 
     def _everywhere(self, act: Callable[[str], object]) -> None:

@@ -22,8 +22,8 @@ from sim.pipes import close_pipes
 
 PROGRAM = ("-S", "-m", "sim.services.prober")
 _SOURCES = Path(__file__).parents[2]
-_FAREWELL_S = 5.0
-_SILENCE_S = 120.0
+_STOP_TIMEOUT_S = 5.0
+_ANSWER_TIMEOUT_S = 120.0
 _FRAME = struct.Struct(">BxxxI")
 _STDOUT = 1
 
@@ -53,7 +53,7 @@ class Prober:
         except (OSError, ValueError) as error:
             raise RigError("The prober has died.", evidence=str(error)[:200], next_step="run it again") from error
         if "error" in reply:
-            raise RigError("The prober did not understand.", evidence=str(reply["error"])[:300])
+            raise RigError("The prober rejected a request.", evidence=str(reply["error"])[:300])
         return reply
 
     def close(self) -> None:
@@ -84,7 +84,7 @@ class ChildProcessConnection:
     def close(self) -> None:
         close_pipes(self._process)
         try:
-            self._process.wait(_FAREWELL_S)
+            self._process.wait(_STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.wait()
@@ -102,7 +102,7 @@ class ContainerConnection:
     The container is removed on close, or by the sweep.
     """
 
-    def __init__(self, client: docker.DockerClient, image: str, marks: Mapping[str, str]) -> None:
+    def __init__(self, client: docker.DockerClient, image: str, stack_labels: Mapping[str, str]) -> None:
         self._api = client.api
         options = self._api.create_host_config(
             pid_mode="host",
@@ -115,7 +115,7 @@ class ContainerConnection:
         command = ["python3", *PROGRAM]
         try:
             self._id = self._api.create_container(
-                image, command, user="root", stdin_open=True, host_config=options, labels=dict(marks)
+                image, command, user="root", stdin_open=True, host_config=options, labels=dict(stack_labels)
             )["Id"]
             attached = self._api.attach_socket(self._id, params={"stdin": 1, "stdout": 1, "stream": 1})
             self._socket: socket.socket = getattr(attached, "_sock", attached)
@@ -123,7 +123,7 @@ class ContainerConnection:
             self._api.start(self._id)
         except (DockerException, RequestException) as error:
             raise RigError("No prober could be started.", evidence=str(error)[:300], next_step="sim doctor") from error
-        self._socket.settimeout(_SILENCE_S)
+        self._socket.settimeout(_ANSWER_TIMEOUT_S)
         self._heard = b""
 
     def send(self, line: bytes) -> None:

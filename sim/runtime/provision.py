@@ -10,14 +10,13 @@ import subprocess
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.runtime.engine import candidate_addresses, find_engine
-
-if TYPE_CHECKING:
-    import docker
+from sim.waiting import poll
 
 Say = Callable[[str], None]
 
@@ -50,17 +49,6 @@ _ELSEWHERE = {
 }
 
 
-def ensure_engine(say: Say, *, install: bool = False) -> docker.DockerClient:
-    """A client of an answering engine; with ``install``, install and start one first where this machine allows.
-
-    Raises RigError.
-    """
-    if install:
-        provision(say)
-    client, _ = find_engine()
-    return client
-
-
 def provision(say: Say) -> None:
     """Install and start an engine and the programs that sim needs. Safe to repeat. Raises RigError."""
     running = _running(say)
@@ -69,9 +57,11 @@ def provision(say: Say) -> None:
     )
     if not running and explicit:
         find_engine()  # raises an error that names the setting (variable or context) whose engine does not answer
-    able = _unable() == ""
+    able = _manual_install_advice() == ""
     if not running and not able:
-        raise RigError("No container engine answers, and none can be installed from here.", next_step=_unable())
+        raise RigError(
+            "No container engine answers, and none can be installed from here.", next_step=_manual_install_advice()
+        )
     if able:
         _install(say, [program for program in _PACKAGES if program != "dockerd" or not running])
     if not running:
@@ -88,7 +78,7 @@ def _running(say: Say) -> bool:
     return True
 
 
-def _unable() -> str:
+def _manual_install_advice() -> str:
     """What to do where packages cannot be installed from here; empty where they can."""
     return advice(platform.system(), _os_release(Path("/etc/os-release")), root=os.geteuid() == 0)
 
@@ -161,12 +151,12 @@ def _start(say: Say) -> None:
             raise RigError(
                 "systemctl start docker failed.", evidence=done.stderr[-500:], next_step="journalctl -u docker -n 50"
             )
-        _await(None, say)
+        _wait_for_engine(None, say)
         return
     _remove_leftovers(say)
     if _alive(Path("/var/run/docker.pid"), "dockerd"):
         say("an engine is starting already: waiting for it")
-        _await(None, say)
+        _wait_for_engine(None, say)
         return
     say(f"starting the engine: dockerd, in a session of its own, log in {_LOG}")
     # The engine runs its own program three times or more for each container. A larger heap before the first garbage
@@ -183,7 +173,7 @@ def _start(say: Say) -> None:
             env=environment,
             cwd="/",
         )
-    _await(process, say)
+    _wait_for_engine(process, say)
 
 
 def _remove_leftovers(say: Say) -> None:
@@ -219,29 +209,27 @@ def _answers(path: Path) -> bool:
     return True
 
 
-def _await(process: subprocess.Popen[bytes] | None, say: Say) -> None:
+def _wait_for_engine(process: subprocess.Popen[bytes] | None, say: Say) -> None:
     """Wait until the engine answers. Raises RigError with the end of its log when it exits or takes too long."""
     started_s = time.monotonic()
-    while True:
+
+    def url() -> str:
         if _SOCKET.exists() and _answers(_SOCKET):
-            try:
+            with suppress(RigError):  # the socket accepts connections before the API answers
                 client, address = find_engine()
-            except RigError:
-                pass  # the socket accepts connections before the API answers
-            else:
                 client.close()
-                say(f"engine: running at {address.url} after {time.monotonic() - started_s:.0f} s")
-                return
-        code = process.poll() if process is not None else None
-        if code is not None:
+                return address.url
+        if process is not None and (code := process.poll()) is not None:
             raise RigError(f"dockerd ended (exit {code}).", evidence=_log_tail(), next_step=f"read {_LOG}")
-        if time.monotonic() - started_s > _START_DEADLINE_S:
-            raise RigError(
-                f"The engine does not answer after {_START_DEADLINE_S:.0f} s.",
-                evidence=_log_tail(),
-                next_step=f"read {_LOG}, or journalctl -u docker",
-            )
-        time.sleep(_POLL_S)
+        return ""
+
+    if not (found := poll(url, SystemClock(), deadline_s=_START_DEADLINE_S, poll_s=_POLL_S)):
+        raise RigError(
+            f"The engine does not answer after {_START_DEADLINE_S:.0f} s.",
+            evidence=_log_tail(),
+            next_step=f"read {_LOG}, or journalctl -u docker",
+        )
+    say(f"engine: running at {found} after {time.monotonic() - started_s:.0f} s")
 
 
 def _log_tail() -> str:

@@ -25,16 +25,15 @@ from sim.runtime.configured import (
     ConfiguredLimits,
     ConfiguredPolicies,
     ConfiguredServer,
-    put_right,
+    reconcile,
     settings_of,
 )
-from sim.runtime.freshness import RecordedContents
 from sim.runtime.host import describe
-from sim.runtime.parts import Part, parts_of
 from sim.runtime.pods import PodEngine
-from sim.runtime.startup import Probe
 from sim.servers.clients import LiveServers
-from sim.waiting import wait_until
+from sim.servers.data_parts import Part, RecordedContents, parts_of
+from sim.servers.readiness import Probe
+from sim.waiting import poll, wait_until
 
 FAULTS, SERVICES = "faults", "services"
 _AT_ONCE = 6
@@ -43,14 +42,25 @@ _CIRCUITS_S = 20.0
 _SETTLED_S = 30.0
 _POLL_S = 0.2
 _FAULT_TABLE = "sim_fault"
-_ASLEEP = frozenset({"exited", "created", "paused"})
+_NOT_RUNNING = frozenset({"exited", "created", "paused"})
+
+
+def record_contents(servers: LiveServers, plan: Plan, set_up: Callable[[ServerSpec], None]) -> RecordedContents:
+    """Record the contents and settings of a stack that has just come up."""
+    fresh = RecordedContents({}, None, None)
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        settings = {name: pool.submit(one.read) for name, one in settings_of(servers, plan).items()}
+        for part in parts_of(servers, fresh, set_up):
+            part.record()
+        fresh.settings = {name: read.result() for name, read in settings.items()}
+    return fresh
 
 
 @dataclass(frozen=True, slots=True)
 class Resetter:
     """Resets one stack.
 
-    ``probe`` returns a server's readiness probe; ``set_up_objects`` repeats the object store's set-up Job.
+    ``probe`` returns a server's readiness probe; ``set_up`` repeats its set-up, such as the object store's Job.
     """
 
     stack_id: str
@@ -59,7 +69,7 @@ class Resetter:
     servers: LiveServers
     clock: Clock
     probe: Callable[[ServerSpec], Probe]
-    set_up_objects: Callable[[], None]
+    set_up: Callable[[ServerSpec], None]
     enforce_limits: bool = True
 
     def run(self) -> Reset:
@@ -68,11 +78,11 @@ class Resetter:
         fresh = freshness.load(self.stack_id)
         freshness.begin(self.stack_id)
         with ThreadPoolExecutor(_AT_ONCE) as pool:
-            mended = self._heal(pool)
-            confined = list(pool.map(put_right, self._confinement()))
-            mended = self._await_servers(pool, mended)
-            configured = list(pool.map(put_right, self._settings(fresh)))
-            parts = parts_of(self.servers, self.plan, fresh, self.set_up_objects)
+            healed = self._heal(pool)
+            enforced = list(pool.map(reconcile, self._policies_and_limits()))
+            healed = self._await_servers(pool, healed)
+            configured = list(pool.map(reconcile, self._settings(fresh)))
+            parts = parts_of(self.servers, fresh, self.set_up)
             mark = f"sim_canary_{secrets.token_hex(4)}"
             planted = list(pool.map(lambda part: part.add_canary(mark), parts))
             found = list(pool.map(lambda part: tuple(part.differences()), parts))
@@ -90,7 +100,7 @@ class Resetter:
             for part, what, still, count in zip(parts, found, left, counts, strict=True)
         ]
         done = Reset(
-            (mended, *confined, *configured, *restored, answering),
+            (healed, *enforced, *configured, *restored, answering),
             round(self.clock.now_s() - began_s, 3),
             canaries=sum(planted),
             unseen=tuple(unseen),
@@ -112,7 +122,7 @@ class Resetter:
                     part.restore()
             self.clock.sleep_s(_POLL_S)
 
-    def _confinement(self) -> tuple[Configured, ...]:
+    def _policies_and_limits(self) -> tuple[Configured, ...]:
         """The stack's network policies and resource limits."""
         host = describe(self.engine.client)
         return (
@@ -134,20 +144,20 @@ class Resetter:
         healed = active_faults.heal(self.stack_id, self.engine, lambda _: True)
         found = [f"{one.fault} of {', '.join(one.targets)}" for one in healed]
         for name, state in self.engine.states().items():
-            if state in _ASLEEP:
+            if state in _NOT_RUNNING:
                 (self.engine.unpause if state == "paused" else self.engine.start)(name)
                 found.append(f"{name} was {state}")
         rules = [what for one in pool.map(self._rules, self.plan.pods) for what in one]
         left = tuple(f"{p.fault} of {', '.join(p.targets)} is in force" for p in active_faults.load(self.stack_id))
         return Restored(FAULTS, FAULTS, (*found, *rules), left, removed=len(found) + len(rules))
 
-    def _await_servers(self, pool: ThreadPoolExecutor, mended: Restored) -> Restored:
-        """Add the servers that do not become ready to ``mended.left``."""
+    def _await_servers(self, pool: ThreadPoolExecutor, healed: Restored) -> Restored:
+        """Add the servers that do not become ready to ``healed.left``."""
         tried = pool.map(self._ready, self.plan.servers)
-        return replace(mended, left=(*mended.left, *(what for what in tried if what)))
+        return replace(healed, left=(*healed.left, *(what for what in tried if what)))
 
     def _rules(self, server: ServerSpec) -> list[str]:
-        """Remove nftables tables of faults that are not on record from the pod's network namespace."""
+        """Remove nftables tables of faults that have no stored undo steps from the pod's network namespace."""
         code, output = self.engine.in_network(server.name, ("nft", "-j", "list", "tables"))
         tables: list[dict[str, Any]] = json.loads(output).get("nftables", ()) if code == 0 else []
         found = [entry["table"] for entry in tables if "table" in entry]
@@ -171,13 +181,7 @@ class Resetter:
         part = Restored(SERVICES, SERVICES)
         for pod in self.plan.of_kind("gateway"):
             found = self._open_circuits(pod.name)
-            ends_s = self.clock.now_s() + _CIRCUITS_S
-            still = found
-            while still and self.clock.now_s() < ends_s:
-                for service in still:
-                    self.servers.gateway(pod.name).request("GET", f"/api/{service}/ping")
-                self.clock.sleep_s(_POLL_S)
-                still = self._open_circuits(pod.name)
+            still = found and self._ask_until_closed(pod.name, found)
             part = replace(
                 part,
                 found=(*part.found, *(f"{pod.name} did not ask {service}" for service in found)),
@@ -186,8 +190,20 @@ class Resetter:
             )
         return part
 
+    def _ask_until_closed(self, pod: str, services: list[str]) -> list[str]:
+        """Returns the services whose circuit is still open at the deadline."""
+
+        def ask() -> list[str]:
+            nonlocal services
+            for service in services:
+                self.servers.gateway(pod).request("GET", f"/api/{service}/ping")
+            services = self._open_circuits(pod)
+            return services
+
+        return poll(ask, self.clock, deadline_s=_CIRCUITS_S, satisfied=lambda still: not still, poll_s=_POLL_S)
+
     def _open_circuits(self, pod: str) -> list[str]:
         """Services whose circuit breaker is open. A real gateway may have none, or not report them."""
-        told = self.servers.service(pod).health("ready").document()
-        circuits = told.get("circuits", {}) if isinstance(told, dict) else {}
+        health = self.servers.service(pod).health("ready").document()
+        circuits = health.get("circuits", {}) if isinstance(health, dict) else {}
         return [service for service, state in circuits.items() if state != "closed"]

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from sim.clock import Clock
+from sim.control import Control
 from sim.errors import BadInput, NotReady
 from sim.plan.model import ServerSpec
 from sim.runtime.log_excerpt import log_excerpt
-from sim.scenario import Control
+from sim.waiting import poll
 
-_POLL_S = 0.1
 _SIGKILLED = 137
 
 
@@ -49,15 +49,22 @@ def restart(server: ServerSpec, control: Control, clock: Clock) -> Restarted:
 def _wait_ready(server: ServerSpec, control: Control, clock: Clock) -> None:
     """Raises NotReady at once for a server that exits, else at its start-up deadline."""
     began_s = clock.now_s()
-    while not control.ready(server.name):
-        waited_s, now = clock.now_s() - began_s, control.state(server.name)
-        if now.state != "running" or waited_s > server.ready_timeout_s:
-            ended = "" if now.exit_code is None else f", code {now.exit_code}"
-            raise NotReady(
-                server.name,
-                waited_s,
-                f"{now.state}{ended}",
-                evidence=f"Last log:\n{log_excerpt(control.logs(server.name))}",
-                next_step=f"sim logs {server.name}",
-            )
-        clock.sleep_s(_POLL_S)
+
+    def ready() -> bool:
+        if control.ready(server.name):
+            return True
+        if control.state(server.name).state != "running":
+            raise _not_ready(server, control, clock.now_s() - began_s)
+        return False
+
+    if not poll(ready, clock, deadline_s=server.ready_timeout_s):
+        raise _not_ready(server, control, clock.now_s() - began_s)
+
+
+def _not_ready(server: ServerSpec, control: Control, waited_s: float) -> NotReady:
+    now = control.state(server.name)
+    ended = "" if now.exit_code is None else f", code {now.exit_code}"
+    evidence = f"Last log:\n{log_excerpt(control.logs(server.name))}"
+    return NotReady(
+        server.name, waited_s, f"{now.state}{ended}", evidence=evidence, next_step=f"sim logs {server.name}"
+    )

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from sim.clock import SystemClock
 from sim.plan.model import ServerSpec
 from sim.record import ServerRow
 from sim.servers.endpoint import Endpoint
+from sim.servers.readiness import NO_GREETING
+from sim.waiting import poll
+
+PROBED_AT_ONCE = 8
+_GREETING_DEADLINE_S = 3.0
 
 
 def server_row(
@@ -18,13 +24,15 @@ def server_row(
 ) -> ServerRow:
     """``state`` is the container's state as the engine reports it.
 
-    A running one is probed, and shown as ``ready`` or ``starting``.
+    A running one is probed, and shown as ``ready`` or ``starting``. A silent one is probed again: a probe waits only
+    briefly for the greeting, too briefly for a ready server on a busy machine.
     """
     ports: dict[str, int] = {}
     if state == "running":
         published = endpoints()
         ports = {p.name: published[p.number].port for p in server.ports if p.number in published}
-        state = "ready" if probe() is None else "starting"
+        reason = poll(probe, SystemClock(), deadline_s=_GREETING_DEADLINE_S, satisfied=lambda r: r != NO_GREETING)
+        state = "ready" if reason is None else "starting"
     return ServerRow(
         name=server.name,
         kind=server.kind,

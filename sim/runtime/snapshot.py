@@ -22,10 +22,11 @@ from requests.exceptions import RequestException
 from sim.errors import BadInput, RigError
 from sim.plan.model import Plan, ServerSpec
 from sim.runtime import active_faults, labels
-from sim.runtime.container_view import said
+from sim.runtime.engine import engine_message
+from sim.runtime.lifecycle import StackSpec
 from sim.runtime.pod_containers import PodContainers
-from sim.runtime.snapshot_file import Snapshot, SnapshotWriter, written
-from sim.runtime.stack import LiveStack, Order, pod_settings
+from sim.runtime.snapshot_file import Snapshot, SnapshotWriter, write_snapshot
+from sim.runtime.stack import LiveStack, pod_settings
 from sim.undo import ActiveFault, UndoStep, apply_all
 
 if TYPE_CHECKING:
@@ -41,8 +42,8 @@ def save(stack: LiveStack, target: Path) -> float:
 
     Raises BadInput for a stack with a fault in force or a server that is not running.
     """
-    _require_whole(stack)
-    with written(target, stack.memory) as file:
+    _require_healthy(stack)
+    with write_snapshot(target, stack.saved) as file:
         if stack.plan.of_kind("redis"):
             stack.servers.cache().save()
         began_s = stack.clock.now_s()
@@ -53,12 +54,12 @@ def save(stack: LiveStack, target: Path) -> float:
         return stack.clock.now_s() - began_s
 
 
-def _require_whole(stack: LiveStack) -> None:
+def _require_healthy(stack: LiveStack) -> None:
     faults = [fault.fault for fault in active_faults.load(stack.id)]
     if faults:
-        raise BadInput(f"In force on stack {stack.id}: {', '.join(faults)}.", next_step="sim fault heal --all")
+        raise BadInput(f"Active faults on stack {stack.id}: {', '.join(faults)}.", next_step="sim fault heal --all")
     absent = [f"{name} ({state})" for name, state in stack.engine.states().items() if state != "running"]
-    if absent or not stack.memory.ready:
+    if absent or not stack.saved.ready:
         raise BadInput(
             f"Stack {stack.id} is not complete: {', '.join(absent) or 'it did not come up'}.",
             next_step="sim restart NAME, or sim reset",
@@ -67,9 +68,9 @@ def _require_whole(stack: LiveStack) -> None:
 
 @contextmanager
 def _paused(stack: LiveStack) -> Iterator[None]:
-    """Pause every container in the block, clients before the servers they write to.
+    """Keep all containers paused while the ``with`` body runs, clients before the servers they write to.
 
-    The undo steps are on record, so that the watchdog resumes the stack if this process is killed.
+    The undo steps are stored, so that the watchdog resumes the stack if this process is killed.
     """
     names = [server.name for server in sorted(stack.plan.servers, key=lambda one: one.kind not in _CLIENTS)]
     undo = tuple(UndoStep("unpause", name) for name in reversed(names))
@@ -89,18 +90,21 @@ def _copy(stack: LiveStack, server: ServerSpec, file: SnapshotWriter) -> None:
         tar, _ = stack.engine.client.api.get_archive(labels.container_name(stack.id, server.name), server.data_path)
         file.add(server.name, tar)
     except (DockerException, RequestException) as error:
-        raise RigError(f"The data of {server.name} could not be copied.", evidence=said(error)) from error
+        raise RigError(f"The data of {server.name} could not be copied.", evidence=engine_message(error)) from error
 
 
-def order_of(snapshot: Snapshot, name: str, plan: Plan) -> Order:
-    """A new stack with the snapshot's data and secrets. ``plan`` is the snapshot's, with images that are here."""
+def stack_spec(snapshot: Snapshot, name: str, plan: Plan) -> StackSpec:
+    """A new stack with the snapshot's data and secrets.
+
+    ``plan`` is the snapshot's, with images that this engine has.
+    """
     held = snapshot.state.stack
 
     def fill_volumes(stack: LiveStack) -> None:
         with ThreadPoolExecutor(_AT_ONCE) as pool:
             list(pool.map(lambda server: _fill(stack, stack.plan.server(server), snapshot), snapshot.servers))
 
-    return Order(
+    return StackSpec(
         name,
         held.topology,
         lambda subnet: _on_subnet(_restorable(plan, snapshot.servers), subnet),
@@ -127,18 +131,18 @@ def _on_subnet(plan: Plan, subnet: str) -> Plan:
 def _fill(stack: LiveStack, server: ServerSpec, snapshot: Snapshot) -> None:
     """Create the server's volume with the saved data.
 
-    Only the engine writes into volumes, and only through a container; this one is never started. ``nocopy`` keeps the
-    image's own files out, such as those of an initialised database.
+    The engine copies files into a volume only through a container, so one is created and never started. ``nocopy``
+    keeps the image's own files out, such as those of an initialised database.
     """
     client: docker.DockerClient = stack.engine.client
-    marks: Mapping[str, str] = PodContainers(client, pod_settings(stack.memory)).marks(server)
+    stack_labels: Mapping[str, str] = PodContainers(client, pod_settings(stack.saved)).stack_labels(server)
     volume, path = labels.volume_name(stack.id, server.name), PurePosixPath(server.data_path or "/")
     try:
-        client.volumes.create(volume, labels=marks)
+        client.volumes.create(volume, labels=stack_labels)
         made = client.api.create_container(
             server.image.reference,
             ["never-started"],
-            labels=marks,
+            labels=stack_labels,
             host_config=client.api.create_host_config(binds=[f"{volume}:{path}:nocopy"]),
         )["Id"]
         try:
@@ -146,4 +150,4 @@ def _fill(stack: LiveStack, server: ServerSpec, snapshot: Snapshot) -> None:
         finally:
             client.api.remove_container(made, v=True, force=True)
     except (DockerException, RequestException) as error:
-        raise RigError(f"The data of {server.name} could not be restored.", evidence=said(error)) from error
+        raise RigError(f"The data of {server.name} could not be restored.", evidence=engine_message(error)) from error

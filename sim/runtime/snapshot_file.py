@@ -58,7 +58,7 @@ class SnapshotWriter:
 
 
 @contextmanager
-def written(target: Path, stack: StackState) -> Iterator[SnapshotWriter]:
+def write_snapshot(target: Path, stack: StackState) -> Iterator[SnapshotWriter]:
     """Write a snapshot in the block. ``target`` appears, or is replaced, only when the block ends without an error.
 
     Raises BadInput for a place that cannot be written, before the block runs, and RigError when the disk is full.
@@ -93,9 +93,9 @@ def written(target: Path, stack: StackState) -> Iterator[SnapshotWriter]:
 
 
 def _created(path: Path) -> tuple[int, bool]:
-    """A new file that only its owner may read, and whether it has its name yet.
+    """A new file that only its owner may read, and whether it has a name yet.
 
-    Where the file system can, it gets one only when it is complete: nothing is left of it if the process is killed.
+    With O_TMPFILE it is linked only when it is complete, so nothing is left if the process is killed.
     """
     if hasattr(os, "O_TMPFILE"):
         with suppress(OSError):
@@ -104,7 +104,7 @@ def _created(path: Path) -> tuple[int, bool]:
 
 
 def _name(descriptor: int, path: Path) -> None:
-    """Give an open file without a name this one, as described in open(2) under O_TMPFILE."""
+    """Link an unnamed open file under this name, as described in open(2) under O_TMPFILE."""
     opened = os.open("/proc/self/fd", os.O_RDONLY)
     try:
         os.link(str(descriptor), path, src_dir_fd=opened, follow_symlinks=True)

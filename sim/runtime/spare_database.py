@@ -12,7 +12,7 @@ from requests.exceptions import RequestException
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.plan.model import ServerSpec
-from sim.runtime.container_view import said
+from sim.runtime.engine import engine_message
 from sim.runtime.exec_stream import stream_command
 from sim.servers.mysql.dumping import MySqlDumpClient
 from sim.waiting import wait_until
@@ -28,7 +28,7 @@ _INIT_FILE = "--init-file="
 
 @contextmanager
 def spare_database(
-    client: docker.DockerClient, server: ServerSpec, marks: Mapping[str, str]
+    client: docker.DockerClient, server: ServerSpec, stack_labels: Mapping[str, str]
 ) -> Iterator[MySqlDumpClient]:
     """A server like ``server``. Raises RigError when it does not start."""
     name = f"spare {server.name}"
@@ -39,14 +39,16 @@ def spare_database(
             [word for word in server.command if not word.startswith(_INIT_FILE)],
             detach=True,
             network_mode="none",
-            labels=dict(marks),
+            labels=dict(stack_labels),
             security_opt=["no-new-privileges"],
         )
         spare = _dump_client(client, container, name)
         wait_until(lambda: _problem(spare), f"{name} ready", SystemClock(), deadline_s=_DEADLINE_S)
         yield spare
     except (DockerException, RequestException) as error:
-        raise RigError(f"{name} could not be started.", evidence=said(error), next_step="sim doctor") from error
+        raise RigError(
+            f"{name} could not be started.", evidence=engine_message(error), next_step="sim doctor"
+        ) from error
     finally:
         if container is not None:
             with suppress(DockerException, RequestException):

@@ -18,6 +18,8 @@ from sim.plan.model import Plan, ServerSpec
 from sim.runtime.log_excerpt import log_excerpt, rejected_alert_rule
 from sim.runtime.state import Span
 from sim.scenario import ServerState
+from sim.servers.kinds import KINDS
+from sim.servers.readiness import Probe
 
 CREATORS = 4
 _POLL_S = 0.1
@@ -26,16 +28,18 @@ _POLL_S = 0.1
 _POLL_SHARE = 0.05
 _ENGINE_POLL_S = 1.0
 _LOG_LINES = 300
+_HUNG_AFTER_S = 20.0
+"""Most servers are ready by then, so their logs need not be read."""
 
-Phase = Literal["planned", "creating", "starting", "ready", "failed"]
-Probe = Callable[[], str | None]
-"""None when ready, else the latest reason in a few words."""
+Phase = Literal["planned", "creating", "starting", "hung", "ready", "failed"]
 
 
 class ContainerBackend(Protocol):
     """The engine operations that starting a stack needs."""
 
     def create(self, server: ServerSpec) -> None: ...
+    def kill(self, server: str) -> None: ...
+    def start(self, server: str) -> None: ...
     def states(self) -> Mapping[str, str]: ...
     def state(self, server: str) -> ServerState: ...
     def logs(self, server: str, tail: int | str = "all") -> str: ...
@@ -55,19 +59,20 @@ class _StartingServer:
     probe: Probe | None = None
     last: str = "created, not asked yet"
     next_probe_s: float = 0.0
+    restarted: bool = False
 
 
 @dataclass(slots=True)
 class Starter:
     """Starts the servers.
 
-    ``probe_of`` returns a running server's readiness probe; ``finish`` runs a server's set-up as soon as it is ready.
+    ``probe_of`` returns a running server's readiness probe; ``set_up`` runs a server's set-up as soon as it is ready.
     """
 
     backend: ContainerBackend
     clock: Clock
     probe_of: Callable[[ServerSpec], Probe]
-    finish: Callable[[ServerSpec], None]
+    set_up: Callable[[ServerSpec], None]
     progress: Progress
     _waiting: dict[str, _StartingServer] = field(default_factory=dict)
     _created: queue.SimpleQueue[tuple[_StartingServer, Future[None]]] = field(default_factory=queue.SimpleQueue)
@@ -91,7 +96,8 @@ class Starter:
                     self._ask_all(ready, began_s)
                     now_s = self.clock.now_s()
                     if now_s >= next_look_s:
-                        self._look_for_dead(began_s)
+                        self._fail_if_exited(began_s)
+                        self._restart_hung(now_s - began_s)
                         next_look_s = now_s + _ENGINE_POLL_S
                     if len(ready) < len(plan.servers):
                         self.clock.sleep_s(_POLL_S)
@@ -131,7 +137,7 @@ class Starter:
             evidence = starting.probe()
             elapsed_s = self.clock.now_s() - began_s
             if evidence is None:
-                self.finish(starting.server)
+                self.set_up(starting.server)
                 elapsed_s = self.clock.now_s() - began_s
                 ready[name] = Span(name, starting.create_s, starting.start_s, elapsed_s)
                 del self._waiting[name]
@@ -142,7 +148,7 @@ class Starter:
             if elapsed_s - starting.start_s > starting.server.ready_timeout_s:
                 raise self._not_ready(starting, elapsed_s)
 
-    def _look_for_dead(self, began_s: float) -> None:
+    def _fail_if_exited(self, began_s: float) -> None:
         """Fail at once for a server that has exited, without waiting for its deadline."""
         if not self._waiting:
             return
@@ -150,6 +156,23 @@ class Starter:
             starting = self._waiting.get(name)
             if starting is not None and state in {"exited", "dead", "missing"}:
                 raise self._not_ready(starting, self.clock.now_s() - began_s)
+
+    def _restart_hung(self, elapsed_s: float) -> None:
+        """Not while a peer is still starting: a node that joins a cluster exits when the node it joins goes away."""
+        hung = [one for one in self._waiting.values() if self._is_hung(one, elapsed_s)]
+        busy_kinds = {one.server.kind for one in self._waiting.values() if one not in hung}
+        for one in hung:
+            if one.server.kind not in busy_kinds:
+                self.progress.server(one.server.name, "hung", elapsed_s)
+                self.backend.kill(one.server.name)
+                self.backend.start(one.server.name)
+                one.restarted, one.start_s = True, elapsed_s
+
+    def _is_hung(self, starting: _StartingServer, elapsed_s: float) -> bool:
+        pattern = KINDS[starting.server.kind].hung_start
+        if pattern is None or starting.restarted or elapsed_s - starting.start_s < _HUNG_AFTER_S:
+            return False
+        return pattern.search(self.backend.logs(starting.server.name, tail=_LOG_LINES)) is not None
 
     def _not_ready(self, starting: _StartingServer, elapsed_s: float) -> SimError:
         name = starting.server.name

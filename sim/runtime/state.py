@@ -52,8 +52,9 @@ class StackState:
 
 
 _STATE = TypeAdapter(StackState)
-# owner_alive() also takes the lock for a moment, so ownership() tries for this long before it says "in use".
-_LOCK_TIMEOUT_S = 0.5
+_OWNER_TIMEOUT_S = 0.5
+# owner_alive() also takes the lock: for a moment, or for seconds on a busy machine. That does not make it an owner.
+_LOCK_TIMEOUT_S = 30.0
 _LOCK_POLL_S = 0.02
 
 
@@ -137,7 +138,15 @@ def forget(stack_id: str) -> None:
 @contextmanager
 def ownership(stack_id: str) -> Iterator[None]:
     """Hold the stack's lock. The kernel releases it when the process ends, even if it is killed."""
-    file = poll(lambda: _locked(stack_id), SystemClock(), deadline_s=_LOCK_TIMEOUT_S, poll_s=_LOCK_POLL_S)
+    clock = SystemClock()
+    refuses_s = clock.now_s() + _OWNER_TIMEOUT_S
+    file = poll(
+        lambda: _locked(stack_id),
+        clock,
+        deadline_s=_LOCK_TIMEOUT_S,
+        satisfied=lambda locked: locked is not None or (clock.now_s() > refuses_s and owner_alive(stack_id)),
+        poll_s=_LOCK_POLL_S,
+    )
     if file is None:
         raise RigError(
             f"Stack {stack_id} is in use by another sim process.", next_step="wait for it, or name another --stack"

@@ -57,9 +57,9 @@ def _present(client: docker.DockerClient) -> Mapping[str, Path | None]:
     )
     found: dict[str, Path | None] = {}
     for thing in things:
-        marks = thing["Labels"]
-        root = Path(marks[labels.STATE]) if marks.get(labels.STATE) else None
-        found[marks[labels.STACK]] = root or found.get(marks[labels.STACK])
+        stack_labels = thing["Labels"]
+        root = Path(stack_labels[labels.STATE]) if stack_labels.get(labels.STATE) else None
+        found[stack_labels[labels.STACK]] = root or found.get(stack_labels[labels.STACK])
     return found
 
 
@@ -69,17 +69,21 @@ def sweep_once(client: docker.DockerClient, stack_id: str) -> Swept:
     # Servers before the pause containers that own their network namespaces.
     containers.sort(key=lambda c: c["Labels"].get(labels.ROLE) == labels.ROLE_PAUSE)
     with ThreadPoolExecutor(_PARALLEL_REMOVALS) as pool:
-        gone = sum(pool.map(lambda c: _quietly(client.api.remove_container, c["Id"], v=True, force=True), containers))
-    networks = sum(_quietly(client.api.remove_network, n["Id"]) for n in client.api.networks(filters=_label(stack_id)))
+        gone = sum(
+            pool.map(lambda c: _remove_if_present(client.api.remove_container, c["Id"], v=True, force=True), containers)
+        )
+    networks = sum(
+        _remove_if_present(client.api.remove_network, n["Id"]) for n in client.api.networks(filters=_label(stack_id))
+    )
     volumes = sum(
-        _quietly(client.api.remove_volume, v["Name"], force=True)
+        _remove_if_present(client.api.remove_volume, v["Name"], force=True)
         for v in client.api.volumes(filters=_label(stack_id))["Volumes"] or ()
     )
     remove_variants(client, stack_id)
     return Swept(gone, networks, volumes)
 
 
-def _quietly(remove: Callable[..., object], name: str, **options: bool) -> int:
+def _remove_if_present(remove: Callable[..., object], name: str, **options: bool) -> int:
     """1 when this call removed it. A conflict means that a removal is in progress; the next round checks again."""
     with suppress(NotFound):
         try:
@@ -99,7 +103,7 @@ def sweep(client: docker.DockerClient, stack_id: str, *, deadline_s: float = 60.
     Raises RigError naming what is left at the deadline.
     """
     try:
-        return _swept(client, stack_id, deadline_s, quiet_s)
+        return _sweep_until_empty(client, stack_id, deadline_s, quiet_s)
     except (DockerException, RequestException) as error:
         raise RigError(
             f"The engine stopped answering while stack {stack_id} was being removed.",
@@ -108,7 +112,7 @@ def sweep(client: docker.DockerClient, stack_id: str, *, deadline_s: float = 60.
         ) from error
 
 
-def _swept(client: docker.DockerClient, stack_id: str, deadline_s: float, quiet_s: float) -> Swept:
+def _sweep_until_empty(client: docker.DockerClient, stack_id: str, deadline_s: float, quiet_s: float) -> Swept:
     total = Swept()
     started_s = time.monotonic()
     empty_since_s: float | None = None

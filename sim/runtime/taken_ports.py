@@ -1,4 +1,4 @@
-"""Finds out whether a port of this machine is free, and which stack, container or process has it if not."""
+"""Checks whether a port of this machine is free, and finds the stack, container or process that uses it."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from docker.errors import DockerException
 from requests.exceptions import RequestException
 
 from sim.errors import BadInput
+from sim.plan.model import LOOPBACK
 from sim.runtime import labels
 
 if TYPE_CHECKING:
     import docker
 
-_LOOPBACK = "127.0.0.1"
 _LISTENING = "0A"
 _PROC = Path("/proc")
 
@@ -55,7 +55,7 @@ def _is_free(port: int) -> bool:
     with socket.socket() as one:
         one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # closed connections do not block the port
         try:
-            one.bind((_LOOPBACK, port))
+            one.bind((LOOPBACK, port))
         except OSError as error:
             return error.errno != errno.EADDRINUSE
     return True
@@ -65,8 +65,8 @@ def _container(client: docker.DockerClient, port: int) -> Holder | None:
     with suppress(DockerException, RequestException):
         for container in client.api.containers():
             if any(one.get("PublicPort") == port for one in container["Ports"] or ()):
-                marks = container["Labels"] or {}
-                stack, server = marks.get(labels.STACK, ""), marks.get(labels.SERVER, "")
+                stack_labels = container["Labels"] or {}
+                stack, server = stack_labels.get(labels.STACK, ""), stack_labels.get(labels.SERVER, "")
                 name = f"the container {container['Names'][0].lstrip('/')}"
                 return Holder(f"{server} of stack {stack}" if stack else name, stack, server)
     return None
@@ -75,12 +75,17 @@ def _container(client: docker.DockerClient, port: int) -> Holder | None:
 def _process(port: int, proc: Path = _PROC) -> Holder:
     """The process with a socket that listens on the port; unknown when it belongs to another user."""
     sockets = {f"socket:[{inode}]" for inode in _listening(port, proc)}
-    for link in proc.glob("[0-9]*/fd/*") if sockets else ():
-        with suppress(OSError):
-            if str(link.readlink()) in sockets:
-                process = link.parent.parent
+    for process in proc.glob("[0-9]*") if sockets else ():
+        with suppress(OSError):  # it may end at this moment, or belong to another user
+            if not sockets.isdisjoint(_open_files(process)):
                 return Holder(f"{(process / 'comm').read_text().strip()} (process {process.name})")
     return Holder()
+
+
+def _open_files(process: Path) -> Iterable[str]:
+    for link in (process / "fd").iterdir():
+        with suppress(OSError):  # closed meanwhile
+            yield str(link.readlink())
 
 
 def _listening(port: int, proc: Path) -> Iterable[str]:

@@ -37,10 +37,13 @@ def attach_terminal(
         stream = client.api.exec_start(command, tty=interactive, socket=True)
     except (DockerException, OSError) as error:
         raise Unreachable(
-            f"{container} runs no command now.", evidence=str(error)[:300], next_step="sim status"
+            f"{container} cannot run a command now.", evidence=str(error)[:300], next_step="sim status"
         ) from error
     connection: socket.socket = getattr(stream, "_sock", stream)
-    with _raw_terminal() if interactive else _as_it_is(), _size_followed(client, command, interactive=interactive):
+    with (
+        _raw_terminal() if interactive else _unchanged(),
+        _forward_window_size(client, command, interactive=interactive),
+    ):
         _pump(stream, connection, interactive=interactive)
     return int(client.api.exec_inspect(command)["ExitCode"] or 0)
 
@@ -94,12 +97,12 @@ def _raw_terminal() -> Iterator[None]:
 
 
 @contextmanager
-def _as_it_is() -> Iterator[None]:
+def _unchanged() -> Iterator[None]:
     yield
 
 
 @contextmanager
-def _size_followed(client: docker.DockerClient, command: str, *, interactive: bool) -> Iterator[None]:
+def _forward_window_size(client: docker.DockerClient, command: str, *, interactive: bool) -> Iterator[None]:
     """Pass the terminal's size to the command, now and whenever it changes."""
 
     def resize(*_: object) -> None:

@@ -14,18 +14,17 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from pathlib import Path
 from typing import IO
+
+from sim.pipes import child_environment
 
 _RELEASE = b"release\n"
 _QUIET_S = 1.5
 _DEADLINE_S = 120.0
 _RETRY_S = 0.5
-_FAREWELL_S = 1.0
-_HERE = str(Path(__file__).resolve().parents[2])
+_STOP_TIMEOUT_S = 1.0
 
 
 class WatchdogHandle:
@@ -54,8 +53,7 @@ def start_watchdog(stack_id: str) -> Iterator[WatchdogHandle]:
         stderr=subprocess.DEVNULL,
         start_new_session=True,
         cwd="/",
-        # sim may run from a checkout that is not installed and is found only through the working directory.
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, (_HERE, os.environ.get("PYTHONPATH"))))},
+        env=child_environment(),
     )
     assert process.stdin is not None  # noqa: S101 - PIPE was asked for
     watchdog = WatchdogHandle(process.stdin)
@@ -67,7 +65,7 @@ def start_watchdog(stack_id: str) -> Iterator[WatchdogHandle]:
         # After a release the watchdog exits at once. Otherwise its sweep may take longer, and there is no need to wait
         # for it.
         with suppress(subprocess.TimeoutExpired):
-            process.wait(timeout=_FAREWELL_S)
+            process.wait(timeout=_STOP_TIMEOUT_S)
 
 
 def main() -> None:
@@ -76,34 +74,35 @@ def main() -> None:
         signal.signal(ignored, signal.SIG_IGN)
     if sys.stdin.buffer.read().endswith(_RELEASE):
         return
-    _sweep_with_patience(stack_id)
+    _sweep_with_retries(stack_id)
 
 
-def _sweep_with_patience(stack_id: str) -> None:
+def _sweep_with_retries(stack_id: str) -> None:
     """Remove or heal the stack; retry until it works or the deadline passes: the engine may be restarting too.
 
     Holds the stack's lock: a new sim process may use the same name by now, and a stack that it keeps must not be
     removed.
     """
-    from sim.errors import SimError  # noqa: PLC0415 - nothing heavy before it is needed
+    from sim.clock import SystemClock  # noqa: PLC0415 - nothing heavy before it is needed
+    from sim.errors import SimError  # noqa: PLC0415
     from sim.runtime import state  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
     from sim.runtime.stack import heal_orphaned_faults  # noqa: PLC0415
     from sim.runtime.sweeping import sweep  # noqa: PLC0415
+    from sim.waiting import poll  # noqa: PLC0415
 
-    deadline_s = time.monotonic() + _DEADLINE_S
-    while time.monotonic() < deadline_s:
-        try:
-            with state.ownership(stack_id):
-                if _kept(stack_id):
-                    heal_orphaned_faults(connect(), stack_id)
-                else:
-                    sweep(connect(), stack_id, quiet_s=_QUIET_S)
-        except (SimError, OSError):
-            time.sleep(_RETRY_S)
-        else:
-            return
-    os._exit(1)
+    def clean_up() -> bool:
+        with state.ownership(stack_id):
+            if _kept(stack_id):
+                heal_orphaned_faults(connect(), stack_id)
+            else:
+                sweep(connect(), stack_id, quiet_s=_QUIET_S)
+        return True
+
+    try:
+        poll(clean_up, SystemClock(), deadline_s=_DEADLINE_S, retry=(SimError, OSError), poll_s=_RETRY_S)
+    except (SimError, OSError):
+        os._exit(1)
 
 
 def _kept(stack_id: str) -> bool:

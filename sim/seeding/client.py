@@ -19,7 +19,7 @@ from sim.servers.http_protocol import HttpReply
 Form = TypeVar("Form")
 _CONNECT_TIMEOUT_S: Final = 3.0
 _ANSWER_TIMEOUT_S: Final = 15.0
-_PATIENCE_S: Final = 30.0
+_RETRY_FOR_S: Final = 30.0
 _PAUSE_S: Final = 0.5
 _LONGEST_PAUSE_S: Final = 5.0
 # Temporary failures: too many requests, or a service that is unavailable or too slow.
@@ -82,7 +82,7 @@ class ShopClient:
         headers = {"Idempotency-Key": str(uuid.uuid4())} if method in {"POST", "PUT", "PATCH", "DELETE"} else {}
         if self._token:
             headers["Authorization"] = f"Bearer {self._token}"
-        deadline_s = self._clock.now_s() + _PATIENCE_S
+        deadline_s = self._clock.now_s() + _RETRY_FOR_S
         while True:
             pause_s = _PAUSE_S
             try:
@@ -102,7 +102,7 @@ class ShopClient:
                 pause_s = max(pause_s, min(retry_after_s, _LONGEST_PAUSE_S))
             if self._clock.now_s() + pause_s > deadline_s:
                 raise Unreachable(
-                    f"{method} {path} got no good answer from {self.url} for {_PATIENCE_S:.0f} s.",
+                    f"{method} {path} got no good answer from {self.url} for {_RETRY_FOR_S:.0f} s.",
                     evidence=evidence,
                     next_step="sim status, then sim seed again: it goes on where it stopped",
                 )

@@ -67,7 +67,7 @@ def fill(gateway: ShopClient, email: str, password: str, shop: Shop, progress: P
 
 
 def password_of(administrator_password: str, email: str) -> str:
-    """A customer's password, derived from the administrator's: only who has that one can compute it again."""
+    """A customer's password, derived from the administrator's: it cannot be computed without that one."""
     digest = hmac.new(administrator_password.encode(), f"seeded customer {email}".encode(), hashlib.sha256).digest()
     return base64.b32encode(digest[:10]).decode().lower()
 

@@ -9,7 +9,7 @@ from typing import Final
 from sim.seeding.pages import QUESTIONS, SITES, TEMPLATES
 from sim.seeding.pictures import picture
 from sim.seeding.shop import Category, Customer, Product, Shop
-from sim.seeding.words import Shelf, Words, vocabulary
+from sim.seeding.words import CategoryWords, Words, vocabulary
 
 MOST_PRODUCTS: Final = 2000
 _CUSTOMERS: Final = 5
@@ -25,7 +25,7 @@ def generate(seed: int, products: int) -> Shop:
     names: set[str] = set()
     return Shop(
         seed=seed,
-        categories=tuple(Category(shelf.slug, shelf.name) for shelf in shelves),
+        categories=tuple(Category(category_words.slug, category_words.name) for category_words in shelves),
         products=tuple(
             _product(
                 _random(seed, f"product {index}"), words, shelves[index % len(shelves)], f"{tag}-{index:04d}", names
@@ -44,8 +44,8 @@ def _random(seed: int, purpose: str) -> Random:
     return Random(f"{seed}: {purpose}")  # noqa: S311 - sample data, not a secret
 
 
-def _product(random: Random, words: Words, shelf: Shelf, number: str, names: set[str]) -> Product:
-    thing = random.choice(shelf.things)
+def _product(random: Random, words: Words, category_words: CategoryWords, number: str, names: set[str]) -> Product:
+    thing = random.choice(category_words.things)
     material = random.choice(thing.materials)
     name = f"{random.choice(words.styles)} {thing.noun}"
     if name in names:
@@ -57,13 +57,13 @@ def _product(random: Random, words: Words, shelf: Shelf, number: str, names: set
     article = "an" if thing.noun[0] in "aeiou" else "a"
     least, most = thing.euros
     return Product(
-        sku=f"{shelf.prefix}-{number}",
+        sku=f"{category_words.prefix}-{number}",
         name=name,
-        description=f"{quality}: {article} {thing.noun} in {material}. {random.choice(shelf.uses)}",
-        category=shelf.slug,
+        description=f"{quality}: {article} {thing.noun} in {material}. {random.choice(category_words.uses)}",
+        category=category_words.slug,
         unit_price_cents=random.randint(least, most) * 100 - 100 + random.choice(_PRICE_ENDINGS_CENTS),
         stock=_stock(random),
-        image=picture(random, shelf.hue),
+        image=picture(random, category_words.hue),
     )
 
 

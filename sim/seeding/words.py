@@ -20,7 +20,7 @@ class Thing:
 
 
 @dataclass(frozen=True)
-class Shelf:
+class CategoryWords:
     """One category. ``hue`` is the colour of its pictures, in degrees."""
 
     slug: str
@@ -33,7 +33,7 @@ class Shelf:
 
 @dataclass(frozen=True)
 class Words:
-    shelves: tuple[Shelf, ...]
+    shelves: tuple[CategoryWords, ...]
     styles: tuple[str, ...]
     qualities: tuple[str, ...]
     first_names: tuple[str, ...]

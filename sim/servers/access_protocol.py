@@ -21,7 +21,7 @@ class SqlAccess(Protocol):
 
     name: str
 
-    def attempts(self, user: str, password: str, schema: str, deeds: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
         """Try each statement over one connection; a single answer if the login itself is refused."""
         ...
 
@@ -43,7 +43,7 @@ class SqlAccess(Protocol):
 class BrokerAccess(Protocol):
     """The cluster's users and permissions."""
 
-    def attempts(self, user: str, password: str, vhost: str, deeds: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
+    def attempts(self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
         """Try each operation, with one answer each; a single answer if the login itself is refused."""
         ...
 
@@ -68,7 +68,7 @@ class StoreAccess(Protocol):
 
     name: str
 
-    def attempt(self, key: S3Key | None, deed: StoreAttempt, bucket: str, name: str) -> Answer:
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
         """The code is the HTTP status, the message S3's own error code."""
         ...
 
@@ -84,6 +84,13 @@ class StoreAccess(Protocol):
     def set_policy(self, bucket: str, document: Mapping[str, Any] | None) -> None: ...
     def make_bucket(self, bucket: str) -> None: ...
     def remove_bucket(self, bucket: str) -> None: ...
+    def add_key(self, user: str, key: S3Key) -> None:
+        """Give ``key`` the permissions of the service ``user``. Idempotent; may take a moment to apply."""
+        ...
+
+    def remove_key(self, access_key: str) -> None:
+        """No error when there is no such key; may take a moment to apply."""
+        ...
 
 
 class CacheAccess(Protocol):

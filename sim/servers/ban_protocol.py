@@ -1,4 +1,4 @@
-"""The protocol for scenarios about Fail2Ban, which bans clients by what the ingress' access log says of them."""
+"""The protocol for scenarios about Fail2Ban, which bans clients based on the ingress' access log."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Protocol
 
 
 class BanServer(Protocol):
-    """A jail is called like the entry of ``ingress.bans`` that it follows."""
+    """Each jail has the name of its entry in ``ingress.bans``."""
 
     name: str
 

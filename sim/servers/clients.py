@@ -52,7 +52,7 @@ class LiveServers:
         files: Callable[[str], Path | None] = lambda _: None,
     ) -> None:
         self._plan = plan
-        self._stack = Connector(plan, endpoint, secrets, execute, stream, clock or SystemClock(), files)
+        self.connector = Connector(plan, endpoint, secrets, execute, stream, clock or SystemClock(), files)
         self._kept: dict[str, Any] = {}
 
     def client(self, name: str) -> Any:
@@ -61,7 +61,7 @@ class LiveServers:
         kind = KINDS[server.kind]
         if name in self._kept:
             return self._kept[name]
-        client = kind.client.load()(self._stack, server)
+        client = kind.client.load()(self.connector, server)
         if kind.keeps_client:
             self._kept[name] = client
         return client
@@ -71,8 +71,8 @@ class LiveServers:
 
     def dump_client(self, name: str) -> MySqlDumpClient:
         server = self._named(name, "mysql")
-        password = self._stack.secret(server, "root_password_secret")
-        return MySqlDumpClient(name, password, self._stack.execute, self._stack.stream)
+        password = self.connector.secret(server, "root_password_secret")
+        return MySqlDumpClient(name, password, self.connector.execute, self.connector.stream)
 
     def broker(self) -> RabbitCluster:
         return cast("RabbitCluster", self.client(self._first("rabbitmq").name))
@@ -99,7 +99,7 @@ class LiveServers:
         """The settings of a server, or of the cluster it belongs to; None for a kind without changeable settings."""
         server = self._plan.server(name)
         part = KINDS[server.kind].settings
-        return cast("ServerSettings", part.load()(self._stack, server)) if part else None
+        return cast("ServerSettings", part.load()(self.connector, server)) if part else None
 
     def prometheus(self, name: str) -> PrometheusServer:
         return cast("PrometheusServer", self.client(self._named(name, "prometheus").name))
@@ -112,7 +112,7 @@ class LiveServers:
 
     def exporter(self, name: str) -> MetricsExporter:
         """Any server of the plan with a ``metrics`` port."""
-        return metrics.client(self._stack, self._plan.server(name))
+        return metrics.client(self.connector, self._plan.server(name))
 
     def gateway(self, name: str = "") -> GatewayClient:
         chosen = self._named(name, "gateway") if name else self._first("gateway")
@@ -125,25 +125,25 @@ class LiveServers:
         server = self._plan.server(name)
         if server.kind not in {"gateway", "service"}:
             raise KeyError(f"{name} is a {server.kind}, neither a service nor the gateway")
-        return service.client(self._stack, server)
+        return service.client(self.connector, server)
 
     def storage_hosts(self) -> Mapping[str, str]:
         found: dict[str, str] = {}
         for store in self._plan.of_kind("object-store"):
             port = store.port("s3")
-            reached = str(self._stack.endpoint(store.name, port.name))
+            reached = str(self.connector.endpoint(store.name, port.name))
             found |= {f"{host}:{port.number}": reached for host in (store.name, store.address, *store.aliases)}
         return found
 
     def secret(self, name: str) -> str:
-        return self._stack.secrets[name]
+        return self.connector.secrets[name]
 
     def _access(self, server: ServerSpec) -> Any:
         """The client that tries what any credentials may do; raises KeyError for a kind without one."""
         part = KINDS[server.kind].access
         if part is None:
             raise KeyError(f"{server.name} is a {server.kind}, which has no access checks")
-        return part.load()(self._stack, server)
+        return part.load()(self.connector, server)
 
     def _named(self, name: str, kind: ServerKind) -> ServerSpec:
         server = self._plan.server(name)

@@ -23,7 +23,7 @@ class Connector:
     stream: ExecStream
     clock: Clock
     files: Callable[[str], Path | None]
-    """Where this process sees the files of a server's container; None where it does not."""
+    """The root file system of a server's container as a local path; None where it is not accessible."""
 
     def port(self, server: ServerSpec, port: str) -> Callable[[], Endpoint]:
         """Looks the address up for each connection."""

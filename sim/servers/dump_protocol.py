@@ -1,4 +1,4 @@
-"""What a backup needs of a database server: consistent dumps, its binary logs, and both of them back in."""
+"""The protocol for backups of a database server: taking and loading consistent dumps and binary logs."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Protocol
 
 @dataclass(frozen=True, slots=True)
 class LogPosition:
-    """A place in a server's binary logs: a file's name, and the offset in it."""
+    """A position in a server's binary logs: file name and offset."""
 
     log: str
     offset: int
@@ -17,7 +17,7 @@ class LogPosition:
 
 @dataclass(frozen=True, slots=True)
 class Dump:
-    """``position`` is where the binary log goes on after the dump's instant; None when the server keeps no log."""
+    """``position`` is the binary log position of the dump; None when the server keeps no log."""
 
     position: LogPosition | None
     chunks: Iterator[bytes]
@@ -45,7 +45,7 @@ class DumpClient(Protocol):
         ...
 
     def dump(self) -> Dump:
-        """Every database as of one instant, while others go on writing."""
+        """A consistent dump of every database, while clients keep writing."""
         ...
 
     def binary_logs(self) -> tuple[str, ...]:
@@ -79,12 +79,12 @@ class DumpClient(Protocol):
         before_s: int,
         through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
     ) -> None:
-        """Repeat what ``logs`` hold from ``start`` on, up to the first event at or after ``before_s`` (Unix time).
+        """Replay ``logs`` from ``start`` on, up to the first event at or after ``before_s`` (Unix time).
 
         All statements pass ``through``, which may raise an exception to stop them.
         """
         ...
 
     def read_ledger(self, schema: str, table: str) -> Mapping[str, bool]:
-        """As :meth:`.LedgerStore.inventory`, of a server that only answers here. Raises Refused without the table."""
+        """As :meth:`.LedgerStore.inventory`, for a server without a network. Raises Refused without the table."""
         ...

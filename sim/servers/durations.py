@@ -16,8 +16,8 @@ _UNITS_S = {
 _PART = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d|w|y)")
 
 
-def printed_duration_s(text: str) -> float:
-    """``4w2d`` → 2592000, ``120h0m0s`` → 432000. Raises ValueError for anything else."""
+def parse_duration_s(text: str) -> float:
+    """``4w2d`` → 2592000, ``120h0m0s`` → 432000. Raises ValueError for text that is no duration."""
     if not re.fullmatch(f"({_PART.pattern})+", text):
         raise ValueError(f"not a duration: {text!r}")
     return sum(float(number) * _UNITS_S[unit] for number, unit in _PART.findall(text))

@@ -42,7 +42,7 @@ class HttpReply:
 
     @property
     def outcome(self) -> Outcome:
-        """OK for 2xx, FAILED when the request certainly had no effect, UNSURE for no answer and for 5xx.
+        """OK for 2xx, FAILED when the request certainly had no effect, INDETERMINATE for no answer and for 5xx.
 
         A 503 or 504 may come after the work was done: the client cannot tell.
         """
@@ -50,7 +50,7 @@ class HttpReply:
             return Outcome.OK
         if 300 <= self.status < 500 or self.status == _PLANNED:
             return Outcome.FAILED
-        return Outcome.UNSURE
+        return Outcome.INDETERMINATE
 
     @property
     def content_type(self) -> str:

@@ -1,9 +1,9 @@
-"""Protocols for scenarios that come in as the platform's clients do: through the ingress, by host name, over TLS."""
+"""Protocols for scenarios that connect like the platform's clients: through the ingress, by host name, over TLS."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from sim.servers.http_protocol import HttpReply
@@ -24,12 +24,25 @@ class Handshake:
     serial: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class StoredCertificate:
+    """A certificate and its private key, as PEM; ``serial`` as in a :class:`Handshake`."""
+
+    serial: str = ""
+    certificate: str = ""
+    key: str = field(default="", repr=False)
+
+
 class Visitor(Protocol):
     """One client with one connection, opened by its first request and kept; used by one thread only."""
 
     def request(
         self, method: str, path: str, *, headers: Mapping[str, str] | None = None, timeout_s: float = 10.0
     ) -> HttpReply: ...
+    def send(self, path: str, *, timeout_s: float = 10.0) -> Callable[[], HttpReply]:
+        """Send a GET without waiting. The function returned reads the response; call it before the next request."""
+        ...
+
     def close(self) -> None: ...
 
 
@@ -44,14 +57,18 @@ class IngressServer(Protocol):
         ...
 
     def visitor(self, address: str = "", *, tls: bool = True) -> Visitor:
-        """A client that trusts the stack's authority alone.
+        """A client that trusts only the stack's certificate authority.
 
-        ``address`` is the client's, as the load balancer in front of the ingress tells it; empty: this machine's.
+        ``address`` is the client address that the load balancer in front of the ingress reports; empty: this machine's.
         """
         ...
 
     def site(self, host: str, authority: str) -> IngressServer:
-        """The same ingress under another of its host names, for clients that trust this authority (PEM) alone."""
+        """The same ingress under another of its host names, for clients that trust only this authority (PEM)."""
+        ...
+
+    def acme_certificate(self) -> StoredCertificate:
+        """The certificate that it got by ACME for its host; empty without one."""
         ...
 
     def backends(self) -> Mapping[str, bool]:

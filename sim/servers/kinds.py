@@ -5,32 +5,31 @@ Planning imports this table, so a part that needs a driver is given by name and 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from importlib import import_module
-from typing import Any, NamedTuple
+from collections.abc import Mapping
 
-from sim.plan.draft import Draft
-from sim.plan.model import ServerKind, ServerSpec
+from sim.plan.model import Plan, ServerKind, ServerSpec
 from sim.servers.acme_server.plan import plan_acme_server
 from sim.servers.alert_sink.plan import plan_alert_sink
 from sim.servers.alertmanager.plan import plan_alertmanagers
+from sim.servers.certificate_monitor.plan import plan_certificate_monitor
 from sim.servers.exporters.plan import plan_mysql_exporter, plan_node_exporter
 from sim.servers.fail2ban.plan import READY as FAIL2BAN_READY
 from sim.servers.fail2ban.plan import plan_fail2ban
 from sim.servers.fail2ban.terminal import terminal as fail2ban_terminal
 from sim.servers.gateway.variables import variables as gateway_variables
 from sim.servers.jaeger.plan import plan_jaeger
+from sim.servers.kind import ExecReadiness, HttpReadiness, Kind, Part
+from sim.servers.kube_state_metrics.plan import plan_kube_state_metrics
 from sim.servers.log_agent.plan import HEALTH, plan_log_agent
-from sim.servers.mysql.plan import plan_databases
+from sim.servers.mysql.plan import plan_mysql
 from sim.servers.mysql.terminal import terminal as mysql_terminal
 from sim.servers.mysql.variables import variables as mysql_variables
 from sim.servers.object_store.plan import plan_object_store
 from sim.servers.object_store.variables import variables as object_store_variables
 from sim.servers.prometheus.plan import plan_prometheuses
-from sim.servers.rabbitmq.plan import plan_brokers
+from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
 from sim.servers.rabbitmq.variables import variables as rabbitmq_variables
-from sim.servers.redis.plan import plan_cache
+from sim.servers.redis.plan import plan_redis
 from sim.servers.redis.terminal import terminal as redis_terminal
 from sim.servers.redis.variables import variables as redis_variables
 from sim.servers.service.plan import COMPONENT, plan_gateway, plan_services
@@ -43,69 +42,9 @@ from sim.servers.vault.variables import variables as vault_variables
 
 _MIB = 2**20
 
-
-class Part(NamedTuple):
-    """A function, ``module:function``, that is imported when first used."""
-
-    name: str
-
-    def load(self) -> Callable[..., Any]:
-        module, _, function = self.name.partition(":")
-        found: Callable[..., Any] = getattr(import_module(module), function)
-        return found
-
-
-class HttpReadiness(NamedTuple):
-    """Ready when a GET of ``path`` on the named port answers 2xx."""
-
-    port: str
-    path: str
-
-
-class ExecReadiness(NamedTuple):
-    """Ready when this command succeeds in the server's container; for a server that listens on no port."""
-
-    command: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Kind:
-    """One row of :data:`KINDS`.
-
-    ``image`` is its component in ``sim/images/lock.yaml``. ``memory_bytes`` is the resident memory measured on an idle
-    server, used instead of the pod's memory request, which may be higher or missing. ``readiness`` makes a
-    :data:`sim.servers.readiness.Probe`.
-
-    The other parts take a :class:`sim.servers.connector.Connector` and a server: ``client`` makes its client, which is
-    kept for the whole stack with ``keeps_client`` because it caches answers or holds connections open; ``access`` makes
-    what tries its permissions; ``settings`` makes the :class:`sim.servers.settings.ServerSettings` that a reset
-    compares and restores. ``fake`` takes a server and the modelled processes and makes its client in memory; kinds
-    whose models act on each other have none, and are connected in ``sim/runtime/fake/platform.py``.
-
-    ``variables`` are what ``sim env`` prints: (server, published ports, secrets) → name → value. ``terminal`` is what
-    ``sim shell`` opens: (server, secrets, as administrator) → command line and environment. ``console`` is the name of
-    its web console and the port that serves it. ``on_request``: only a stack runs it whose scenarios need it, or whose
-    user names it.
-    """
-
-    plan: Callable[[Draft], tuple[ServerSpec, ...]]
-    image: str
-    memory_bytes: int
-    readiness: Part | HttpReadiness | ExecReadiness
-    client: Part
-    keeps_client: bool = False
-    access: Part | None = None
-    settings: Part | None = None
-    fake: Part | None = None
-    variables: Callable[[ServerSpec, Mapping[str, int], Mapping[str, str]], Mapping[str, str]] | None = None
-    terminal: Callable[[ServerSpec, Mapping[str, str], bool], tuple[tuple[str, ...], dict[str, str]]] | None = None
-    console: tuple[str, str] | None = None
-    on_request: bool = False
-
-
 KINDS: Mapping[ServerKind, Kind] = {
     "rabbitmq": Kind(
-        plan=plan_brokers,
+        plan=plan_rabbitmq,
         image="rabbitmq",
         memory_bytes=160 * _MIB,
         readiness=Part("sim.servers.rabbitmq.readiness:login_probe"),
@@ -113,10 +52,18 @@ KINDS: Mapping[ServerKind, Kind] = {
         keeps_client=True,
         access=Part("sim.servers.rabbitmq.connect:access"),
         settings=Part("sim.servers.rabbitmq.connect:settings"),
+        wait_for_cluster=Part("sim.servers.rabbitmq.readiness:wait_for_cluster"),
+        hung_start=HUNG_IMPORT,
         variables=rabbitmq_variables,
+        data=Part("sim.servers.rabbitmq.data:BrokerPart"),
+        cluster_name="the broker",
+        fake_metrics=Part("sim.servers.rabbitmq.fake.cluster:page"),
+        rotator=Part("sim.servers.rabbitmq.rotation:RabbitRotator"),
+        workload="StatefulSet",
+        web_page=("management", "/"),
     ),
     "mysql": Kind(
-        plan=plan_databases,
+        plan=plan_mysql,
         image="mysql",
         memory_bytes=260 * _MIB,
         readiness=Part("sim.servers.mysql.readiness:login_probe"),
@@ -125,6 +72,9 @@ KINDS: Mapping[ServerKind, Kind] = {
         settings=Part("sim.servers.mysql.connect:settings"),
         variables=mysql_variables,
         terminal=mysql_terminal,
+        data=Part("sim.servers.mysql.data:DatabasePart"),
+        rotator=Part("sim.servers.mysql.rotation:MySqlRotator"),
+        runs_as=(999, 999),
     ),
     "object-store": Kind(
         plan=plan_object_store,
@@ -133,11 +83,15 @@ KINDS: Mapping[ServerKind, Kind] = {
         readiness=Part("sim.servers.object_store.readiness:login_probe"),
         client=Part("sim.servers.object_store.connect:client"),
         access=Part("sim.servers.object_store.connect:access"),
+        set_up=Part("sim.servers.object_store.connect:set_up"),
         variables=object_store_variables,
         console=("minio", "console"),
+        data=Part("sim.servers.object_store.data:ObjectsPart"),
+        fake_metrics=Part("sim.servers.fake.scrape:process_page"),
+        rotator=Part("sim.servers.object_store.rotation:S3Rotator"),
     ),
     "redis": Kind(
-        plan=plan_cache,
+        plan=plan_redis,
         image="redis",
         memory_bytes=16 * _MIB,
         readiness=Part("sim.servers.redis.readiness:login_probe"),
@@ -146,6 +100,9 @@ KINDS: Mapping[ServerKind, Kind] = {
         settings=Part("sim.servers.redis.connect:settings"),
         variables=redis_variables,
         terminal=redis_terminal,
+        data=Part("sim.servers.redis.data:CachePart"),
+        rotator=Part("sim.servers.redis.rotation:RedisRotator"),
+        runs_as=(999, 1000),
     ),
     "alert-sink": Kind(
         plan=plan_alert_sink,
@@ -153,6 +110,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         memory_bytes=32 * _MIB,
         readiness=HttpReadiness("http", "/deliveries"),
         client=Part("sim.servers.alert_sink.connect:client"),
+        fake_metrics=Part("sim.servers.alert_sink.fake:page"),
+        own_software="alert-sink",
     ),
     "alertmanager": Kind(
         plan=plan_alertmanagers,
@@ -162,6 +121,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         client=Part("sim.servers.alertmanager.connect:client"),
         settings=Part("sim.servers.alertmanager.connect:settings"),
         console=("alertmanager", "http"),
+        fake_metrics=Part("sim.servers.alertmanager.fake:page"),
+        workload="StatefulSet",
     ),
     "node-exporter": Kind(
         plan=plan_node_exporter,
@@ -169,6 +130,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         memory_bytes=16 * _MIB,
         readiness=HttpReadiness("metrics", "/"),
         client=Part("sim.servers.exporters.connect:client"),
+        fake_metrics=Part("sim.servers.exporters.fake:node_page"),
+        workload="DaemonSet",
     ),
     "mysql-exporter": Kind(
         plan=plan_mysql_exporter,
@@ -176,6 +139,7 @@ KINDS: Mapping[ServerKind, Kind] = {
         memory_bytes=16 * _MIB,
         readiness=HttpReadiness("metrics", "/"),
         client=Part("sim.servers.exporters.connect:client"),
+        fake_metrics=Part("sim.servers.exporters.fake:mysql_page"),
     ),
     "prometheus": Kind(
         plan=plan_prometheuses,
@@ -184,6 +148,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         readiness=HttpReadiness("http", "/-/ready"),
         client=Part("sim.servers.prometheus.connect:client"),
         console=("prometheus", "http"),
+        fake_metrics=Part("sim.servers.prometheus.fake:page"),
+        workload="StatefulSet",
     ),
     "traefik": Kind(
         plan=plan_traefik,
@@ -192,6 +158,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         readiness=HttpReadiness("metrics", PING_PATH),
         client=Part("sim.servers.traefik.connect:client"),
         variables=traefik_variables,
+        fake_metrics=Part("sim.servers.traefik.fake:page"),
+        logs_requests=True,
     ),
     "fail2ban": Kind(
         plan=plan_fail2ban,
@@ -211,6 +179,9 @@ KINDS: Mapping[ServerKind, Kind] = {
         client=Part("sim.servers.gateway.connect:client"),
         keeps_client=True,
         variables=gateway_variables,
+        fake_metrics=Part("sim.servers.service.fake.clients:page"),
+        web_page=("http", "/docs"),
+        logs_requests=True,
     ),
     "service": Kind(
         plan=plan_services,
@@ -218,6 +189,9 @@ KINDS: Mapping[ServerKind, Kind] = {
         memory_bytes=48 * _MIB,
         readiness=Part("sim.servers.service.readiness:health_probe"),
         client=Part("sim.servers.service.connect:client"),
+        fake_metrics=Part("sim.servers.service.fake.clients:page"),
+        own_software="sim-service",
+        logs_requests=True,
     ),
     "jaeger": Kind(
         plan=plan_jaeger,
@@ -235,6 +209,8 @@ KINDS: Mapping[ServerKind, Kind] = {
         readiness=HttpReadiness("http", HEALTH),
         client=Part("sim.servers.log_agent.connect:client"),
         fake=Part("sim.servers.log_agent.fake:FakeLogAgent"),
+        own_software="syslog-ng",
+        workload="DaemonSet",
     ),
     "vault": Kind(
         plan=plan_vault,
@@ -243,6 +219,7 @@ KINDS: Mapping[ServerKind, Kind] = {
         readiness=HttpReadiness("http", VAULT_HEALTH),
         client=Part("sim.servers.vault.connect:client"),
         fake=Part("sim.servers.vault.fake:client"),
+        set_up=Part("sim.servers.vault.connect:set_up"),
         variables=vault_variables,
         terminal=vault_terminal,
         on_request=True,
@@ -255,6 +232,39 @@ KINDS: Mapping[ServerKind, Kind] = {
         client=Part("sim.servers.acme_server.connect:client"),
         fake=Part("sim.servers.acme_server.fake:FakeAcmeServer"),
         on_request=True,
+        own_software="pebble",
+    ),
+    "certificate-monitor": Kind(
+        plan=plan_certificate_monitor,
+        image="alert-sink",
+        memory_bytes=16 * _MIB,
+        readiness=HttpReadiness("metrics", "/"),
+        client=Part("sim.servers.exporters.connect:client"),
+        on_request=True,
+        fake_metrics=Part("sim.servers.certificate_monitor.fake:page"),
+    ),
+    "kube-state-metrics": Kind(
+        plan=plan_kube_state_metrics,
+        image="kube-state-metrics",
+        memory_bytes=32 * _MIB,
+        readiness=HttpReadiness("metrics", "/healthz"),
+        client=Part("sim.servers.exporters.connect:client"),
+        on_request=True,
+        fake_metrics=Part("sim.servers.kube_state_metrics.fake:page"),
     ),
 }
 """In the order in which pods get their addresses."""
+
+TRACED_KINDS = frozenset(kind for kind, row in KINDS.items() if row.logs_requests)
+OWN_SOFTWARE: Mapping[str, str] = {
+    **{row.image: row.own_software for row in KINDS.values() if row.own_software},
+    "pause": "pause",
+    "network-tools": "nftables",
+}
+"""Component → software, for each image that the topology does not name."""
+
+
+def components(plan: Plan, kind: ServerKind) -> Mapping[str, ServerSpec]:
+    """Name → each server of that kind; a cluster counts once, by its first node."""
+    servers, cluster = plan.of_kind(kind), KINDS[kind].cluster_name
+    return {cluster: servers[0]} if cluster and servers else {server.name: server for server in servers}

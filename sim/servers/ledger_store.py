@@ -16,7 +16,7 @@ class LedgerStore(Protocol):
     """One client's access to the stored entries. It reconnects by itself and is used by one thread only."""
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
-        """Write one entry and wait for confirmation. OK: confirmed. UNSURE: sent, but no answer came."""
+        """Write one entry and wait for confirmation. OK: confirmed. INDETERMINATE: sent, but no answer came."""
         ...
 
     def begin(self, id: str) -> bool:  # noqa: A002 - the entry's name

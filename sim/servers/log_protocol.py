@@ -1,4 +1,4 @@
-"""What collected logs hold, whoever collected them, and what a line says about itself: its level and its trace.
+"""The protocol for collected logs, and the patterns that extract a line's level and trace id.
 
 The patterns are read by Python and by PCRE, which the log agent uses.
 """
@@ -32,9 +32,6 @@ TRACE_PATTERNS: Final = (
     r"\b00-(?P<trace>[0-9a-f]{32})-[0-9a-f]{16}-",  # a traceparent, as in Traefik's access log
 )
 
-TRACED_KINDS: Final = ("traefik", "gateway", "service")
-"""Kinds of servers whose log lines name the request that they are about."""
-
 _LEVEL: Final = tuple(map(re.compile, LEVEL_PATTERNS))
 _TRACE: Final = tuple(map(re.compile, TRACE_PATTERNS))
 
@@ -57,7 +54,7 @@ class LogEntry:
 
 @dataclass(frozen=True, slots=True)
 class StreamSize:
-    """What one app's log takes: ``most_bytes`` is where its oldest entries make room."""
+    """The size of one app's log; above ``most_bytes`` its oldest entries are dropped."""
 
     entries: int
     size_bytes: int
@@ -70,7 +67,7 @@ class LogStore(Protocol):
     name: str
 
     def entries(self, apps: Sequence[str] = (), *, since_s: float | None = None) -> tuple[LogEntry, ...]:
-        """What these apps wrote, or all, in the order of time. ``since_s`` is a Unix time."""
+        """The entries of these apps, or of all, sorted by time. ``since_s`` is a Unix time."""
         ...
 
     def follow(self, apps: Sequence[str] = ()) -> Iterator[LogEntry]:
@@ -87,7 +84,7 @@ class LogStore(Protocol):
 
 
 def in_order(entries: Iterable[LogEntry]) -> tuple[LogEntry, ...]:
-    """By time. Those of one moment stay as they are."""
+    """Sorted by time; entries with the same time keep their order."""
     return tuple(sorted(entries, key=lambda entry: entry.time))
 
 

@@ -19,7 +19,7 @@ ConsumerMode = Literal["async", "polling"]
 
 @dataclass(frozen=True, slots=True)
 class OperationResult:
-    """The result for one message, by message id: OK, FAILED (certainly not accepted) or UNSURE (no answer)."""
+    """The result for one message, by message id: OK, FAILED (certainly not accepted) or INDETERMINATE (no answer)."""
 
     id: str
     outcome: Outcome
@@ -51,7 +51,7 @@ class Pipeline(Protocol):
         ...
 
     def settled(self, wait_s: float) -> Sequence[OperationResult]:
-        """New results, after waiting at most ``wait_s``; a message not confirmed within its ``timeout_s`` is UNSURE."""
+        """New results, after waiting at most ``wait_s``; INDETERMINATE for a message not confirmed in its timeout."""
         ...
 
     def finish(self, wait_s: float) -> Sequence[OperationResult]:
@@ -107,7 +107,7 @@ class Tuning:
 
 @dataclass(frozen=True, slots=True)
 class Confirm:
-    """The result of one publish: OK acked, FAILED nacked, returned or refused before sending, UNSURE no answer came."""
+    """One publish's result: OK acked; FAILED nacked, returned or refused before sending; INDETERMINATE no answer."""
 
     outcome: Outcome
     latency_s: float

@@ -91,6 +91,10 @@ class SqlServer(Protocol):
         """Ledger entries as rows of a separate table, created by the first write; uses the application account."""
         ...
 
+    def damage_ledger(self, schema: str, table: str) -> None:
+        """Run a faulty migration on a ledger's table: it adds a column, and deletes a part of every entry."""
+        ...
+
     def set_global(self, name: str, value: str) -> None:
         """For control tests: set a global variable until the next restart."""
         ...

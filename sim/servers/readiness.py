@@ -14,7 +14,8 @@ from sim.errors import Refused, Unreachable
 from sim.plan.model import ServerSpec
 from sim.servers.answers import Answer
 from sim.servers.endpoint import Endpoint, Exec
-from sim.servers.kinds import KINDS, ExecReadiness, HttpReadiness
+from sim.servers.kind import ExecReadiness, HttpReadiness
+from sim.servers.kinds import KINDS
 from sim.servers.web import http_get
 
 Probe = Callable[[], str | None]
@@ -23,7 +24,8 @@ Probe = Callable[[], str | None]
 PortLookup = Callable[[str], Endpoint]
 """Port name → published address."""
 
-ProbeMaker = Callable[[ServerSpec, PortLookup, Mapping[str, str]], Probe]
+NO_GREETING = "no greeting yet"
+"""The reason for a server that accepts a connection and stays silent: it is starting, or only short of CPU time."""
 
 _GREETING_TIMEOUT_S = 0.2
 HTTP_TIMEOUT_S = 2.0
@@ -62,8 +64,8 @@ def _exec_probe(server: str, readiness: ExecReadiness, execute: Exec | None) -> 
             return "no command can be run there"
         try:
             code, output = execute(server, readiness.command, {})
-        except Unreachable as silence:
-            return reason_of(silence)
+        except Unreachable as unreachable:
+            return reason_of(unreachable)
         return None if code == 0 else output.strip()[-200:] or f"{readiness.command[0]} ended with {code}"
 
     return succeeds
@@ -84,9 +86,9 @@ def staged(greet: Callable[[], str | None], log_in: Callable[[], str | None]) ->
             return log_in()
         except Refused as refusal:
             return reason_of(refusal)
-        except Unreachable as silence:
+        except Unreachable as unreachable:
             greeted = False
-            return reason_of(silence)
+            return reason_of(unreachable)
 
     return probe
 
@@ -99,7 +101,7 @@ def greeting(endpoint: Endpoint, hello: bytes, expected: Callable[[bytes], bool]
                 line.sendall(hello)
             answer = line.recv(64)
     except TimeoutError:
-        return "no greeting yet"
+        return NO_GREETING
     except OSError as error:
         return (error.strerror or str(error)).lower()
     if not answer:

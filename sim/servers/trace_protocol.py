@@ -1,4 +1,4 @@
-"""What a store of traces tells, whichever it is, and the tree that a trace's spans make."""
+"""The protocol for a trace store, and helpers that arrange a trace's spans as a tree."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Trace:
 
     @property
     def entry(self) -> TraceSpan:
-        """The first root, which a client waited for; else whatever began first."""
+        """The first root span, which a client waited for; else the earliest span."""
         return next(iter(roots(self.spans)), self.spans[0])
 
     @property
@@ -52,7 +52,7 @@ class Trace:
 
 
 class TraceServer(Protocol):
-    """A store of traces. Methods raise Unreachable without an answer, Refused for one that is none."""
+    """A store of traces. Methods raise Unreachable without an answer, Refused for an invalid one."""
 
     name: str
 
@@ -75,13 +75,13 @@ def roots(spans: Iterable[TraceSpan]) -> tuple[TraceSpan, ...]:
 
 
 def orphans(spans: Sequence[TraceSpan]) -> tuple[TraceSpan, ...]:
-    """Spans whose parent is missing: somebody passed on a context of which nothing was recorded."""
+    """Spans whose parent is missing: a service propagated a trace context without recording its own span."""
     known = {span.span_id for span in spans}
     return tuple(span for span in spans if span.parent_id and span.parent_id not in known)
 
 
 def in_tree_order(spans: Sequence[TraceSpan]) -> list[tuple[TraceSpan, int]]:
-    """Each span after its parent, with its depth. Spans whose parent is missing stand at the left."""
+    """Each span after its parent, with its depth. Spans whose parent is missing have depth 0."""
     below: dict[str, list[TraceSpan]] = {}
     for span in spans:
         below.setdefault(span.parent_id, []).append(span)
@@ -96,7 +96,7 @@ def in_tree_order(spans: Sequence[TraceSpan]) -> list[tuple[TraceSpan, int]]:
 
 
 def operation(span: TraceSpan) -> str:
-    """A service's own route says more than the queue that led there, and a message's key more than its exchange."""
+    """The span's display name: a service's route rather than its queue, a routing key rather than its exchange."""
     attributes = span.attributes
     if "http.route" in attributes:
         return f"{attributes.get('http.request.method', '')} {attributes['http.route']}".strip()

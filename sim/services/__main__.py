@@ -13,12 +13,12 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from sim.services.catalogue import SERVICE_MODULES
-from sim.services.chassis.context import deployment_of
-from sim.services.chassis.settings import Reader, SettingsInvalid
 from sim.services.contract.message import GATEWAY
+from sim.services.framework.context import deployment_of
+from sim.services.framework.settings import Reader, SettingsInvalid
 
 if TYPE_CHECKING:
-    from sim.services.chassis.service import Service
+    from sim.services.framework.service import Service
 
 _USAGE = 2
 
@@ -40,7 +40,7 @@ def main(arguments: list[str]) -> int:
         what = f"There is no service {name!r}." if name else "Which service?"
         sys.stderr.write(f"{what}\nUsage: python -m sim.services [NAME]\nNAME is one of\n  {known}\n")
         return _USAGE
-    from sim.services.chassis.run import run  # noqa: PLC0415 - the gateway does not need it
+    from sim.services.framework.run import run  # noqa: PLC0415 - the gateway does not need it
 
     return run(name, service_of(keys[name], os.environ), os.environ)
 

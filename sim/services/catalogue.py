@@ -20,4 +20,4 @@ SERVICE_MODULES: Final[Mapping[str, str]] = {
     "questions": "sim.services.questions",
     "messages-broker": "sim.services.messages_broker",
 }
-"""Each package has ``api.ROUTES`` (pure data) and ``service.SERVICE`` (a ``chassis.service.Service``)."""
+"""Each package has ``api.ROUTES`` (pure data) and ``service.SERVICE`` (a ``framework.service.Service``)."""

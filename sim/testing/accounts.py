@@ -1,4 +1,4 @@
-"""How a test connects: one frozen value a server, whose password no failure report shows."""
+"""Connection settings for tests, one immutable value per kind of server. Their repr leaves out passwords."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class RabbitMq:
 
 @dataclass(frozen=True, slots=True)
 class Redis:
-    """``prefix`` begins every key that the service may touch."""
+    """The service may only use keys that start with ``prefix``."""
 
     host: str
     port: int

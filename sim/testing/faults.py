@@ -1,4 +1,4 @@
-"""Faults for a test: in force from the call until ``heal``, the end of a ``with`` block or the end of the test."""
+"""Faults for a test: active from the call until ``heal``, the end of a ``with`` block or the end of the test."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from sim.topology.model import Topology
 
 
 class ActiveFault:
-    """A fault in force; a ``with`` block heals it at its end."""
+    """An active fault; a ``with`` block heals it at its end."""
 
     def __init__(self, handle: Handle, name: str, targets: tuple[str, ...]) -> None:
         self._handle: Handle | None = handle
@@ -42,7 +42,7 @@ class ActiveFault:
 
 
 class Faults:
-    """Breaks servers of one stack. Targets are servers' names, all pods of an application, or a kind (``rabbitmq``)."""
+    """Injects faults into one stack. Targets are servers, all pods of an application, or a kind (``rabbitmq``)."""
 
     def __init__(self, stack: LiveStack, topology: Topology) -> None:
         self._stack = stack
@@ -66,14 +66,14 @@ class Faults:
         return self.inject("latency", *targets, delay_s=delay_s, jitter_s=jitter_s)
 
     def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
-        """Any fault that ``sim fault list`` names and that stays in force. Raises RigError when no effect was seen."""
+        """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
         if not kind_of(name).stays:
-            raise BadInput(f"{name} ends by itself.", next_step="one that stays in force, such as kill or pause")
+            raise BadInput(f"{name} ends by itself.", next_step="one that stays active, such as kill or pause")
         if not targets:
             known = ", ".join(server.name for server in self._stack.plan.servers)
             raise BadInput(f"{name} of which server?", next_step=f"one of {known}")
-        ask = FaultRequest(name, self._servers(targets), self._servers(against), options)
-        fault = make_fault(ask, self._stack.plan, self._topology, self._ready)
+        request = FaultRequest(name, self._servers(targets), self._servers(against), options)
+        fault = make_fault(request, self._stack.plan, self._topology, self._ready)
         stage = stage_on(self._stack, self._topology, SystemClock())
         handle = fault.inject(stage)
         if not handle.__enter__():
@@ -82,12 +82,12 @@ class Faults:
             raise RigError(
                 f"No effect of {name} on {', '.join(targets)} was seen.", evidence=seen[0], next_step="sim doctor"
             )
-        active = ActiveFault(handle, name, ask.targets)
+        active = ActiveFault(handle, name, request.targets)
         self._active.append(active)
         return active
 
     def heal_all(self) -> None:
-        """End every fault that is still in force, the latest first."""
+        """End every fault that is still active, the latest first."""
         while self._active:
             self._active.pop().heal()
 

@@ -1,7 +1,7 @@
 """The process that owns a stack shared by test processes: ``python -m sim.testing.keeper FOLDER``.
 
 No test process can own it: with xdist each may end before the others. Each holds a shared lock on the folder's
-``users`` file. When nobody does any more, the keeper removes the stack and the folder. Should the keeper itself be
+``users`` file. When the last lock is released, the keeper removes the stack and the folder. Should the keeper itself be
 killed, the stack's watchdog removes the stack.
 """
 
@@ -18,7 +18,7 @@ from typing import Any, TextIO
 
 from sim.testing.locks import lock, try_lock
 
-REQUEST, STANDING, USERS, KEEPER = "request.json", "standing.json", "users", "keeper"
+REQUEST, RESULT, USERS, KEEPER = "request.json", "result.json", "users", "keeper"
 _POLL_S = 0.1
 _LOCK_DEADLINE_S = 5.0
 
@@ -43,7 +43,7 @@ def load(folder: Path) -> Request:
 
 
 def write(path: Path, document: dict[str, Any]) -> None:
-    """Whole or not at all."""
+    """Writes atomically."""
     draft = path.with_suffix(".new")
     draft.write_text(json.dumps(document))
     draft.replace(path)
@@ -53,22 +53,22 @@ def main() -> None:
     folder = Path(sys.argv[1])
     # The terminal's Ctrl-C is for the tests; this process ends after they have.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, _end)
+    signal.signal(signal.SIGTERM, _exit_on_signal)
     # Another process that checks whether a keeper is alive holds the lock for an instant.
     alive = lock(folder / KEEPER, deadline_s=_LOCK_DEADLINE_S)
     if alive is None:
         raise SystemExit("another keeper has this folder")
     with alive:
-        unused = _keep(folder)
-        with unused:  # whoever comes now waits until all is gone, and starts anew
+        unused = _run_stack(folder)
+        with unused:  # a process that joins now waits until all is removed, then starts a new stack
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def _end(_signal: int, _frame: object) -> None:
+def _exit_on_signal(_signal: int, _frame: object) -> None:
     raise SystemExit(1)
 
 
-def _keep(folder: Path) -> TextIO:
+def _run_stack(folder: Path) -> TextIO:
     from sim.errors import SimError  # noqa: PLC0415 - the signals are handled before anything slow is loaded
     from sim.testing.platform import platform  # noqa: PLC0415
 
@@ -76,15 +76,15 @@ def _keep(folder: Path) -> TextIO:
     topology = wanted.topology or None
     try:
         with platform(wanted.services, topology=topology, broker_cluster=wanted.broker_cluster) as found:
-            write(folder / STANDING, {"stack": found.name})
+            write(folder / RESULT, {"stack": found.name})
             return _until_unused(folder)
     except SimError as error:
-        write(folder / STANDING, {"error": str(error)})
+        write(folder / RESULT, {"error": str(error)})
         return _until_unused(folder)
 
 
 def _until_unused(folder: Path) -> TextIO:
-    """Returns the ``users`` file, locked: from then on nobody can begin to use the stack."""
+    """Returns the ``users`` file, locked: from then on no process can join the stack."""
     last_used_s = time.monotonic()
     while True:
         unused = try_lock(folder / USERS)

@@ -1,4 +1,4 @@
-"""File locks between test processes; the kernel lets go of them when a process dies, however it dies."""
+"""File locks between test processes; the kernel releases them when a process ends, even if it is killed."""
 
 from __future__ import annotations
 

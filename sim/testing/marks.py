@@ -1,4 +1,4 @@
-"""From the ``sim`` marks of a session to what its one stack has to have."""
+"""Works out from the ``sim`` marks of a session what its stack needs."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from sim.errors import BadInput
-from sim.preparing import StackOptions, check_names, read_document
+from sim.preparing import StackOptions, check_names, read_topology_file
 from sim.testing.keeper import Request
 from sim.topology.quantities import parse_duration_s
 
@@ -16,7 +16,7 @@ _OPTIONS = frozenset({"broker_cluster"})
 
 
 class Mark(Protocol):
-    """What is read of a pytest mark."""
+    """The parts of a pytest mark that are used here."""
 
     @property
     def args(self) -> tuple[Any, ...]: ...
@@ -34,7 +34,7 @@ def names_of(mark: Mark | None, topology: Path | None) -> tuple[str, ...]:
         unknown = ", ".join(sorted(mark.kwargs.keys() - _OPTIONS))
         raise BadInput(f"A sim mark has no option {unknown}.", next_step="broker_cluster=True is the only one")
     names = tuple(mark.args)
-    check_names(read_document(topology), StackOptions(only=names, backing=True))
+    check_names(read_topology_file(topology), StackOptions(only=names, backing=True))
     return names
 
 

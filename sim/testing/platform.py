@@ -11,9 +11,10 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.plan.connections import server_called, server_variables, service_variables
 from sim.plan.model import Plan, ServerKind
-from sim.preparing import Say, StackOptions, TopologyFile, check_names, planner, prepare, read_document
+from sim.preparing import Say, StackOptions, TopologyFile, check_names, planner, prepare, read_topology_file
 from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, start_stack
+from sim.runtime.lifecycle import start_stack
+from sim.runtime.stack import LiveStack
 from sim.runtime.startup import Phase
 from sim.services.contract.queues import events_queue, requests_queue
 from sim.testing import accounts
@@ -24,7 +25,7 @@ from sim.topology.load import parse_topology
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """One service's place in the platform: what its own program is given, and the names of its queues."""
+    """One service's configuration: its environment, its accounts, and the names of its queues."""
 
     name: str
     environment: Mapping[str, str]
@@ -72,7 +73,7 @@ class Platform:
 
     def __init__(self, stack: LiveStack) -> None:
         self._stack = stack
-        self._topology = parse_topology(stack.memory.topology, "the stack's topology")
+        self._topology = parse_topology(stack.saved.topology, "the stack's topology")
         self.faults = Faults(stack, self._topology)
 
     def __repr__(self) -> str:
@@ -130,7 +131,7 @@ class Platform:
     def _whole_plan(self) -> Plan:
         """With the services that this stack leaves to the user."""
         wanted = StackOptions(environment=self._stack.plan.environment, one_broker_node=self._has_one_node)
-        return planner(TopologyFile(self._stack.memory.topology, self._topology), wanted, {})(self._stack.plan.subnet)
+        return planner(TopologyFile(self._stack.saved.topology, self._topology), wanted, {})(self._stack.plan.subnet)
 
     @property
     def _has_one_node(self) -> bool:
@@ -173,7 +174,7 @@ def platform(
         backing=part and not services,
         one_broker_node=part and not broker_cluster,
     )
-    document = read_document(path)
+    document = read_topology_file(path)
     planned = check_names(document, wanted)
     client = connect()
     order = prepare(client, document, wanted, say or _quiet, planned)
@@ -186,9 +187,9 @@ def platform(
 
 
 def _quiet(_message: str) -> None:
-    """A library prints nothing that nobody asked for."""
+    """Discards the message: a library is silent by default."""
 
 
 class _NoProgress:
     def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
-        """Nobody watches."""
+        """Discards the event."""

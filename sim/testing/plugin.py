@@ -26,7 +26,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--sim-keep",
         metavar="DURATION",
         default="0s",
-        help="Keep the servers so long after the last test, for the next run (10m). Default: remove them at once.",
+        help="How long the servers keep running for the next test run, such as 10m. Default: remove them at once.",
     )
     parser.addini(
         "sim_topology", "The topology file that the test servers are started from.", type="string", default=""
@@ -58,14 +58,14 @@ def _sim_shared(request: pytest.FixtureRequest) -> Iterator[SharedStack]:
 
 @pytest.fixture
 def sim_platform(request: pytest.FixtureRequest) -> Iterator[Platform]:
-    """The servers that the test's ``sim`` mark asks for, as they were when they came up, for this test alone."""
+    """The servers that the test's ``sim`` mark asks for, reset to their initial state and locked for this test."""
     from sim.errors import SimError  # noqa: PLC0415
     from sim.testing.marks import names_of  # noqa: PLC0415
 
     try:
         names_of(request.node.get_closest_marker(_MARK), _topology(request.config))
         shared: SharedStack = request.getfixturevalue("_sim_shared")
-        with shared.turn() as platform:
+        with shared.exclusive_use() as platform:
             yield platform
     except SimError as error:
         raise _failure(error) from None
@@ -82,16 +82,16 @@ def sim_service(request: pytest.FixtureRequest, sim_platform: Platform) -> Servi
 
 @pytest.fixture
 def sim_faults(sim_platform: Platform) -> Faults:
-    """Breaks servers; what is still broken at the end of the test is healed."""
+    """Injects faults; those still active at the end of the test are healed."""
     return sim_platform.faults
 
 
 def _topology(config: pytest.Config) -> Path | None:
-    """The ini file's, relative to it."""
+    """The topology file named in the ini file, relative to pytest's root directory."""
     given = str(config.getini("sim_topology"))
     return config.rootpath / given if given else None
 
 
 def _failure(error: SimError) -> BaseException:
-    """Its message alone: a traceback through sim would say nothing more."""
+    """A test failure with the message only: a traceback through sim would not help the user."""
     return pytest.fail.Exception(str(error), pytrace=False)

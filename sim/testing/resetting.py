@@ -1,45 +1,42 @@
-"""Between two tests: servers that run, no fault in force, and the data, messages and definitions of a new stack.
+"""Resets a stack between two tests: starts stopped servers, heals faults, restores data, messages and definitions.
 
 ``sim reset`` also compares every setting and proves by canaries that its comparison works, which takes seconds.
 """
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from sim.errors import RigError
+from sim.errors import RigError, Unreachable
 from sim.runtime import active_faults, freshness
-from sim.runtime.parts import Part, parts_of
 from sim.runtime.stack import LiveStack
+from sim.servers.data_parts import Part, parts_of
+from sim.waiting import poll
 
-_AT_ONCE = 6
+_THREADS = 6
 _DEADLINE_S = 30.0
-_POLL_S = 0.1
 
 
 def reset_contents(stack: LiveStack) -> None:
-    """Raises RigError, which names what is left, when something cannot be put back."""
-    _mend(stack)
+    """Raises RigError, which names what is left, when something cannot be restored."""
+    _heal(stack)
     fresh = freshness.load(stack.id)
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
-        parts = parts_of(stack.servers, stack.plan, fresh, lambda: _set_up_buckets(stack))
-        ends_s = time.monotonic() + _DEADLINE_S
-        while True:
+    with ThreadPoolExecutor(_THREADS) as pool:
+        parts = parts_of(stack.servers, fresh, stack.set_up)
+
+        def restore() -> str:
             list(pool.map(lambda part: part.restore(), parts))
-            left = [what for found in pool.map(_left, parts) for what in found]
-            if not left:
-                return
-            if time.monotonic() > ends_s:
-                raise RigError(
-                    f"Stack {stack.id} could not be reset.", evidence="; ".join(left), next_step="start a new one"
-                )
-            time.sleep(_POLL_S)
+            return "; ".join(what for found in pool.map(_leftovers, parts) for what in found)
+
+        # A server that was just restarted, or a busy machine, can let one call time out.
+        left = poll(restore, stack.clock, deadline_s=_DEADLINE_S, satisfied=lambda left: not left, retry=Unreachable)
+        if left:
+            raise RigError(f"Stack {stack.id} could not be reset.", evidence=left, next_step="start a new one")
 
 
-def _mend(stack: LiveStack) -> None:
-    """A test process that was killed healed nothing."""
+def _heal(stack: LiveStack) -> None:
+    """Needed after a test process was killed, which leaves its faults active."""
     active_faults.heal(stack.id, stack.engine, lambda _: True)
     for server, state in stack.engine.states().items():
         if state == "paused":
@@ -51,10 +48,5 @@ def _mend(stack: LiveStack) -> None:
         stack.wait_ready(server)
 
 
-def _left(part: Part) -> Sequence[str]:
+def _leftovers(part: Part) -> Sequence[str]:
     return [f"{part.name}: {what}" for what in part.differences()]
-
-
-def _set_up_buckets(stack: LiveStack) -> None:
-    for store in stack.plan.of_kind("object-store"):
-        stack.finish(store)

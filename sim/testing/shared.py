@@ -1,4 +1,4 @@
-"""One stack for all test processes of this user that need the same servers; one test at a time has it.
+"""One stack for all test processes of this user that need the same servers; one test at a time uses it.
 
 Drivers are imported while the servers start, which takes longer.
 """
@@ -10,7 +10,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -21,7 +20,7 @@ from typing import TYPE_CHECKING, TextIO
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.runtime.state import state_root
-from sim.testing.keeper import KEEPER, REQUEST, STANDING, USERS, Request, save
+from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save
 from sim.testing.locks import lock, try_lock
 from sim.waiting import poll
 
@@ -31,26 +30,26 @@ if TYPE_CHECKING:
 _START, _TURN, _USED, _LOG = "start", "turn", "used", "keeper.log"
 _START_DEADLINE_S = 900.0  # on a new machine images are built first
 _TURN_DEADLINE_S = 900.0
-_REMOVAL_DEADLINE_S = 20.0
+_REMOVAL_DEADLINE_S = 120.0  # an engine that is busy with other stacks removes slowly
 _POLL_S = 0.05
 _HERE = str(Path(__file__).resolve().parents[2])
 
 
 class SharedStack:
-    """This process's share of a stack, from :func:`join` until ``leave``."""
+    """This process's use of a shared stack, from :func:`join` until ``leave``."""
 
-    def __init__(self, folder: Path, share: TextIO, stack_id: str) -> None:
+    def __init__(self, folder: Path, users_lock: TextIO, stack_id: str) -> None:
         from sim.runtime.engine import connect  # noqa: PLC0415 - see above
         from sim.runtime.stack import open_stack  # noqa: PLC0415
         from sim.testing.platform import Platform  # noqa: PLC0415
 
         self._folder = folder
-        self._share = share
+        self._share = users_lock
         self.platform = Platform(open_stack(connect(), stack_id))
 
     @contextmanager
-    def turn(self) -> Iterator[Platform]:
-        """The stack for one test: fresh, and used by nobody else. Raises RigError when it cannot be had."""
+    def exclusive_use(self) -> Iterator[Platform]:
+        """The stack for one test: fresh, and used by nobody else. Raises RigError when it is not available."""
         held = lock(self._folder / _TURN, deadline_s=_TURN_DEADLINE_S)
         if held is None:
             raise RigError(
@@ -72,7 +71,7 @@ class SharedStack:
                 self.platform.faults.heal_all()
 
     def leave(self) -> None:
-        """Return when the stack is gone, unless somebody else uses it or it is to stay for the next run."""
+        """Return when the stack is gone, unless another process uses it or it is to stay for the next run."""
         leave(self._folder, self._share)
 
 
@@ -86,22 +85,24 @@ def folder_for(request: Request) -> Path:
 def join(request: Request) -> SharedStack:
     """Use the stack that is up for ``request``, or have one started. Raises RigError when it does not come up."""
     folder = folder_for(request)
-    share = lock(folder / USERS, deadline_s=_START_DEADLINE_S, shared=True)
-    if share is None:
+    users_lock = lock(folder / USERS, deadline_s=_START_DEADLINE_S, shared=True)
+    if users_lock is None:
         raise RigError("The test stack of an earlier run is still being removed.", next_step="sim sweep")
     try:
-        return SharedStack(folder, share, _stack_id(folder, request))
+        return SharedStack(folder, users_lock, _stack_id(folder, request))
     except BaseException:
-        leave(folder, share)
+        leave(folder, users_lock)
         raise
 
 
-def leave(folder: Path, share: TextIO) -> None:
-    share.close()
-    poll(lambda: not folder.exists() or _stays(folder), SystemClock(), deadline_s=_REMOVAL_DEADLINE_S, poll_s=_POLL_S)
+def leave(folder: Path, users_lock: TextIO) -> None:
+    users_lock.close()
+    poll(
+        lambda: not folder.exists() or _stays_up(folder), SystemClock(), deadline_s=_REMOVAL_DEADLINE_S, poll_s=_POLL_S
+    )
 
 
-def _stays(folder: Path) -> bool:
+def _stays_up(folder: Path) -> bool:
     """True while another process uses the stack, when it is to outlast this run, or when its keeper died."""
     if _keeper_died(folder):
         return True
@@ -122,7 +123,7 @@ def _stays(folder: Path) -> bool:
 
 
 def _keeper_died(folder: Path) -> bool:
-    """The next run clears up after it; its watchdog removes the stack."""
+    """If so, the watchdog removes the stack, and the next run removes the folder."""
     free = try_lock(folder / KEEPER, shared=True, create=False)  # others may ask at the same time
     if free is not None:
         free.close()
@@ -136,17 +137,17 @@ def _stack_id(folder: Path, request: Request) -> str:
     with starting:
         save(folder, replace(request, topology=str(Path(request.topology).resolve()) if request.topology else ""))
         if not (folder / KEEPER).exists() or _keeper_died(folder):
-            for stale in (STANDING, _USED):
+            for stale in (RESULT, _USED):
                 (folder / stale).unlink(missing_ok=True)
             _start_keeper(folder)
-        standing = json.loads((folder / STANDING).read_text())
-    if "error" in standing:
-        raise RigError(standing["error"])
-    return str(standing["stack"])
+        result = json.loads((folder / RESULT).read_text())
+    if "error" in result:
+        raise RigError(result["error"])
+    return str(result["stack"])
 
 
 def _start_keeper(folder: Path) -> None:
-    """Returns when it has written how it went."""
+    """Returns when the keeper has written its result: the stack's id, or an error."""
     with (folder / _LOG).open("w") as log:
         process = subprocess.Popen(
             [sys.executable, "-m", "sim.testing.keeper", str(folder)],
@@ -157,15 +158,19 @@ def _start_keeper(folder: Path) -> None:
             cwd="/",
             env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, (_HERE, os.environ.get("PYTHONPATH"))))},
         )
-    ends_s = time.monotonic() + _START_DEADLINE_S
     import_module("sim.testing.platform")
-    while not (folder / STANDING).exists():
-        if process.poll() is not None:
-            said = (folder / _LOG).read_text()[-600:]
-            raise RigError("The process that keeps the test stack ended.", evidence=said, next_step="sim doctor")
-        if time.monotonic() > ends_s:
-            raise _timed_out(folder)
-        time.sleep(_POLL_S)
+    poll(
+        lambda: (folder / RESULT).exists() or process.poll() is not None,
+        SystemClock(),
+        deadline_s=_START_DEADLINE_S,
+        poll_s=_POLL_S,
+    )
+    if (folder / RESULT).exists():
+        return
+    if process.poll() is None:
+        raise _timed_out(folder)
+    said = (folder / _LOG).read_text()[-600:]
+    raise RigError("The process that keeps the test stack ended.", evidence=said, next_step="sim doctor")
 
 
 def _timed_out(folder: Path) -> RigError:

@@ -68,6 +68,8 @@ def scrape_findings(topology: Topology) -> Iterator[Finding]:
         "prometheus": {monitoring.prometheus.port},
         "alertmanager": {monitoring.alertmanager.port},
     }
+    if monitoring.kube_state_metrics:
+        serving["kube-state-metrics"] = {monitoring.kube_state_metrics.port}
     jobs = monitoring.prometheus.scrape_jobs
     root: Path = ("monitoring", "prometheus", "scrapeJobs")
     yield from duplicates("job", ((job.name, (*root, index, "name")) for index, job in enumerate(jobs)))
@@ -145,6 +147,7 @@ def resource_findings(topology: Topology) -> Iterator[Finding]:
         (("monitoring", "alertmanager"), monitoring.alertmanager.resources),
         (("monitoring", "nodeExporter"), monitoring.node_exporter.resources),
         (("monitoring", "mysqlExporter"), monitoring.mysql_exporter.resources),
+        *(((("monitoring", "kubeStateMetrics"), state.resources),) if (state := monitoring.kube_state_metrics) else ()),
         *((("servers", kind), server.resources) for kind, server in topology.servers.items()),
         *(((("cache",), topology.cache.resources),) if topology.cache else ()),
         *(((("observability", "grafana"), grafana.resources),) if grafana else ()),

@@ -477,6 +477,8 @@ monitoring:
       - {name: traefik, target: ingress, port: 8080, path: /metrics, interval: 30s, section: "3"}
       - {name: prometheus, target: prometheus, port: 9090, path: /metrics, interval: 30s, section: "9"}
       - {name: alertmanager, target: alertmanager, port: 9093, path: /metrics, interval: 30s, section: "9"}
+      # Only a stack with a certificate monitor has this target. Its certificates are replaced every minute, hence the interval.
+      - {name: certificates, target: certificates, port: 9219, path: /metrics, interval: 5s, section: "3"}
     # The document gives five examples in words: two with a threshold (80 %, 1 s), none with a duration or a severity.
     # Open: the rest. A severity says who must act: critical now, warning today, info when someone looks.
     # A runbook is a page of this repository; in your copy give the address at which your team reads it.
@@ -535,6 +537,14 @@ monitoring:
         summary: A certificate has run out, and clients refuse it
         runbook: scenarios/alerts/README.md#certificateexpired
         section: "3"
+      - name: CertificateRevoked  # not among them either
+        severity: critical
+        # An ACME authority moves the renewal window of a certificate that it revokes into the past.
+        expr: certificate_renewal_window_end_timestamp_seconds < time()
+        for: 0s
+        summary: A certificate in use was revoked, or its authority wants it replaced at once
+        runbook: scenarios/alerts/README.md#certificaterevoked
+        section: "3"
     section: "9"
   alertmanager:
     name: alertmanager
@@ -557,6 +567,11 @@ monitoring:
     name: mysql-exporter
     image: quay.io/prometheus/mysqld-exporter:v0.17.2
     port: 9104
+    section: "9"
+  kubeStateMetrics:  # started for scenarios that need it, and by `sim up --with kube-state-metrics`
+    name: kube-state-metrics
+    image: registry.k8s.io/kube-state-metrics/kube-state-metrics:v2.20.0
+    port: 8080
     section: "9"
 
 servers:  # by kind, those that have no part of their own above
@@ -749,7 +764,9 @@ notSimulated:
     section: "9"
   - name: kube-state-metrics
     what: metrics about Kubernetes objects
-    reason: it reads the Kubernetes API; the rig counts the restarts of containers in its place
+    reason: >-
+      it runs on request (sim up --with kube-state-metrics), and sees pods, Deployments and StatefulSets only; otherwise
+      the alert sink counts the restarts of containers in its place
     section: "9"
   - name: ArgoCD
     what: synchronisation from Git, one application per environment
@@ -948,3 +965,9 @@ contradictions:
       something between that takes its lines by HTTP.
     default: syslog-ng, which has one, writes these streams from the same log files.
     section: "9"
+  - id: C34
+    what: >-
+      Fail2Ban is to enforce rate limits, but it sees a request only in the access log, after the response, and can do no more
+      than ban an address.
+    default: Traefik's rate limit answers 429, and Fail2Ban bans a client that keeps getting that status.
+    section: "3"

@@ -38,7 +38,10 @@ MAX_REPLICAS = 99
 class Frozen(BaseModel):
     """An immutable value. Unknown keys are errors."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True, str_strip_whitespace=True)
+    # defer_build: commands that read no topology do not pay for building its validators.
+    model_config = ConfigDict(
+        frozen=True, extra="forbid", populate_by_name=True, str_strip_whitespace=True, defer_build=True
+    )
 
 
 class ResourceList(Frozen):

@@ -19,6 +19,7 @@ _OF_TARGET: Mapping[str, str] = {
     "kube_": "kube-state-metrics",
     "container_": "kubelet",
     "traefik_": "ingress",
+    "certificate_renewal_": "certificates",
     "prometheus_": "prometheus",
     "alertmanager_": "alertmanager",
 }

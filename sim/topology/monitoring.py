@@ -22,6 +22,7 @@ class ScrapeJob(Frozen):
         "kube-state-metrics",
         "kubelet",
         "ingress",
+        "certificates",
         "prometheus",
         "alertmanager",
     ]
@@ -89,3 +90,4 @@ class Monitoring(Frozen):
     alertmanager: Alertmanager
     node_exporter: Exporter = Field(alias="nodeExporter")
     mysql_exporter: Exporter = Field(alias="mysqlExporter")
+    kube_state_metrics: Exporter | None = Field(default=None, alias="kubeStateMetrics")

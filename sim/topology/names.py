@@ -1,4 +1,4 @@
-"""Names that follow from the topology: pods of a Deployment, DNS names of Services, owners. Pure functions."""
+"""Names that follow from the topology: pods of a Deployment, DNS names of Services. Pure functions."""
 
 from __future__ import annotations
 
@@ -89,14 +89,6 @@ def keeps_binary_log(topology: Topology, environment: EnvironmentName) -> bool:
     """Whether the databases keep a binary log for recovery to a point in time, whatever their arguments say (C6)."""
     backups = topology.backups
     return backups is not None and backups.binary_log and environment in backups.environments
-
-
-def owner_of_database(topology: Topology, database: str) -> str:
-    """The service that owns ``database`` (a key of ``databases``). Raises KeyError when there is none."""
-    for name, service in topology.services.items():
-        if service.database == database:
-            return name
-    raise KeyError(f"no service owns the database {database!r}")
 
 
 def _pods(prefix: str, replicas: int) -> tuple[str, ...]:

@@ -119,6 +119,8 @@ def _names(topology: Topology) -> Iterator[Finding]:
         (monitoring.mysql_exporter.name, ("monitoring", "mysqlExporter", "name")),
         *((server.name, ("servers", kind, "name")) for kind, server in topology.servers.items()),
     ]
+    if monitoring.kube_state_metrics:
+        claims.append((monitoring.kube_state_metrics.name, ("monitoring", "kubeStateMetrics", "name")))
     if topology.security.vault:
         claims.append((topology.security.vault.name, ("security", "externalSecrets", "vault", "name")))
     watching = {  # by the kind of server that runs in its place

@@ -14,32 +14,20 @@ _REFERENCE = re.compile(
     r"(?::[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?(?:@sha256:[0-9a-f]{64})?"
 )
 
-# Component → word in the repository's name → software. The first is the software of the documented image.
-_OWN: Mapping[str, Mapping[str, str]] = {
-    "mysql": {"mysql": "mysql", "mariadb": "mariadb", "percona": "mysql"},
-    "rabbitmq": {"rabbitmq": "rabbitmq"},
-    "object-store": {"minio": "minio", "seaweedfs": "seaweedfs"},
-    "redis": {"redis": "redis", "valkey": "valkey"},
-    "prometheus": {"prometheus": "prometheus"},
-    "alertmanager": {"alertmanager": "alertmanager"},
-    "node-exporter": {"node": "node_exporter"},
-    "mysql-exporter": {"mysqld": "mysqld_exporter", "mysql": "mysqld_exporter"},
-    "traefik": {"traefik": "traefik"},
-    "fail2ban": {"fail2ban": "fail2ban"},
-    "vault": {"vault": "vault", "openbao": "openbao"},
-}
-_TITLES = {
-    "mysql": "MySQL",
-    "rabbitmq": "RabbitMQ",
-    "object-store": "MinIO",
-    "redis": "Redis",
-    "prometheus": "Prometheus",
-    "alertmanager": "Alertmanager",
-    "node-exporter": "Prometheus' node exporter",
-    "mysql-exporter": "Prometheus' MySQL exporter",
-    "traefik": "Traefik",
-    "fail2ban": "Fail2Ban",
-    "vault": "Vault",
+# Component → its title, and word in the repository's name → software. The first is that of the documented image.
+# This is not in KINDS, which is built on the topology; the image of a kind without a row is taken on trust.
+_OWN: Mapping[str, tuple[str, Mapping[str, str]]] = {
+    "mysql": ("MySQL", {"mysql": "mysql", "mariadb": "mariadb", "percona": "mysql"}),
+    "rabbitmq": ("RabbitMQ", {"rabbitmq": "rabbitmq"}),
+    "object-store": ("MinIO", {"minio": "minio", "seaweedfs": "seaweedfs"}),
+    "redis": ("Redis", {"redis": "redis", "valkey": "valkey"}),
+    "prometheus": ("Prometheus", {"prometheus": "prometheus"}),
+    "alertmanager": ("Alertmanager", {"alertmanager": "alertmanager"}),
+    "node-exporter": ("Prometheus' node exporter", {"node": "node_exporter"}),
+    "mysql-exporter": ("Prometheus' MySQL exporter", {"mysqld": "mysqld_exporter", "mysql": "mysqld_exporter"}),
+    "traefik": ("Traefik", {"traefik": "traefik"}),
+    "fail2ban": ("Fail2Ban", {"fail2ban": "fail2ban"}),
+    "vault": ("Vault", {"vault": "vault", "openbao": "openbao"}),
 }
 _EXPORTER = "exporter"
 # Image names of software that cannot replace any of the servers above.
@@ -60,18 +48,18 @@ def component_images(topology: Topology) -> Mapping[str, str]:
 
 def software_of(component: str, reference: str) -> str | None:
     """The software, if the name tells it: ``mysql:8.0`` → ``mysql``; None for ``registry.example.com/db:1``."""
-    own = _OWN.get(component, {})
+    _, own = _OWN.get(component, (component, {}))
     return next((own[word] for word in _words(reference) if word in own), None)
 
 
 def image_findings(topology: Topology) -> Iterator[Finding]:
     """Images with an invalid reference, or with other software than the server needs."""
     for component, (path, image) in _placed(topology).items():
+        title, own = _OWN.get(component, (component, {}))
         if _REFERENCE.fullmatch(image) is None:
-            title = _TITLES.get(component, component).lower()
-            yield Finding(path, f"expected an image such as {title}:1.2, found {shown(image)}")
-        elif component in _OWN and _is_other(component, image):
-            yield Finding(path, f"expected an image of {_TITLES[component]}, found {shown(image)}, which is none")
+            yield Finding(path, f"expected an image such as {title.lower()}:1.2, found {shown(image)}")
+        elif own and _is_other(component, image):
+            yield Finding(path, f"expected an image of {title}, found {shown(image)}, which is none")
 
 
 def _is_other(component: str, reference: str) -> bool:
@@ -80,7 +68,7 @@ def _is_other(component: str, reference: str) -> bool:
         return _EXPORTER in words
     if software_of(component, reference) is not None:
         return False
-    foreign = {word for kind, names in _OWN.items() if kind != component for word in names}
+    foreign = {word for kind, (_, names) in _OWN.items() if kind != component for word in names}
     return any(word in foreign or _OTHERS.fullmatch(word) for word in words)
 
 
@@ -106,6 +94,8 @@ def _placed(topology: Topology) -> Mapping[str, tuple[Path, str]]:
     }
     if topology.security.vault and topology.security.vault.image:
         placed["vault"] = (("security", "externalSecrets", "vault", "image"), topology.security.vault.image)
+    if state := monitoring.kube_state_metrics:
+        placed["kube-state-metrics"] = (("monitoring", "kubeStateMetrics", "image"), state.image)
     if topology.cache:
         placed["redis"] = (("cache", "image"), topology.cache.image)
     return placed

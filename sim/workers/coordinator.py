@@ -1,6 +1,7 @@
-"""Coordinates one run over several workers: starts the stacks one by one, plays in parallel, writes one report.
+"""Coordinates one run over several workers: starts the stacks one by one, runs them in parallel, writes one report.
 
-Scenarios that need the whole machine run last, on one stack, after the others have been removed.
+Scenarios that tolerate load begin as soon as their stack is up. Those that need the whole machine run last, on one
+stack, after the others have been removed.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ from sim.runtime.startup import Progress
 from sim.scenario import Scenario
 from sim.verdict import Status
 from sim.workers.distribution import Distribution, StackCondition, in_order
-from sim.workers.worker import Worker, mend
+from sim.workers.worker import Worker, drop_partial_line
 
-_PATIENCE = 2
+_GRACEFUL_INTERRUPTS = 2
 """How many interrupts ask a worker to stop; one more kills it."""
 
 Announce = Callable[[Scenario, int, int, str], None]
@@ -47,7 +48,7 @@ class Stop:
     def on_signal(self, _number: int, _frame: FrameType | None) -> None:
         self.times += 1
         for worker in self.workers:
-            if self.times <= _PATIENCE:
+            if self.times <= _GRACEFUL_INTERRUPTS:
                 worker.interrupt()
             else:
                 worker.kill()
@@ -78,6 +79,7 @@ class Coordinator:
     say: Callable[[str], None]
     keeps: Callable[[Status], bool]
     _begun: int = 0
+    _up_s: float = 0.0
     _results: dict[str, StackResult] = field(default_factory=dict)
     _unremoved: list[SimError] = field(default_factory=list)
 
@@ -87,40 +89,58 @@ class Coordinator:
         Raises SimError when a stack does not start, or, at the end, when one could not be removed.
         """
         with interrupts_passed_on(self.workers) as stop:
-            began_s = time.monotonic()
-            self._start(stop)
-            up_s = round(time.monotonic() - began_s, 3)
+            early = any(scenario.tolerates_load for scenario in self.run.scenarios)
+            for worker in self.workers[:1] if early else self.workers:
+                self._start(worker, stop)
             started_at = datetime.now(UTC)
-            self.run.begin()
             origin_s = self.run.clock.now_s()
             self._run_scenarios(stop, origin_s)
-            spent = {**durations, "up_s": up_s, "scenarios_s": round(self.run.clock.now_s() - origin_s, 3)}
-            self._collect_results(self.workers)
+            scenarios_s = self.run.clock.now_s() - origin_s
+            spent = {**durations, "up_s": round(self._up_s, 3), "scenarios_s": round(scenarios_s, 3)}
+            started = [worker for worker in self.workers if worker.up is not None]
+            self._collect_results(started)
+            self.run.begin()
             self._merge_histories()
-            results = [self._results[worker.stack] for worker in self.workers]
+            results = [self._results[worker.stack] for worker in started]
             record = self.run.report(results, started_at, spent, interrupted=bool(stop))
-            self._shut_down(self.workers, interrupted=bool(stop))
+            self._shut_down(started, interrupted=bool(stop))
         if self._unremoved:
             raise self._unremoved[0]
         return record
 
-    def _start(self, stop: Stop) -> None:
-        """Starts the stacks one by one: in parallel they would take as long and miss their deadlines."""
-        for worker in self.workers:
-            try:
-                with self.show(worker) as progress:
-                    worker.start(progress)
-            except SimError:
-                if stop:
-                    raise KeyboardInterrupt from None
-                raise
+    def _start(self, worker: Worker, stop: Stop) -> None:
+        """Stacks start one by one: in parallel they would take as long and miss their deadlines."""
+        if worker.up is not None:
+            return
+        began_s = time.monotonic()
+        try:
+            with self.show(worker) as progress:
+                worker.start(progress)
+        except SimError:
             if stop:
-                raise KeyboardInterrupt
+                raise KeyboardInterrupt from None
+            for other in self.workers:
+                other.interrupt()  # a scenario that has begun there would hold up the error for minutes
+            raise
+        finally:
+            self._up_s += time.monotonic() - began_s
+        if stop:
+            raise KeyboardInterrupt
 
     def _run_scenarios(self, stop: Stop, origin_s: float) -> None:
         together = in_order([s for s in self.run.scenarios if not s.exclusive])
         by_themselves = [s for s in self.run.scenarios if s.exclusive]
-        fit, left = self._distribute(together, self.workers, stop, origin_s)
+        try:
+            fit, left = self._distribute(together, self.workers, stop, origin_s)
+        except KeyboardInterrupt:
+            if self._begun:
+                return  # a later stack was starting; what has begun on the others is reported
+            raise
+        except SimError:
+            # A run with a stack that cannot start has no report.
+            for worker in self.workers:
+                worker.assignment.history.unlink(missing_ok=True)
+            raise
         left = (*left, *by_themselves)
         if by_themselves and fit and not stop:
             others = [worker for worker in self.workers if worker is not fit[0]]
@@ -136,7 +156,8 @@ class Coordinator:
     def _distribute(
         self, scenarios: Sequence[Scenario], workers: Sequence[Worker], stop: Stop, origin_s: float
     ) -> tuple[tuple[Worker, ...], tuple[Scenario, ...]]:
-        return Distribution(origin_s, self._announce, self._retire, lambda: bool(stop)).out(scenarios, workers)
+        distribution = Distribution(origin_s, self._announce, self._retire, lambda: bool(stop))
+        return distribution.out(scenarios, workers, lambda worker: self._start(worker, stop))
 
     def _announce(self, scenario: Scenario, worker: Worker) -> None:
         self._begun += 1
@@ -168,7 +189,7 @@ class Coordinator:
             for worker in self.workers:
                 part = worker.assignment.history
                 if part.exists():
-                    mend(part)
+                    drop_partial_line(part)
                     with part.open("rb") as lines:
                         shutil.copyfileobj(lines, whole)
                     part.unlink()

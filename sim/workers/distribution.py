@@ -5,13 +5,15 @@ from __future__ import annotations
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import groupby
 from typing import Generic, Protocol, TypeVar
 
 from sim.scenario import Scenario
+
+_SIGNALS_POLL_S = 0.2
 
 
 class StackCondition(Enum):
@@ -30,8 +32,6 @@ class Runner(Protocol):
 
 
 P = TypeVar("P", bound=Runner)
-Announce = Callable[[Scenario, P], None]
-Retire = Callable[[P, StackCondition], None]
 
 
 def in_order(scenarios: Sequence[Scenario]) -> tuple[Scenario, ...]:
@@ -62,31 +62,54 @@ class Distribution(Generic[P]):
     _left: deque[Scenario] = field(default_factory=deque)
     _active: int = 0
     _lock: threading.Lock = field(default_factory=threading.Lock)
+    _all_started: threading.Event = field(default_factory=threading.Event)
 
-    def out(self, scenarios: Sequence[Scenario], runners: Sequence[P]) -> tuple[tuple[P, ...], tuple[Scenario, ...]]:
-        """Runs all scenarios, or until no runner is left. Returns active runners and the remaining scenarios."""
+    def out(
+        self, scenarios: Sequence[Scenario], runners: Sequence[P], start: Callable[[P], None] = lambda _: None
+    ) -> tuple[tuple[P, ...], tuple[Scenario, ...]]:
+        """Runs all scenarios, or until no runner is left. Returns active runners and the remaining scenarios.
+
+        ``start`` is called for each runner in turn. A stack that starts takes all cores, so until the last has started
+        each runner gets one scenario at most, and only one that tolerates load.
+        """
         self._left = deque(scenarios)
         self._active = len(runners)
+        running = []
         with ThreadPoolExecutor(max(1, len(runners)), thread_name_prefix="worker") as pool:
-            stayed = list(pool.map(self._run_until_done, runners))
-        return tuple(p for p, stays in zip(runners, stayed, strict=True) if stays), tuple(self._left)
+            try:
+                for runner in runners:
+                    start(runner)
+                    early = None if runner is runners[-1] else self._next(runner, under_load=True)
+                    running.append(pool.submit(self._run_until_done, runner, early))
+            except BaseException:
+                self._left.clear()
+                raise
+            finally:
+                self._all_started.set()
+            # A signal that arrives just before this thread blocks does not wake it: its handler would have to wait.
+            while wait(running, _SIGNALS_POLL_S).not_done:
+                pass
+        return tuple(p for p, stays in zip(runners, running, strict=True) if stays.result()), tuple(self._left)
 
-    def _run_until_done(self, runner: P) -> bool:
+    def _run_until_done(self, runner: P, early: Scenario | None) -> bool:
         """Runs until no scenario is left. Returns False when the runner was retired."""
-        while (scenario := self._next(runner)) is not None:
-            condition = runner.run(scenario, self.origin_s)
-            if condition is StackCondition.INTERRUPTED:
-                return True
+        condition = StackCondition.WHOLE if early is None else runner.run(early, self.origin_s)
+        self._all_started.wait()
+        while condition is not StackCondition.INTERRUPTED:
             if self._retires(condition):
                 self.retire(runner, condition)
                 return False
+            if (scenario := self._next(runner)) is None:
+                break
+            condition = runner.run(scenario, self.origin_s)
         return True
 
-    def _next(self, runner: P) -> Scenario | None:
+    def _next(self, runner: P, *, under_load: bool = False) -> Scenario | None:
         with self._lock:
-            if not self._left or self.stopped():
+            scenario = next((s for s in self._left if s.tolerates_load or not under_load), None)
+            if scenario is None or self.stopped():
                 return None
-            scenario = self._left.popleft()
+            self._left.remove(scenario)
             self.announce(scenario, runner)
             return scenario
 

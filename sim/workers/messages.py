@@ -91,7 +91,7 @@ class ScenarioEnded:
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """The results of the scenarios played here, each server's current state, and the logs of suspect servers."""
+    """The results of the scenarios run here, each server's current state, and the logs of suspect servers."""
 
     results: tuple[ScenarioResult, ...]
     servers: tuple[ServerRow, ...]

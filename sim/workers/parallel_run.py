@@ -46,11 +46,11 @@ def stacks_for(chosen: Sequence[Scenario], jobs: int, keep: Keep, say: Callable[
     return used
 
 
-def run_parallel(run: Run, wanted: StackOptions, planned: Plan, request: Parallel, output: Output) -> Record:
+def run_parallel(run: Run, options: StackOptions, planned: Plan, request: Parallel, output: Output) -> Record:
     """Run on several new stacks, each with its own worker process. ``planned``: the plan of each, without images."""
     fake = run.runtime == "fake"
     began_s = time.monotonic()
-    images = {} if fake else _images(run.document, wanted, planned, request.stacks, output)
+    images = {} if fake else _images(run.document, options, planned, request.stacks, output)
     durations = {} if fake else {"images_s": round(time.monotonic() - began_s, 3)}
     stem = "fake" if fake else secrets.token_hex(4)
     names = tuple(server.name for server in planned.servers)
@@ -65,7 +65,7 @@ def run_parallel(run: Run, wanted: StackOptions, planned: Plan, request: Paralle
         Assignment(
             number=number,
             topology=run.document.text,
-            wanted=replace(wanted, name=f"{stem}-{number}"),
+            wanted=replace(options, name=f"{stem}-{number}"),
             images=images,
             seed=run.seed,
             runtime=run.runtime,
@@ -80,8 +80,8 @@ def run_parallel(run: Run, wanted: StackOptions, planned: Plan, request: Paralle
 
 
 def _images(
-    document: TopologyFile, wanted: StackOptions, planned: Plan, stacks: int, output: Output
+    document: TopologyFile, options: StackOptions, planned: Plan, stacks: int, output: Output
 ) -> Mapping[str, ResolvedImage]:
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
 
-    return prepare_images(connect(), document, wanted, output.say, planned, stacks=stacks)
+    return prepare_images(connect(), document, options, output.say, planned, stacks=stacks)

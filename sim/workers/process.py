@@ -23,7 +23,7 @@ from sim.errors import EXIT_UNKNOWN, SimError
 from sim.failed_requests.monitoring import record_signals
 from sim.history import History
 from sim.judging import judge_history
-from sim.preparing import TopologyFile, fake_stack, order_of
+from sim.preparing import TopologyFile, fake_stack, stack_spec
 from sim.record import ScenarioResult
 from sim.run import images_of, result_of
 from sim.runtime.startup import Phase
@@ -48,8 +48,8 @@ from sim.workers.messages import (
     WorkerEnded,
 )
 
-_COME_BACK_S = 15.0
-_LOOK_AGAIN_S = 1.0
+_RECOVERY_DEADLINE_S = 15.0
+_POLL_S = 1.0
 
 Send = Callable[[Answer | StartupProgress], None]
 Table = Callable[[Topology], Mapping[str, Scenario]]
@@ -98,7 +98,7 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
     lock = threading.Lock()
 
     def send(answer: Answer | StartupProgress) -> None:
-        with lock, suppress(OSError):  # the parent has ended; the mailbox will report that
+        with lock, suppress(OSError):  # the parent has ended; the receiving thread will report that
             pickle.dump(answer, answers)
             answers.flush()
 
@@ -153,10 +153,10 @@ def _open_stack(assignment: Assignment, document: TopologyFile, send: Send) -> I
         yield _OpenedStack(fake, lambda _: None)
         return
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.stack import start_stack  # noqa: PLC0415
+    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
 
-    order = order_of(document, assignment.wanted, assignment.images)
-    with start_stack(connect(), order, _Progress(send), keep_on_failure=assignment.keep_on_failure) as stack:
+    spec = stack_spec(document, assignment.wanted, assignment.images)
+    with start_stack(connect(), spec, _Progress(send), keep_on_failure=assignment.keep_on_failure) as stack:
 
         def leave_up(keep: bool) -> None:
             stack.keep = keep
@@ -238,9 +238,9 @@ class _Worker:
         return poll(
             lambda: tuple(row.name for row in self.opened.stack.rows() if row.state not in {"ready", "running"}),
             self.assignment.clock,
-            deadline_s=_COME_BACK_S,
+            deadline_s=_RECOVERY_DEADLINE_S,
             satisfied=lambda missing: not missing or self.interruption.asked,
-            poll_s=_LOOK_AGAIN_S,
+            poll_s=_POLL_S,
         )
 
     def _results(self) -> Results:

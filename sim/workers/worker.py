@@ -16,7 +16,7 @@ from typing import TypeVar
 from sim.errors import RigError, SimError
 from sim.history import History, Observation, Outcome
 from sim.operations import RIG_FAULT
-from sim.pipes import close_pipes
+from sim.pipes import child_environment, close_pipes
 from sim.plan.model import ServerSpec
 from sim.record import ScenarioResult, ServerRow
 from sim.run import Run, StackResult
@@ -37,9 +37,10 @@ from sim.workers.messages import (
     WorkerEnded,
 )
 
-_FAREWELL_S = 120.0
+_STOP_TIMEOUT_S = 120.0
+_EXIT_TIMEOUT_S = 15.0
+"""A process closes its pipes before it has an exit code; on a busy machine seconds before."""
 _BLOCK_BYTES = 2**16
-_HERE = str(Path(__file__).resolve().parents[2])
 _LOST = "lost"
 """The state of servers whose worker died, because their real state is unknown."""
 
@@ -130,7 +131,7 @@ class Worker:
         """Closes the pipes and waits until the worker process has ended."""
         self.close_pipes()
         try:
-            self.process.wait(timeout=_FAREWELL_S)
+            self.process.wait(timeout=_STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self.kill()
             self.process.wait()
@@ -169,13 +170,13 @@ class Worker:
 
     def _end(self) -> str:
         with suppress(subprocess.TimeoutExpired):
-            code = self.process.wait(timeout=1.0)
+            code = self.process.wait(timeout=_EXIT_TIMEOUT_S)
             return f"was killed (signal {-code})" if code < 0 else f"ended by itself (exit code {code})"
         return "no longer answers"
 
     def _record_fault(self, scenario: Scenario, message: str, origin_s: float) -> None:
         path = self.assignment.history
-        mend(path)
+        drop_partial_line(path)
         history = History(path)
         t_s = self.assignment.clock.now_s() - origin_s
         history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
@@ -196,7 +197,7 @@ def _lost(server: ServerSpec) -> ServerRow:
     )
 
 
-def mend(path: Path) -> None:
+def drop_partial_line(path: Path) -> None:
     """Removes an incomplete last line, which a killed process may have written, so that the rest can be read."""
     if not path.exists():
         return
@@ -236,6 +237,5 @@ def _started(module: str) -> subprocess.Popen[bytes]:
         stdout=subprocess.PIPE,
         # Ctrl-C must reach only the parent, which passes it on.
         start_new_session=True,
-        # The parent may run from a source folder that is not installed, found only by its working directory.
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, (_HERE, os.environ.get("PYTHONPATH"))))},
+        env=child_environment(),
     )

@@ -10,10 +10,12 @@ from tests.bench import (
     compare,
     drivers,
     gateway,
+    ingress,
     judging,
     ledgers,
     load,
     network,
+    own_tests,
     policies,
     protocols,
     resets,
@@ -25,7 +27,19 @@ from tests.bench import (
 
 _KINDS = ("initialising", "golden")
 _WITHOUT_ENGINE = ("policies", "load", "judging", "protocols")
-_ON_A_STACK = ("gateway", "services", "drivers", "ledgers", "network", "compare", "reset", "restore", "tracing")
+_ON_A_STACK = (
+    "gateway",
+    "services",
+    "drivers",
+    "ledgers",
+    "network",
+    "compare",
+    "reset",
+    "restore",
+    "tracing",
+    "ingress",
+    "own-tests",
+)
 
 
 def main() -> None:
@@ -58,6 +72,8 @@ def main() -> None:
         ("reset", resets.measure),
         ("restore", restoring.measure),
         ("tracing", tracing.measure),
+        ("ingress", ingress.measure),
+        ("own-tests", own_tests.measure),
     ):
         if options.only in {None, name}:
             measure(client, options.pairs, options.reports)

@@ -22,7 +22,7 @@ from sim.clock import SystemClock
 from sim.comparison.judgement import USUAL_REPEATS, compare
 from sim.comparison.model import Call, Comparison, Question
 from sim.comparison.runs import read_build
-from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, play_in_turns
+from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
 from sim.preparing import TopologyFile
 from sim.run import Run
 from sim.runtime import labels
@@ -38,9 +38,9 @@ _HANDLER = "return _encoded(handler(call), call.route)"
 _RECIPE = """FROM {base}
 LABEL {label}={stack}
 USER root
-RUN sed -i 's/{handler}/{more}; {handler}/' /srv/sim/services/chassis/requests.py \\
- && grep -qF '{more}' /srv/sim/services/chassis/requests.py \\
- && rm -f /srv/sim/services/chassis/__pycache__/requests.*
+RUN sed -i 's/{handler}/{more}; {handler}/' /srv/sim/services/framework/requests.py \\
+ && grep -qF '{more}' /srv/sim/services/framework/requests.py \\
+ && rm -f /srv/sim/services/framework/__pycache__/requests.*
 """
 
 
@@ -122,7 +122,7 @@ def in_turns(stack: LiveStack, image: str, seed: int, repeats: int) -> Compariso
             BuildUnderTest(BEFORE, stack, lambda: renew(stack, {SERVICE})),
             BuildUnderTest(AFTER, other, lambda: renew(other, {SERVICE})),
         )
-        play_in_turns(_run(stack, place, seed), sides, repeats, lambda *_: None)
+        run_interleaved(_run(stack, place, seed), sides, repeats, lambda *_: None)
         return compare(read_build(place / BEFORE), read_build(place / AFTER), Question())
     finally:
         renew(stack, {SERVICE})
@@ -130,7 +130,7 @@ def in_turns(stack: LiveStack, image: str, seed: int, repeats: int) -> Compariso
 
 
 def _run(stack: LiveStack, place: Path, seed: int) -> Run:
-    text = stack.memory.topology
+    text = stack.saved.topology
     return Run(
         document=TopologyFile(text, parse_topology(text, "the stack's topology")),
         environment=stack.plan.environment,

@@ -18,8 +18,8 @@ import docker
 import uvloop
 
 from sim.runtime.stack import open_stack
-from sim.services.chassis.amqp import Channel, Properties, connect
-from sim.services.chassis.settings import BrokerSettings
+from sim.services.framework.amqp import Channel, Properties, connect
+from sim.services.framework.settings import BrokerSettings
 from tests.bench.bare_amqp import EXCHANGE, QUEUE, Broker, declare_echo, open_channel
 from tests.bench.gateway import _process_cpu_s
 from tests.bench.measuring import STACK, Figure, keep, sim

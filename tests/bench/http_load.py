@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import socket
+import ssl
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -16,6 +18,14 @@ _CLIENTS = 200
 
 
 @dataclass(frozen=True, slots=True)
+class Ingress:
+    """The target is Traefik: the host name to ask for, and the TLS settings that trust its certificate."""
+
+    host: str
+    context: ssl.SSLContext
+
+
+@dataclass(frozen=True, slots=True)
 class Target:
     """What to GET, and where; ``headers`` are whole lines beside the usual ones."""
 
@@ -23,12 +33,12 @@ class Target:
     port: int
     path: str
     headers: str = ""
+    ingress: Ingress | None = None
 
     def requests(self) -> Iterator[bytes]:
         """Without end: as if from many clients in turn, so that none of them asks more often than it may."""
-        head = (
-            f"GET {self.path} HTTP/1.1\r\nHost: {self.host}:{self.port}\r\nAccept: application/json\r\n{self.headers}"
-        )
+        host = self.ingress.host if self.ingress else self.host
+        head = f"GET {self.path} HTTP/1.1\r\nHost: {host}:{self.port}\r\nAccept: application/json\r\n{self.headers}"
         return itertools.cycle(
             [f"{head}X-Forwarded-For: 198.18.0.{number}\r\n\r\n".encode() for number in range(1, _CLIENTS + 1)]
         )
@@ -68,6 +78,18 @@ class _Connection(asyncio.Protocol):
         self._transport.close()
 
 
+async def _connect(target: Target, number: int) -> _Connection:
+    """Traefik ignores X-Forwarded-For, so each connection to it gets a client address by the PROXY protocol."""
+    loop = asyncio.get_running_loop()
+    if target.ingress is None:
+        return (await loop.create_connection(_Connection, target.host, target.port))[1]
+    plain = socket.create_connection((target.host, target.port), _REPLY_TIMEOUT_S)
+    client = f"198.19.{number // 256}.{number % 256}"
+    plain.sendall(f"PROXY TCP4 {client} {target.host} 40000 {target.port}\r\n".encode())
+    host, context = target.ingress.host, target.ingress.context
+    return (await loop.create_connection(_Connection, sock=plain, ssl=context, server_hostname=host))[1]
+
+
 @dataclass(frozen=True, slots=True)
 class Sample:
     """One request: when it should have been sent, how long until its answer from then on, and its status."""
@@ -77,28 +99,32 @@ class Sample:
     status: int
 
 
-def http_rate(target: Target, under_way: int, seconds: float) -> tuple[float, int]:
-    """(200s a second, other statuses), with ``under_way`` requests unanswered at any time."""
+def http_rate(target: Target, under_way: int, seconds: float, connections_each: int = 1) -> tuple[float, int]:
+    """(200s a second, other statuses), with ``under_way`` requests unanswered at any time.
+
+    Each of these senders uses ``connections_each`` connections in turn.
+    """
 
     async def load() -> tuple[float, int]:
-        loop = asyncio.get_running_loop()
         requests = target.requests()
+        connections = [await _connect(target, number) for number in range(under_way * connections_each)]
         stop_s = time.monotonic() + seconds
         good = bad = 0
 
-        async def one() -> None:
+        async def one(own: Sequence[_Connection]) -> None:
             nonlocal good, bad
-            _, connection = await loop.create_connection(_Connection, target.host, target.port)
+            turns = itertools.cycle(own)
             while time.monotonic() < stop_s:
-                status = await asyncio.wait_for(connection.ask(next(requests)), _REPLY_TIMEOUT_S)
+                status = await asyncio.wait_for(next(turns).ask(next(requests)), _REPLY_TIMEOUT_S)
                 if status == 200:
                     good += 1
                 else:
                     bad += 1
-            connection.close()
+            for connection in own:
+                connection.close()
 
         start_s = time.monotonic()
-        await asyncio.gather(*(one() for _ in range(under_way)))
+        await asyncio.gather(*(one(connections[number::under_way]) for number in range(under_way)))
         return good / (time.monotonic() - start_s), bad
 
     return uvloop.run(load())
@@ -108,11 +134,10 @@ def http_latencies(target: Target, rate_per_s: float, seconds: float, connection
     """Open loop: one request every 1/rate, whatever became of the others; latency from the intended instant."""
 
     async def load() -> list[Sample]:
-        loop = asyncio.get_running_loop()
         requests = target.requests()
         idle: asyncio.Queue[_Connection] = asyncio.Queue()
-        for _ in range(connections):
-            idle.put_nowait((await loop.create_connection(_Connection, target.host, target.port))[1])
+        for number in range(connections):
+            idle.put_nowait(await _connect(target, number))
         samples: list[Sample] = []
 
         async def one(intended_s: float) -> None:

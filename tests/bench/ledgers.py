@@ -87,7 +87,7 @@ def _ledgered(stack: LiveStack) -> tuple[int, float, float]:
         history = History(Path(folder) / "history.jsonl")
         stage = ScenarioContext(
             "bench",
-            parse_topology(stack.memory.topology, "the stack's topology"),
+            parse_topology(stack.saved.topology, "the stack's topology"),
             stack.plan,
             stack.servers,
             stack.control,

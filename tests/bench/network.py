@@ -52,7 +52,7 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
 
 
 def _matrix(stack: LiveStack, network: PodNetwork) -> dict[str, float]:
-    edges = every_edge(network.cluster, parse_topology(stack.memory.topology, "the stack's topology"))
+    edges = every_edge(network.cluster, parse_topology(stack.saved.topology, "the stack's topology"))
     asked = [*node_edges(edges), *edges]
     receivers = [Listener(pod, Protocol.UDP, UNDOCUMENTED_PORT) for pod in dict.fromkeys(e.target for e in edges)]
     with network.listening(receivers):

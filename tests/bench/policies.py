@@ -16,7 +16,7 @@ from sim.policy.nftables import render_ruleset
 from sim.policy.objects import Cluster, Protocol
 from sim.policy.table import asked_ports, expected_table
 from sim.policy.verdict import oracle_of
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.render.documented import documented_images
 from tests.bench.measuring import Figure, keep
 from tests.unit.policy_naive import Connection, NaiveCluster
@@ -56,7 +56,7 @@ def measure(rounds: int, reports: Path) -> None:
 
 
 def _documented() -> Cluster:
-    document = read_document(None)
+    document = read_topology_file(None)
     images = documented_images(document.topology)
     return cluster_of(planner(document, StackOptions(None, "development"), images)("10.0.0.0/24"))
 

@@ -13,7 +13,7 @@ from typing import Any
 import uvloop
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
-from sim.services.chassis.http import listening, pages
+from sim.services.framework.http import listening, pages
 from sim.services.gateway.protocol import BoundedProtocol
 from tests.bench.gateway import _process_cpu_s
 from tests.bench.http_load import Target, http_rate

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import docker
 
-from sim.preparing import StackOptions, images_for, planner, read_document
+from sim.preparing import StackOptions, images_for, planner, read_topology_file
 from tests.bench.measuring import STACK, Figure, keep, sim, timed, usages
 from tests.compose_project import ComposeProject, compose_runner, write_project
 
 
 def measure(client: docker.DockerClient, kinds: tuple[str, ...], pairs: int, reports: Path) -> None:
     """``kinds`` of Compose project: ``initialising`` its databases itself, or ``golden`` images as ours."""
-    document, wanted = read_document(None), StackOptions()
+    document, wanted = read_topology_file(None), StackOptions()
     images = images_for(document.topology, wanted, print)
     plain = images_for(document.topology, wanted, print, golden=False)
     measured: dict[str, list[dict[str, float]]] = {kind: [] for kind in kinds}

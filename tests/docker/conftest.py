@@ -15,18 +15,51 @@ from tests.docker.loose import owned
 _HERE = Path(__file__).parent
 _SWEEPING = ("test_stack", "test_doctor", "test_leftovers", "test_images")
 """Files that sweep this machine, or leave something on it for a sweep to find: never two of them at a time."""
+_FIRST = (
+    "services",
+    "platform",
+    "sweeping",
+    "test_servers",
+    "test_compose.py",
+    "test_walls.py",
+    "test_reset.py",
+    "test_least_privilege.py",
+    "test_jobs.py",
+    "test_backup.py",
+    "test_wheel.py",
+    "test_developing.py",
+    "test_drills.py",
+    "test_sabotage.py",
+    "test_drill_controls.py",
+    "test_testing.py",
+)
+"""The long groups. The short ones come after them, so that neither worker waits long for the other at the end."""
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Keep the order: pytest-xdist would sort the groups by their number of tests, and some of the longest have two."""
+    config.option.loadscopereorder = False
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """A folder's tests share stacks across its files; beside the folders each file has its own.
-
-    The whole platform stays up until the end: who measures times does so before.
-    """
-    items.sort(key=lambda item: _HERE / "platform" in item.path.parents)
+    """The tests of a group follow one another, so that their stacks are started once."""
+    items.sort(key=_rank)
     for item in items:
-        if _HERE in item.path.parents:
-            place = item.path.relative_to(_HERE).parts[0]
-            item.add_marker(pytest.mark.xdist_group("sweeping" if place.startswith(_SWEEPING) else place))
+        if group := _group(item):
+            item.add_marker(pytest.mark.xdist_group(group))
+
+
+def _group(item: pytest.Item) -> str:
+    """A folder's tests share stacks across its files; beside the folders each file has its own. Empty elsewhere."""
+    if _HERE not in item.path.parents:
+        return ""
+    place = item.path.relative_to(_HERE).parts[0]
+    return "sweeping" if place.startswith(_SWEEPING) else place
+
+
+def _rank(item: pytest.Item) -> int:
+    order, group = ("", *_FIRST), _group(item)
+    return order.index(group) if group in order else len(order)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -4,19 +4,26 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from sim.history import Outcome
+from sim.runtime.engine import connect
+from sim.runtime.stack import open_stack
+from tests.docker.kept import kept_stack
+
 STACK = "backup-test"
 _DATABASE = "orders-service-mysql"
 _SECOND = "deliveries-service-mysql"
-_SCENARIOS = ("recovery/dropped-table", "recovery/lost-volume")
+_SCENARIOS = ("recovery/dropped-table", "recovery/bad-migration", "recovery/lost-volume")
 
 
 def _sim(*arguments: str, stdin: str = "", code: int = 0) -> str:
@@ -38,16 +45,20 @@ def _sql(statements: str, *options: str) -> list[str]:
     return _sim("shell", "--stack", STACK, *options, _DATABASE, "--skip-column-names", stdin=statements).splitlines()
 
 
+def _next_second() -> str:
+    """Wait until a new second begins, and return it as ``--at`` takes it."""
+    second_s = math.ceil(time.time())
+    time.sleep(max(0.0, second_s - time.time()))
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second_s))
+
+
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """Two databases with binary logs, and the object store."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        _sim("up", "--env", "production", "--only", f"{_DATABASE},{_SECOND},minio", "--stack", STACK)
-        try:
-            yield STACK
-        finally:
-            _sim("down", "--stack", STACK)
+    with kept_stack(
+        tmp_path_factory.mktemp("state"), STACK, "--env", "production", "--only", f"{_DATABASE},{_SECOND},minio"
+    ):
+        yield STACK
 
 
 def test_the_promises_of_recovery_hold_on_real_servers(stack: str, tmp_path: Path) -> None:
@@ -69,10 +80,8 @@ def test_a_dropped_table_comes_back_as_of_the_second_before(stack: str) -> None:
     _sql("INSERT INTO goods (id, picture) VALUES (1, X'000D0A1A275C');")
     made = json.loads(_sim("backup", "--stack", stack, "--json"))["id"]
     _sql("INSERT INTO goods (id, picture) VALUES (2, X'FF00');")
-    before_s = math.ceil(time.time())
-    time.sleep(before_s - time.time())
+    at = _next_second()
     _sql("DELETE FROM goods; DROP TABLE goods;")
-    at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(before_s))
 
     told = _sim("restore", made, "orders", "--stack", stack, "--at", at)
     assert "1 restored as of" in told
@@ -84,6 +93,29 @@ def test_a_dropped_table_comes_back_as_of_the_second_before(stack: str) -> None:
         "3",
     ]
     assert made in _sim("backup", "--stack", stack, "--list")
+
+
+def test_another_stack_gets_exactly_the_rows_acknowledged_before_the_second(stack: str, tmp_path: Path) -> None:
+    """Some are in the dump, some in the binary log alone. None is lost, none unexpected."""
+    with closing(open_stack(connect(), stack).servers.sql(_DATABASE).ledger_store("orders_db", "ledger")) as ledger:
+
+        def write(prefix: str) -> list[str]:
+            entries = [f"{prefix}-{number}" for number in range(100)]
+            assert {ledger.write(entry).outcome for entry in entries} == {Outcome.OK}
+            return entries
+
+        acknowledged = write("dumped")
+        made = json.loads(_sim("backup", "orders", "--stack", stack, "--to", str(tmp_path), "--json"))["id"]
+        acknowledged += write("logged")
+        at = _next_second()
+        write("late")
+    _sim("backup", "orders", "--logs", "--stack", stack, "--to", str(tmp_path))
+
+    state = Path(os.environ["XDG_STATE_HOME"])  # with the key of the backup
+    with kept_stack(state, f"{STACK}-other", "--env", "production", "--only", _DATABASE) as other:
+        _sim("restore", str(tmp_path / made), "--into", other.id, "--at", at)
+        with closing(other.servers.sql(_DATABASE).ledger_store("orders_db", "ledger")) as restored:
+            assert restored.inventory() == dict.fromkeys(acknowledged, True)
 
 
 def test_a_damaged_backup_in_a_folder_is_refused_before_anything_changes(stack: str, tmp_path: Path) -> None:

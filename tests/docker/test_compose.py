@@ -9,12 +9,15 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.run import run
-from sim.preparing import StackOptions, images_for, planner, read_document
+from sim.clock import SystemClock
+from sim.preparing import StackOptions, images_for, planner, read_topology_file
 from sim.record import read_record
 from sim.render.compose import project_subnet
 from sim.runtime.engine import connect
 from sim.verdict import Status
+from sim.waiting import poll
 from tests.compose_project import ComposeProject, compose_runner, write_project
+from tests.docker.deadlines import DEADLINE_S
 
 ONLY = ("auth", "redis", "minio", "prometheus", "alertmanager")
 CLAIMS = (
@@ -29,11 +32,12 @@ CLAIMS = (
 @pytest.mark.parametrize("initialised", [False, True], ids=["initialising itself", "initialised"])
 def test_a_rendered_project_comes_up_healthy(tmp_path: Path, *, initialised: bool) -> None:
     """Every kind of server becomes healthy under Compose, from the files alone; what a stack promises, it keeps."""
-    document = read_document(None)
+    document = read_topology_file(None)
     wanted = StackOptions(only=ONLY)
     images = images_for(document.topology, wanted, print, golden=initialised)
     plan = planner(document, wanted, images)(project_subnet(document.topology, "development"))
-    write_project(tmp_path, plan, document.topology, initialised=initialised, probe_interval="1s")
+    # Each health check starts a process in its container: more often, they take the CPU from the starting servers.
+    write_project(tmp_path, plan, document.topology, initialised=initialised, probe_interval="4s")
     with compose_runner(connect(), tmp_path) as project:
         code, said = project.call("up", "--wait", "--wait-timeout", "300")
         assert code == 0, said[-3000:]
@@ -46,12 +50,24 @@ def test_a_rendered_project_comes_up_healthy(tmp_path: Path, *, initialised: boo
             _keeps_its_claims(project, tmp_path)
 
 
+def _replicas(project: ComposeProject) -> dict[str, int]:
+    """Of each queue; empty when the node gives no list."""
+    queues = ("rabbitmqctl", "--longnames", "--quiet", "list_queues", "-p", "e-commerce", "name", "members")
+    code, listed = project.call("exec", "-T", "rabbitmq-cluster-server-0", *queues, "--formatter", "json")
+    return {} if code else {queue["name"]: len(queue["members"]) for queue in json.loads(listed[listed.index("[") :])}
+
+
 def _keeps_its_claims(project: ComposeProject, reports: Path) -> None:
     """Buckets with their policies, queues with a replica on each node, users, limits and names."""
-    queues = ("rabbitmqctl", "--longnames", "--quiet", "list_queues", "-p", "e-commerce", "name", "members")
-    _, listed = project.call("exec", "-T", "rabbitmq-cluster-server-0", *queues, "--formatter", "json")
-    members = {queue["name"]: len(queue["members"]) for queue in json.loads(listed[listed.index("[") :])}
-    assert set(members.values()) == {3}, members
+    # A service is healthy before it has declared its queues, and one that is being declared is listed without members.
+    replicas = poll(
+        lambda: _replicas(project),
+        SystemClock(),
+        deadline_s=DEADLINE_S,
+        satisfied=lambda found: "auth-service" in found and set(found.values()) == {3},
+    )
+    assert "auth-service" in replicas
+    assert set(replicas.values()) == {3}, replicas
     done = CliRunner().invoke(run, [*CLAIMS, "--compose", str(project.directory), "--report", str(reports / "reports")])
     assert done.exit_code == 0, f"{done.output[-3000:]}\n{done.exception}"
     record = read_record(reports / "reports" / "latest" / "record.json")

@@ -7,7 +7,6 @@ import json
 import os
 import secrets
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -20,6 +19,11 @@ import minio
 import pika
 import pytest
 import requests
+
+from sim.clock import SystemClock
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.ports import free_port
 
 _TIMEOUT_S = 300
 _NAME = f"test-developing-{secrets.token_hex(3)}"
@@ -40,17 +44,12 @@ def _sim(*words: str) -> str:
     return done.stdout
 
 
-def _free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as one:
-        return int(one.getsockname()[1])
-
-
 @pytest.fixture(scope="module")
 def port(tmp_path_factory: pytest.TempPathFactory) -> Iterator[int]:
     """The port of products-service in a stack with a server of every kind that holds data."""
     before = os.environ.get("XDG_STATE_HOME")
     os.environ["XDG_STATE_HOME"] = str(tmp_path_factory.mktemp("state"))
-    chosen = _free_port()
+    chosen = free_port()
     try:
         _sim("up", "--only", "products", "--stack", _NAME, "--port", f"products={chosen}")
         yield chosen
@@ -68,6 +67,17 @@ def _variables(stack: str) -> dict[str, str]:
     return found
 
 
+def _status() -> Any:
+    return json.loads(_run("status", "--stack", _NAME, "--json").stdout)
+
+
+def _ready_status() -> Any:
+    """On a busy machine one of its probes can time out, and after a pause a service may have to connect again."""
+    status = poll(_status, SystemClock(), deadline_s=DEADLINE_S, satisfied=lambda found: found["state"] == "ready")
+    assert status["state"] == "ready", status
+    return status
+
+
 def _store(given: dict[str, str]) -> Any:
     return minio.Minio(
         endpoint=given["AWS_ENDPOINT_URL"].removeprefix("http://"),
@@ -80,7 +90,7 @@ def _store(given: dict[str, str]) -> Any:
 
 def test_the_port_is_the_one_asked_for_and_taken_for_others(port: int) -> None:
     """A second stack is refused before anything of it exists; the same command finds the stack that is up."""
-    assert port in json.loads(_sim("status", "--stack", _NAME, "--json"))["servers"][-1]["ports"].values()
+    assert port in _ready_status()["servers"][-1]["ports"].values()
     refused = _run("up", "--only", "redis", "--stack", _COPY, "--port", f"redis={port}")
     assert refused.returncode == 2
     assert f"Port {port} is in use by products-service of stack {_NAME}" in refused.stderr
@@ -94,7 +104,9 @@ def test_a_restart_ends_when_the_servers_are_ready(port: int) -> None:
     lines = _sim("restart", "products", "products-service-mysql", "--stack", _NAME).splitlines()
     assert [line.split()[0] for line in lines] == ["products-service-mysql", "products-service"]
     assert all("ready after" in line and "killed" not in line for line in lines)
-    assert json.loads(_sim("status", "--stack", _NAME, "--json"))["state"] == "ready"
+    states = {row["name"]: row["state"] for row in _status()["servers"]}
+    assert (states["products-service-mysql"], states["products-service"]) == ("ready", "ready")
+    _ready_status()
     unknown = _run("restart", "product-servce", "--stack", _NAME)
     assert unknown.returncode == 2
     assert "did you mean products-service" in unknown.stderr
@@ -131,7 +143,7 @@ def test_a_snapshot_brings_back_rows_keys_objects_and_messages(port: int, tmp_pa
     file = tmp_path / "shop.sim"
     assert "passwords" in _sim("snapshot", "save", str(file), "--stack", _NAME)
     assert file.stat().st_mode & 0o777 == 0o600
-    assert json.loads(_sim("status", "--stack", _NAME, "--json"))["state"] == "ready"
+    _ready_status()
 
     _sim("snapshot", "restore", str(file), "--stack", _COPY)
     assert _row_and_object(_COPY) == (_MARK, _MARK)
@@ -168,7 +180,7 @@ http.server.ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT"])), Answer).
 
 def _answers(port: int, expected: str) -> None:
     """Wait until the service's port gives this answer."""
-    ends_s = time.monotonic() + 60
+    ends_s = time.monotonic() + DEADLINE_S
     text = ""
     while expected not in text:
         assert time.monotonic() < ends_s, text
@@ -189,5 +201,5 @@ def test_a_program_takes_a_services_place_until_ctrl_c(port: int, tmp_path: Path
             _answers(port, "products_db two")
         finally:
             session.send_signal(signal.SIGINT)
-        assert session.wait(60) == 130
+        assert session.wait(DEADLINE_S) == 130
     _answers(port, '"status":"ready"')

@@ -16,6 +16,9 @@ pytestmark = pytest.mark.skipif(
     reason="needs root, dockerd and unshare",
 )
 
+_TIMEOUT_S = 600
+"""A script starts up to two engines, each of which has a minute, and sim three times."""
+
 # A blank machine as far as the engine goes: no socket, no network but loopback, no images, no processes.
 _BLANK = """\
 set -eu
@@ -59,7 +62,7 @@ def _in_namespaces(data: Path, script: str) -> subprocess.CompletedProcess[str]:
         cwd=Path(__file__).parents[2],
         capture_output=True,
         text=True,
-        timeout=120,
+        timeout=_TIMEOUT_S,
         check=False,
     )
 

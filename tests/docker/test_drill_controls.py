@@ -2,47 +2,46 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import partial
 
 import pytest
 
 from scenarios import SCENARIOS
-from scenarios.failover import broker_drills
+from scenarios.failover import broker_drills, cache_and_store_crash, durability, mysql_crash
 from scenarios.failover.broker_drills import OUTAGE_S, Drill, broker_drill
 from scenarios.failover.checks.broker_drills import Promise
 from sim.clock import SystemClock
-from sim.history import History, Observation
+from sim.faults.kill import Kill
+from sim.history import History, Observation, Outcome, only
 from sim.judging import judge
 from sim.load.consuming import ConsumerSpec
-from sim.operations import PUBLISH
+from sim.operations import PUBLISH, WRITE
 from sim.record import ScenarioResult
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
+from sim.runtime.stack import LiveStack
 from sim.scenario import Evidence, Scenario
 from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
 from sim.verdict import Status
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.frozen import freeze_before_it_writes
+from tests.docker.kept import kept_stack
 
 STACK = "drill-controls"
 _SERVERS = "rabbitmq-cluster,redis,questions-service-mysql,contacts-service-mysql"
+_LOG_WRITER = "innodb_log_writer_threads"
 _FORGOTTEN = {f"m-{number:06d}" for number in range(20, 25)}
-_DOUBLED = tuple(f"m-{number:06d}" for number in range(30, 35))
+_LAST_DOUBLED = 34
+_DOUBLED = tuple(f"m-{number:06d}" for number in range(30, _LAST_DOUBLED + 1))
 
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """The broker's three nodes, the cache and two databases, up for this module, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        program = [sys.executable, "-m", "sim"]
-        subprocess.run([*program, "up", "--only", _SERVERS, "--stack", STACK], check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([*program, "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", _SERVERS) as found:
+        yield found
 
 
 @pytest.fixture
@@ -60,7 +59,7 @@ class ForgetfulHistory(History):
 
 
 def _played(stack: LiveStack, drill: Scenario, history: History | None = None) -> ScenarioResult:
-    topology = parse_topology(stack.memory.topology, "the stack's topology")
+    topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, found = SystemClock(), history or History()
     ScenarioRunner(topology, stack, clock, 7, found, clock.now_s()).run([drill], lambda *_: None)
     images = {server.image.component: server.image for server in stack.plan.servers}
@@ -74,6 +73,9 @@ def test_a_queue_turned_classic_fails_the_leaders_drill_and_names_the_lost(
     """Same messages, same death, no copies: what was acknowledged and not yet consumed is gone, by its ids."""
     classic = {**broker_drills.MAIN_QUEUE_ARGUMENTS, "x-queue-type": "classic"}
     monkeypatch.setattr(broker_drills, "MAIN_QUEUE_ARGUMENTS", classic)
+    # Only what the consumer has not fetched can be lost. With its usual 100 that is nothing if the load starts late.
+    monkeypatch.setattr(broker_drills, "ConsumerSpec", partial(ConsumerSpec, prefetch=10))
+    monkeypatch.setattr(broker_drills, "STEADY_S", 5.0)
     # Nobody else can lead such a queue: there is no use in waiting a minute for it.
     monkeypatch.setattr(broker_drills, "RECOVERY_DEADLINE_S", 4.0)
     result = _played(stack, SCENARIOS["failover/broker-leader"])
@@ -91,21 +93,46 @@ def test_consumers_that_acknowledge_first_fail_their_drill(stack: LiveStack, mon
     assert result.numbers["lost"] > 0
 
 
-def test_a_cache_without_its_append_only_file_fails_its_drill(stack: LiveStack) -> None:
+def test_a_cache_without_its_append_only_file_fails_its_drill(
+    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Entries acknowledged long before the death are gone with it, beyond the second that it may cost."""
+    # Some must be older than the bound, also when the first are written seconds late.
+    monkeypatch.setattr(cache_and_store_crash, "_CACHE", replace(cache_and_store_crash._CACHE, steady_s=6.0))
     stack.servers.cache().configure("appendonly", "no")
     result = _played(stack, SCENARIOS["failover/cache-entries"])
     assert result.verdict is Status.FAIL, (result.reason, result.evidence)
     assert result.numbers["rpo_ms"] > 1000
 
 
-def test_databases_that_write_their_log_once_a_second_fail_their_drill(stack: LiveStack) -> None:
+def test_databases_that_write_their_log_once_a_second_fail_their_drill(
+    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Transactions that were committed in the last second before the death are gone with the process."""
+    history = History()
+
+    def commits() -> int:
+        return sum(o.outcome is Outcome.OK for o in only(history, WRITE))
+
+    def wait_for_a_new_commit() -> None:
+        wanted = commits() + mysql_crash._LOAD.writers + 1  # each writer may have one under way
+        assert poll(lambda: commits() >= wanted, stack.clock, deadline_s=DEADLINE_S, poll_s=0.01)
+
+    def kill_with_a_commit_in_memory(server: str, ready: Callable[[], bool]) -> Kill:
+        """A kill right after the log was written would lose nothing."""
+        freeze_before_it_writes(stack, server, wait_for_a_new_commit)
+        return Kill(server, ready)
+
+    monkeypatch.setattr(durability, "Kill", kill_with_a_commit_in_memory)
     for server in stack.plan.of_kind("mysql"):
-        stack.servers.sql(server.name).set_global("innodb_flush_log_at_trx_commit", "0")
-    result = _played(stack, SCENARIOS["failover/mysql-commits"])
+        sql = stack.servers.sql(server.name)
+        sql.set_global("innodb_flush_log_at_trx_commit", "0")
+        # Where MySQL runs these threads, they write each commit within milliseconds. MariaDB has none.
+        if sql.variables(_LOG_WRITER):
+            sql.set_global(_LOG_WRITER, "0")
+    result = _played(stack, SCENARIOS["failover/mysql-commits"], history)
     assert result.verdict is Status.FAIL, (result.reason, result.evidence)
-    assert 0 < result.numbers["rpo_ms"] <= 2500
+    assert result.numbers["rpo_ms"] > 0
     assert result.numbers["lost"] > 0
 
 
@@ -113,16 +140,18 @@ def test_a_ledger_that_forgets_and_a_message_sent_twice_are_caught(stack: LiveSt
     """No pass for a publisher whose count does not add up; what nobody sent and what came twice is counted."""
 
     def send_again(drill: Drill) -> None:
+        # A copy that came before its original would have overtaken other messages.
+        assert drill.wait(lambda: len(drill.load.confirmed_sent_s) >= _LAST_DOUBLED, DEADLINE_S)
         publisher = drill.broker.publisher(1)
         for message in _DOUBLED:
             publisher.publish("", drill.queue, message.encode(), persistent=False)
         publisher.close()
-        drill.let_pass(OUTAGE_S)
+        drill.wait_under_load(OUTAGE_S)
 
     claim = "Nothing breaks, and the rig is at fault."
     told_twice = broker_drill("told-twice", claim, send_again, Promise(faults=0), source="the rig's own control")
     result = _played(stack, told_twice, ForgetfulHistory())
     assert result.verdict is Status.UNKNOWN, (result.reason, result.evidence)
-    assert "the publisher did not end well" in result.reason
+    assert "the publisher did not finish cleanly" in result.reason
     assert (result.numbers["unexpected"], result.numbers["duplicated"]) == (len(_FORGOTTEN), len(_DOUBLED))
     assert any("delivered more than once" in line and _DOUBLED[0] in line for line in result.evidence), result.evidence

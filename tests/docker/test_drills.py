@@ -11,9 +11,12 @@ from typing import Any
 
 import pytest
 
+from sim.errors import Unreachable
 from sim.runtime import active_faults
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
+from sim.runtime.stack import LiveStack
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import kept_stack
 
 STACK = "drills-test"
 
@@ -21,21 +24,15 @@ STACK = "drills-test"
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """The three nodes, up for this module, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        command = [sys.executable, "-m", "sim", "up", "--only", "rabbitmq-cluster", "--stack", STACK]
-        subprocess.run(command, check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([sys.executable, "-m", "sim", "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "rabbitmq-cluster") as found:
+        yield found
 
 
 def drilled(name: str, reports: Path) -> tuple[subprocess.CompletedProcess[str], dict[str, Any]]:
     """``sim drill NAME`` on the stack: how it ended, and its record."""
     command = [sys.executable, "-m", "sim", "drill", name, "--on", STACK, "--yes", "--seed", "1"]
     done = subprocess.run(
-        [*command, "--report", str(reports)], check=False, capture_output=True, text=True, timeout=200
+        [*command, "--report", str(reports)], check=False, capture_output=True, text=True, timeout=600
     )
     found: dict[str, Any] = json.loads((reports / "latest" / "record.json").read_text())
     return done, found["scenarios"][0]
@@ -44,8 +41,14 @@ def drilled(name: str, reports: Path) -> tuple[subprocess.CompletedProcess[str],
 def test_every_queue_of_the_definitions_has_a_replica_on_every_node(stack: LiveStack) -> None:
     """The first node imported them while it was alone; once the cluster is complete no node is irreplaceable."""
     broker = stack.servers.broker()
-    assert not any(broker.quorum_critical(node) for node in broker.nodes)
     assert broker.grow_quorum_queues() == ()
+    # A new replica counts for the quorum only once its leader has seen it catch up.
+    assert poll(
+        lambda: not any(map(broker.quorum_critical, broker.nodes)),
+        stack.clock,
+        deadline_s=DEADLINE_S,
+        retry=Unreachable,
+    )
 
 
 def test_a_drill_on_a_stack_that_is_not_there_breaks_nothing(stack: LiveStack, tmp_path: Path) -> None:
@@ -89,7 +92,10 @@ def test_the_brokers_own_logs_tell_who_led_while_nobody_who_asked_was_answered(t
     assert elections[0]["detail"]["leader"] != elections[1]["detail"]["leader"]
     assert elections[1]["t_s"] < thawed_s
     numbers = result["numbers"]
-    assert numbers["rto_ms"] >= numbers["new_leader_ms"] - numbers["rto_resolution_ms"]
+    # The election is timed from the order to freeze, and the leader serves on until the engine has carried that out.
+    frozen = next(o["detail"] for o in history if o["op"] == "fault" and o["detail"]["phase"] == "inject")
+    leaderless_ms = numbers["new_leader_ms"] - 1000 * frozen["effect_after_s"]
+    assert numbers["rto_ms"] >= leaderless_ms - numbers["rto_resolution_ms"]
 
 
 def test_with_khepri_a_minority_declares_nothing(stack: LiveStack, tmp_path: Path) -> None:

@@ -29,10 +29,13 @@ from sim.faults.terminate import Terminate
 from sim.faults.zone_loss import ZoneLoss
 from sim.history import Outcome
 from sim.runtime import active_faults
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
+from sim.runtime.stack import LiveStack
 from sim.scenario import ScenarioContext
 from sim.topology.load import parse_topology
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import kept_stack
+from tests.docker.readiness import is_ready
 
 STACK = "faults-test"
 REDIS, EXPORTER = "redis", "node-exporter"
@@ -41,29 +44,13 @@ REDIS, EXPORTER = "redis", "node-exporter"
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """A cache and an exporter, up for this module, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        command = [
-            sys.executable,
-            "-m",
-            "sim",
-            "up",
-            "--only",
-            f"{REDIS},{EXPORTER}",
-            "--no-policies",
-            "--stack",
-            STACK,
-        ]
-        subprocess.run(command, check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([sys.executable, "-m", "sim", "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", f"{REDIS},{EXPORTER}", "--no-policies") as found:
+        yield found
 
 
 @pytest.fixture
 def stage(stack: LiveStack) -> ScenarioContext:
-    return stage_on(stack, parse_topology(stack.memory.topology, "test"), SystemClock())
+    return stage_on(stack, parse_topology(stack.saved.topology, "test"), SystemClock())
 
 
 def ready(stack: LiveStack) -> Callable[[str], bool]:
@@ -74,14 +61,25 @@ def told(stage: ScenarioContext) -> list[tuple[str, Outcome]]:
     return [(str(o.detail["phase"]), o.outcome) for o in stage.history if o.op == "fault"]
 
 
-def connects(stack: LiveStack, one: str, other: str, port: int) -> float | None:
-    """Seconds a connection between two pods took to open; None when it did not within a second."""
+def connects(stack: LiveStack, one: str, other: str, port: int, within_s: float = DEADLINE_S) -> float | None:
+    """Seconds a connection between two pods took to open; None when it did not in time."""
     script = (
         "import socket,sys,time\nt=time.monotonic()\n"
-        "socket.create_connection((sys.argv[1],int(sys.argv[2])),1).close()\nprint(time.monotonic()-t)"
+        "socket.create_connection((sys.argv[1],int(sys.argv[2])),float(sys.argv[3])).close()\nprint(time.monotonic()-t)"
     )
-    code, output = stack.engine.in_network(one, ("python3", "-c", script, stack.plan.server(other).address, str(port)))
+    arguments = (stack.plan.server(other).address, str(port), str(within_s))
+    code, output = stack.engine.in_network(one, ("python3", "-c", script, *arguments))
     return float(output) if code == 0 else None
+
+
+def connects_undelayed(stack: LiveStack, delay_s: float) -> bool:
+    """Whether any connection opens faster than the delay, under which none could."""
+
+    def is_faster() -> bool:
+        took_s = connects(stack, EXPORTER, REDIS, 6379)
+        return took_s is not None and took_s < delay_s
+
+    return poll(is_faster, stack.clock, deadline_s=DEADLINE_S)
 
 
 def rulesets(stack: LiveStack) -> str:
@@ -109,7 +107,7 @@ def test_what_ends_or_freezes_a_server_is_seen_and_healed(
         assert effective
         assert active_faults.load(STACK)
     assert {outcome for _, outcome in told(stage)} == {Outcome.OK}, list(stage.history)
-    assert ready(stack)(REDIS)
+    assert is_ready(stack, REDIS)
     assert active_faults.load(STACK) == ()
 
 
@@ -119,9 +117,9 @@ def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
     with Partition((REDIS,), (EXPORTER,)).inject(stage) as effective:
         assert effective, list(stage.history)
-        assert connects(stack, EXPORTER, REDIS, 6379) is None
-        assert connects(stack, REDIS, EXPORTER, 9100) is None
-        assert ready(stack)(REDIS)
+        assert connects(stack, EXPORTER, REDIS, 6379, within_s=1.0) is None
+        assert connects(stack, REDIS, EXPORTER, 9100, within_s=1.0) is None
+        assert is_ready(stack, REDIS)
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
     assert rulesets(stack) == before
     assert told(stage) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
@@ -130,27 +128,26 @@ def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack
 def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, stage: ScenarioContext) -> None:
     """Datagrams still arrive from the side that may send, none come from the one that may not."""
     listen = (
-        "import socket,sys\ns=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.bind(('',7777));s.settimeout(3)\n"
+        "import socket,sys\ns=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.bind(('',7777));"
+        "s.settimeout(float(sys.argv[1]))\n"
         "try: print(s.recv(9).decode())\nexcept OSError: print('silence')"
     )
     send = "import socket,sys;socket.socket(socket.AF_INET,socket.SOCK_DGRAM).sendto(b'hello',(sys.argv[1],7777))"
 
-    def hears(listener: str, speaker: str) -> str:
+    def hears(listener: str, speaker: str, within_s: float) -> str:
         from concurrent.futures import ThreadPoolExecutor  # noqa: PLC0415
 
         with ThreadPoolExecutor(1) as pool:
-            heard = pool.submit(stack.engine.in_network, listener, ("python3", "-c", listen))
-            for _ in range(10):
+            heard = pool.submit(stack.engine.in_network, listener, ("python3", "-c", listen, str(within_s)))
+            while not heard.done():
                 time.sleep(0.1)
                 stack.engine.in_network(speaker, ("python3", "-c", send, stack.plan.server(listener).address))
-                if heard.done():
-                    break
             return heard.result()[1].strip()
 
     with Partition((REDIS,), (EXPORTER,), one_way=True).inject(stage) as effective:
         assert effective
-        assert hears(REDIS, EXPORTER) == "hello"
-        assert hears(EXPORTER, REDIS) == "silence"
+        assert hears(REDIS, EXPORTER, DEADLINE_S) == "hello"
+        assert hears(EXPORTER, REDIS, 3.0) == "silence"
 
 
 def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveStack, stage: ScenarioContext) -> None:
@@ -161,9 +158,7 @@ def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveS
         took_s = connects(stack, EXPORTER, REDIS, 6379)
         assert took_s is not None
         assert took_s > 0.2
-    took_s = connects(stack, EXPORTER, REDIS, 6379)
-    assert took_s is not None
-    assert took_s < 0.2
+    assert connects_undelayed(stack, 0.2)
     assert "NFQUEUE" not in rulesets(stack)
     assert "queue" not in rulesets(stack).replace(before, "")
     assert "nfnetlink" not in stack.engine.in_network(REDIS, ("cat", "/proc/net/unix"))[1]
@@ -213,9 +208,9 @@ def test_a_rolling_image_change_goes_there_and_back(stack: LiveStack, stage: Sce
     with Rolling((REDIS,), ready(stack), change_image=True).inject(stage) as effective:
         assert effective, list(stage.history)
         assert stack.engine.state(REDIS).image_digest != before
-        assert ready(stack)(REDIS)
+        assert is_ready(stack, REDIS)
     assert stack.engine.state(REDIS).image_digest == before
-    assert ready(stack)(REDIS)
+    assert is_ready(stack, REDIS)
 
 
 def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveStack) -> None:
@@ -234,7 +229,7 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveSta
         " os.kill(os.getpid(),signal.SIGKILL)\n"
     )
     subprocess.run([sys.executable, "-c", script], check=False)
-    ends_s = time.monotonic() + 20
+    ends_s = time.monotonic() + DEADLINE_S
     while time.monotonic() < ends_s and active_faults.load(STACK):
         time.sleep(0.1)
     assert active_faults.load(STACK) == ()
@@ -260,7 +255,7 @@ def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: LiveStac
     done = subprocess.run([sys.executable, "-m", "sim", "status", "--stack", STACK], check=False, capture_output=True)
     assert done.returncode == 0, done.stderr
     assert active_faults.load(STACK) == ()
-    assert (connects(stack, EXPORTER, REDIS, 6379) or 1.0) < 0.3
+    assert connects_undelayed(stack, 0.3)
     assert "sim-delay" not in stack.engine.in_network(REDIS, ("cat", "/proc/net/unix"))[1]
 
 

@@ -9,10 +9,14 @@ import docker
 import pytest
 import requests
 
+from sim.clock import SystemClock
 from sim.images.ensure import ensure_images
+from sim.images.leftovers import task_labels
 from sim.images.lock import load_lock
 from sim.resolved_image import ResolvedImage
 from sim.runtime.engine import connect
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 
 CONFIGURATION = """\
 global: {smtp_smarthost: "sink:1025", smtp_from: a@sink.local, smtp_require_tls: false, smtp_hello: rig}
@@ -51,14 +55,14 @@ def test_no_locally_built_server_runs_as_root(client: docker.DockerClient, image
 def test_pause_ends_at_once_when_asked(client: docker.DockerClient, images: Mapping[str, ResolvedImage]) -> None:
     """As process 1 it would ignore SIGTERM unless it handled it, and every stop would take the grace period."""
     container = client.containers.run(
-        images["pause"].reference, detach=True, network_mode="none", cap_drop=["ALL"], labels={"sim.task": "test"}
+        images["pause"].reference, detach=True, network_mode="none", cap_drop=["ALL"], labels=task_labels("test")
     )
     try:
-        began_s = time.monotonic()
+        # The shell starts its child after it has set the handler. A signal before that is lost.
+        assert poll(lambda: len(container.top()["Processes"] or ()) > 1, SystemClock(), deadline_s=DEADLINE_S)
         container.stop(timeout=30)
-        assert time.monotonic() - began_s < 5
         container.reload()
-        assert container.attrs["State"]["ExitCode"] == 0
+        assert container.attrs["State"]["ExitCode"] == 0, "137: it was killed after the grace period"
     finally:
         container.remove(force=True)
 
@@ -84,7 +88,7 @@ def alerting(
                     ports={f"{port}/tcp": ("127.0.0.1", None)},
                     network=network.name,
                     hostname=name,
-                    labels={"sim.task": "test"},
+                    labels=task_labels("test"),
                     name=f"{stem}-{name}",
                 )
             )
@@ -101,7 +105,7 @@ def alerting(
 def _address(container: docker.models.containers.Container, port: int) -> str:
     container.reload()
     url = f"http://127.0.0.1:{container.ports[f'{port}/tcp'][0]['HostPort']}"
-    end_s = time.monotonic() + 20
+    end_s = time.monotonic() + DEADLINE_S
     while True:
         try:
             requests.get(url, timeout=1)
@@ -118,11 +122,11 @@ def test_sink_records_what_a_real_alertmanager_sends_on_all_channels(alerting: t
     alert = {"labels": {"alertname": "HighLatency", "severity": "critical", "service": "auth"}}
     for ends_at, status in (({}, "firing"), ({"endsAt": "2020-01-02T00:00:00Z"}, "resolved")):
         body = [{**alert, "startsAt": "2020-01-01T00:00:00Z", **ends_at}]
-        requests.post(f"{alertmanager}/api/v2/alerts", json=body, timeout=5).raise_for_status()
+        requests.post(f"{alertmanager}/api/v2/alerts", json=body, timeout=DEADLINE_S).raise_for_status()
         wanted = {(channel, "team", status) for channel in ("email", "slack", "webhook")}
-        end_s = time.monotonic() + 20
+        end_s = time.monotonic() + DEADLINE_S
         while True:
-            answer = requests.get(f"{sink}/deliveries", params={"alert": "HighLatency"}, timeout=5).json()
+            answer = requests.get(f"{sink}/deliveries", params={"alert": "HighLatency"}, timeout=DEADLINE_S).json()
             found = {(d["channel"], d["receiver"], d["status"]) for d in answer}
             if wanted <= found:
                 break

@@ -10,6 +10,7 @@ import pytest
 from sim.errors import RigError
 from sim.images.custom import resolve_custom
 from sim.images.ensure import ensure_images
+from sim.images.leftovers import task_labels
 from sim.images.recipe import context_tar
 from sim.resolved_image import ResolvedImage
 from sim.runtime.engine import connect
@@ -47,7 +48,7 @@ def test_image_that_is_here_is_used_without_asking_a_registry(
         assert (image.component, image.reference, image.digest) == ("service:auth-service", reference, pause.digest)
         assert image.fidelity is Fidelity.DOCUMENTED
         assert version is None or image.version == version
-        container = client.containers.create(image.reference, labels={"sim.task": "test"})
+        container = client.containers.create(image.reference, labels=task_labels("test"))
         container.remove()
 
 

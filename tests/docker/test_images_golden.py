@@ -17,9 +17,11 @@ from docker.models.containers import Container
 from sim.errors import RigError
 from sim.images.ensure import ensure_images
 from sim.images.golden import golden_mysql
+from sim.images.leftovers import task_labels
 from sim.images.recipe import context_tar
 from sim.resolved_image import ResolvedImage
 from sim.runtime.engine import connect
+from tests.docker.deadlines import DEADLINE_S
 
 FLAGS = ("--performance-schema=OFF", "--mysqlx=OFF", "--innodb-buffer-pool-size=32M")
 INIT = """\
@@ -53,7 +55,7 @@ def _server(client: docker.DockerClient, image: ResolvedImage) -> Iterator[tuple
         image.reference,
         command=["mysqld", *FLAGS, "--init-file=/run/sim/init.sql"],
         ports={"3306/tcp": ("127.0.0.1", None)},
-        labels={"sim.task": "test"},
+        labels=task_labels("test"),
     )
     try:
         archive = io.BytesIO()
@@ -69,7 +71,7 @@ def _server(client: docker.DockerClient, image: ResolvedImage) -> Iterator[tuple
         container.remove(force=True, v=True)
 
 
-def _login(port: int, container: Container, deadline_s: float = 60) -> pymysql.Connection:
+def _login(port: int, container: Container, deadline_s: float = DEADLINE_S) -> pymysql.Connection:
     end_s = time.monotonic() + deadline_s
     while True:
         try:
@@ -138,4 +140,6 @@ def test_flag_the_server_refuses_is_told_in_its_own_words(client: docker.DockerC
     with pytest.raises(RigError) as caught:
         golden_mysql(image, ("--no-such-flag=1",), print, client=client)
     assert "no-such-flag" in caught.value.evidence
-    assert client.api.containers(all=True, filters={"label": "sim.task=initialise"}) == []
+    # A test beside this one may be initialising a directory of its own.
+    initialising = client.api.containers(all=True, filters={"label": "sim.task=initialise"})
+    assert [one for one in initialising if "no-such-flag" in one["Command"]] == []

@@ -21,11 +21,13 @@ from sim.cli.images import images
 from sim.errors import RigError
 from sim.images.custom import resolve_custom
 from sim.images.ensure import ensure_images, resolve_present
+from sim.images.leftovers import task_labels
 from sim.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
 from sim.images.registry import ASK_TIMEOUT_S, Registries
 from sim.resolved_image import ResolvedImage
 from sim.runtime.engine import connect
 from sim.verdict import Fidelity
+from tests.docker.deadlines import DEADLINE_S
 
 ABSENT_DIGEST = "sha256:" + "0" * 64
 RECIPE = "{recipe: pause, software: pause, fidelity: same-software, from: this project}"
@@ -71,7 +73,7 @@ def registry() -> Iterator[Registry]:
     client = connect()
     ours = ensure_images(["registry", "pause"], say=print, client=client)
     container = client.containers.run(
-        ours["registry"].reference, detach=True, ports={"5000/tcp": ("127.0.0.1", None)}, labels={"sim.task": "test"}
+        ours["registry"].reference, detach=True, ports={"5000/tcp": ("127.0.0.1", None)}, labels=task_labels("test")
     )
     try:
         container.reload()
@@ -90,7 +92,14 @@ def registry() -> Iterator[Registry]:
         container.remove(force=True, v=True)
 
 
-def _await_http(url: str, deadline_s: float = 15) -> None:
+@pytest.fixture(autouse=True)
+def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A live registry is waited for, however busy the machine. Those of the base image may be silent: not asked."""
+    monkeypatch.setattr("sim.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
+    monkeypatch.setattr("sim.images.ensure.base_pulls", lambda _lock: ())
+
+
+def _await_http(url: str, deadline_s: float = DEADLINE_S) -> None:
     end_s = time.monotonic() + deadline_s
     while True:
         try:
@@ -187,14 +196,15 @@ def test_rate_limit_leads_to_the_next_mirror_and_is_said(registry: Registry) -> 
     assert any("429" in line and limited in line for line in said)
 
 
-def test_silent_registry_is_asked_once_within_five_seconds(registry: Registry) -> None:
+def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
     """It accepts and never answers: one question serves all components, and the local recipes go on."""
+    monkeypatch.setattr("sim.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
     with _silence() as (silent, connections):
         began_s = time.monotonic()
         registries = Registries(registry.client, lambda _line: None)
         registries.ask([f"{silent}/library/{name}:1" for name in ("a", "b", "c")])
         asked_s = time.monotonic() - began_s
-        assert asked_s < 5
+        assert asked_s < 3 * ASK_TIMEOUT_S, "it waited for one image after the other"
         assert asked_s > ASK_TIMEOUT_S - 1, "it gave up without waiting"
         seen = len(connections)
         assert seen >= 1

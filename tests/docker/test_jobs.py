@@ -19,8 +19,11 @@ import pytest
 from sim.history import read_history
 from sim.runtime import labels
 from sim.runtime.engine import connect
+from tests.docker.deadlines import DEADLINE_S
 
-_WITHIN_S = 60.0
+_OWN = str(Path(__file__).with_name("own_scenarios"))
+_TIMEOUT_S = 600.0
+"""For two stacks to start, one after the other, and for their scenarios."""
 
 
 @pytest.fixture(scope="module")
@@ -51,14 +54,16 @@ class Rig:
         return re.findall(r"stack \d of 2: (\S+)", self.said)
 
     def until(self, condition: Callable[[], bool], what: str) -> None:
-        deadline_s = time.monotonic() + _WITHIN_S
+        deadline_s = time.monotonic() + _TIMEOUT_S
         while not condition():
             if time.monotonic() > deadline_s:
-                pytest.fail(f"not within {_WITHIN_S:.0f} s: {what}\n{self.said}")
+                pytest.fail(f"not within {_TIMEOUT_S:.0f} s: {what}\n{self.said}")
             time.sleep(0.1)
 
     def both_play(self) -> bool:
-        return all(f"(stack {number})" in self.said for number in (1, 2))
+        """A scenario is announced before it has observed anything; the third only when another has ended."""
+        begun = re.findall(r"\(stack (\d)\)", self.said)
+        return set(begun) == {"1", "2"} and len(begun) > 2
 
     @property
     def report(self) -> Path:
@@ -93,9 +98,9 @@ def rig(tmp_path: Path, engine: docker.DockerClient) -> Iterator[Rig]:
 
 def test_two_drills_at_once_in_one_record(rig: Rig, engine: docker.DockerClient) -> None:
     """Each on a broker of its own, neither disturbed by the other's fault; then both stacks are gone."""
-    drills = ("failover/broker-follower", "failover/broker-unroutable")
-    with rig.start(*drills) as process:
-        assert process.wait(timeout=300) == 0, rig.said
+    drills = ("untimed/broker-follower", "failover/broker-unroutable")
+    with rig.start(*drills, "--scenarios", _OWN) as process:
+        assert process.wait(timeout=_TIMEOUT_S) == 0, rig.said
     record = rig.record()
     assert {s["name"]: s["verdict"] for s in record["scenarios"]} == dict.fromkeys(drills, "PASS")
     assert sorted(s["stack"] for s in record["scenarios"]) == record["stacks"] == rig.stacks
@@ -112,7 +117,7 @@ def test_half_way_through_nothing_is_left(rig: Rig, engine: docker.DockerClient,
     with rig.start("conformance/cache-*", "failover/cache-entries") as process:
         rig.until(rig.both_play, "scenarios on both stacks")
         process.send_signal(number)
-        code = process.wait(timeout=_WITHIN_S)
+        code = process.wait(timeout=DEADLINE_S)
     rig.until(lambda: not any(_left(engine, stack) for stack in rig.stacks), "both stacks gone")
     assert len(rig.stacks) == 2
     if number == signal.SIGINT:

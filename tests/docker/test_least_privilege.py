@@ -16,14 +16,15 @@ from minio.error import S3Error
 from pika.adapters.blocking_connection import BlockingChannel
 
 from sim.plan.access import broker_secret
-from sim.preparing import StackOptions, prepare, read_document
+from sim.preparing import StackOptions, prepare, read_topology_file
 from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, start_stack
+from sim.runtime.lifecycle import start_stack
+from sim.runtime.stack import LiveStack
 from sim.runtime.startup import Phase
+from tests.docker.deadlines import DEADLINE_S
 
 _DEAD_LETTERS = "ecommerce.dead-letter"
 _REFUSED = 403
-_PATIENCE_S = 15.0
 
 Act = Callable[[BlockingChannel], Any]
 
@@ -39,7 +40,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         client = connect()
-        order = prepare(client, read_document(None), StackOptions(only=("rabbitmq", "redis", "minio")), print)
+        order = prepare(client, read_topology_file(None), StackOptions(only=("rabbitmq", "redis", "minio")), print)
         with start_stack(client, order, _Silent()) as found:
             yield found
 
@@ -147,7 +148,7 @@ def test_a_service_may_do_its_work_and_nothing_else(
 
 
 def _taken(channel: BlockingChannel, queue: str) -> tuple[Any, Any, Any]:
-    deadline_s = time.monotonic() + _PATIENCE_S
+    deadline_s = time.monotonic() + DEADLINE_S
     while time.monotonic() < deadline_s:
         found: tuple[Any, Any, Any] = channel.basic_get(queue)
         if found[0] is not None:
@@ -167,7 +168,7 @@ def test_a_question_is_answered_by_direct_reply(as_: Callable[[str], pika.Blocki
     method, asked, _ = _taken(answering, "products-service")
     answering.basic_publish("", asked.reply_to, b"answer", pika.BasicProperties(correlation_id=asked.correlation_id))
     answering.basic_ack(method.delivery_tag)
-    deadline_s = time.monotonic() + _PATIENCE_S
+    deadline_s = time.monotonic() + DEADLINE_S
     while not got and time.monotonic() < deadline_s:
         asking.process_data_events(0.1)
     assert got == [b"answer"]
@@ -188,7 +189,7 @@ def test_dead_letters_go_to_their_owner_and_strangers_to_the_unclaimed(
     broker.declare_queue(probe)
     try:
         publisher = broker.publisher(1)
-        publisher.publish("", probe, b"stray")
+        assert publisher.publish("", probe, b"stray", timeout_s=DEADLINE_S).outcome == "OK"
         publisher.close()
         assert broker.get(probe, acknowledge=False) == b"stray"
         assert _taken(operator, f"{_DEAD_LETTERS}.queue")[2] == b"stray"
@@ -204,7 +205,7 @@ def test_a_cache_user_has_its_own_keys_and_no_others(stack: LiveStack) -> None:
     endpoint = stack.engine.endpoint("redis", "redis")
     password = stack.secrets["ORDERS_SERVICE_REDIS_PASSWORD"]
     with redis.Redis(endpoint.host, endpoint.port, username="orders-service", password=password) as client:
-        client.set("orders-service:a", "1", ex=5)
+        client.set("orders-service:a", "1", ex=600)
         assert client.get("orders-service:a") == b"1"
         assert client.eval("return redis.call('GET', KEYS[1])", 1, "orders-service:a") == b"1"
         assert client.client_setname("orders")

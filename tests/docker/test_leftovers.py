@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
+import json
+import subprocess
+import sys
+
 from sim.images.ensure import ensure_images
-from sim.images.leftovers import remove_finished_tasks
+from sim.images.leftovers import remove_finished_tasks, task_labels
 from sim.images.store import LABEL_TASK
 from sim.runtime.engine import connect
 
+_PRINT_LABELS = "import json, sim.images.leftovers as l; print(json.dumps(l.task_labels('swept')))"
 
-def test_a_finished_helper_is_removed_and_a_working_one_is_not() -> None:
-    """Only containers that no longer run are leftovers; one that runs has a rig waiting for it."""
+
+def test_stopped_helpers_are_removed_unless_their_process_lives() -> None:
+    """Those of earlier releases do not name their process."""
     client = connect()
     image = ensure_images(["pause"], say=print)["pause"].reference
-    finished = client.containers.create(image, labels={LABEL_TASK: "test"})
-    working = client.containers.run(image, labels={LABEL_TASK: "test"}, detach=True)
+    ended = json.loads(subprocess.run([sys.executable, "-c", _PRINT_LABELS], capture_output=True, check=True).stdout)
+    for labels in (ended, {LABEL_TASK: "swept"}):
+        client.containers.create(image, labels=labels)
+    in_use = client.containers.create(image, labels=task_labels("swept"))
     try:
-        assert remove_finished_tasks(client) >= 1
-        left = {c.id for c in client.containers.list(all=True, filters={"label": f"{LABEL_TASK}=test"})}
-        assert left == {working.id}
-        assert finished.id not in left
+        remove_finished_tasks(client)
+        left = client.api.containers(all=True, filters={"label": f"{LABEL_TASK}=swept"})
+        assert {one["Id"] for one in left if one["State"] != "removing"} == {in_use.id}
     finally:
-        working.remove(force=True)
+        in_use.remove(force=True)

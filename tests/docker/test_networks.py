@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from sim.errors import RigError
-from sim.preparing import StackOptions, prepare, read_document
+from sim.preparing import StackOptions, prepare, read_topology_file
 from sim.runtime.engine import connect
+from sim.runtime.lifecycle import start_stack
 from sim.runtime.network_namespaces import NetworkNamespaces
-from sim.runtime.stack import LiveStack, start_stack
+from sim.runtime.stack import LiveStack
 from sim.scenario import Control
 
 _TABLE = "table inet sim_test {\n  chain input { type filter hook input priority 0; }\n}\n"
@@ -25,7 +26,7 @@ class _Silent:
 @pytest.fixture(scope="module")
 def stack() -> Iterator[LiveStack]:
     client = connect()
-    order = prepare(client, read_document(None), StackOptions(only=("redis",)), lambda _: None)
+    order = prepare(client, read_topology_file(None), StackOptions(only=("redis",)), lambda _: None)
     with start_stack(client, order, _Silent()) as standing:
         yield standing
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 from collections.abc import Iterator, Sequence
@@ -15,26 +16,30 @@ from scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.history import History
 from sim.plan.model import ServerSpec
 from sim.policy.objects import Direction, NetworkPolicy, Pod, Protocol
-from sim.preparing import StackOptions, prepare, read_document
+from sim.preparing import StackOptions, prepare, read_topology_file
 from sim.probing.model import NODE, Edge, Listener, Question, Reach
 from sim.run import images_of
 from sim.runtime import active_faults, network_namespaces
 from sim.runtime.engine import connect
+from sim.runtime.lifecycle import start_stack
 from sim.runtime.pod_containers import PodContainers
 from sim.runtime.pod_network import EnginePodNetwork
 from sim.runtime.pods import PodEngine
 from sim.runtime.policy_enforcement import MISSING
-from sim.runtime.stack import LiveStack, start_stack
+from sim.runtime.stack import LiveStack
 from sim.scenario import Evidence
 from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 from tests.docker.bare_room import bare_room
+from tests.docker.readiness import is_ready
 
 _PODS = (Pod("a", "x", {"pod": "a"}), Pod("b", "x", {"pod": "b"}), Pod("c", "y", {"pod": "c"}))
 _DENY_X = NetworkPolicy("deny", "x", policy_types=tuple(Direction))
 _LISTENERS = [Listener(f"{p.namespace}/{p.name}", kind, 80) for p in _PODS for kind in (Protocol.TCP, Protocol.UDP)]
 _OWN_TABLE = "sim_policy"
+_ANSWER_S = 30.0
+"""A probe ends with its answer: only one that is expected to get none must be brief."""
 
 
 class _Silent:
@@ -45,7 +50,7 @@ class _Silent:
 def _raise(**options: Any) -> Iterator[LiveStack]:
     client = connect()
     wanted = StackOptions(only=("redis",), **options)
-    with start_stack(client, prepare(client, read_document(None), wanted, lambda _: None), _Silent()) as standing:
+    with start_stack(client, prepare(client, read_topology_file(None), wanted, lambda _: None), _Silent()) as standing:
         yield standing
 
 
@@ -80,8 +85,12 @@ def room() -> Iterator[EnginePodNetwork]:
         yield made
 
 
-def _reaches(room: EnginePodNetwork, *edges: Edge) -> list[Reach]:
-    return [answer.reach for answer in room.probe([Question(edge) for edge in edges], 0.4)]
+def _reaches(room: EnginePodNetwork, *edges: Edge, within_s: float = _ANSWER_S) -> list[Reach]:
+    return [answer.reach for answer in room.probe([Question(edge) for edge in edges], within_s)]
+
+
+def _are_dropped(room: EnginePodNetwork, *edges: Edge) -> bool:
+    return _reaches(room, *edges, within_s=0.4) == [Reach.DROPPED] * len(edges)
 
 
 def _tcp(source: str, target: str, port: int = 80) -> Edge:
@@ -107,12 +116,12 @@ def test_a_pod_that_is_shut_still_answers_the_node(stack: LiveStack) -> None:
     with stack.control.network() as network:
         network.enforce(network.cluster.with_policies([NetworkPolicy("shut", "e-commerce-dev")]))
         assert _reaches_node(network) is Reach.CONNECTED
-        assert stack.probe(stack.plan.server("redis"))() is None
+        assert is_ready(stack, "redis")
     assert stack.control.state("redis").started_at == before
 
 
 def _reaches_node(network: EnginePodNetwork) -> Reach:
-    (answer,) = network.probe([Question(_tcp(NODE, "e-commerce-dev/redis", 6379), "PING\r\n")], 1.0)
+    (answer,) = network.probe([Question(_tcp(NODE, "e-commerce-dev/redis", 6379), "PING\r\n")], _ANSWER_S)
     return answer.reach
 
 
@@ -182,10 +191,13 @@ def test_neither_the_engines_rules_nor_the_hosts_are_touched(stack: LiveStack) -
     assert _host_rules() == host_before
 
 
-def _host_rules() -> str:
+def _host_rules() -> list[str]:
+    """Its tables but the engine's, which change with each container of a test beside this one."""
     if os.geteuid() != 0:
         pytest.skip("only root may list the host's rules")
-    return subprocess.run(["nft", "-s", "list", "ruleset"], capture_output=True, text=True, check=True).stdout
+    listed = subprocess.run(["nft", "-s", "list", "ruleset"], capture_output=True, text=True, check=True).stdout
+    tables = re.findall(r"^table .*?^}$", listed, re.DOTALL | re.MULTILINE)
+    return [table for table in tables if not re.match(r"table ip6? (filter|nat|raw|docker-bridges) ", table)]
 
 
 def test_without_policies_no_pod_has_a_table() -> None:
@@ -207,7 +219,7 @@ def test_audited_policies_close_nothing_and_tell_what_they_would_deny() -> None:
         ):
             asked = [Question(_tcp("default/guest", redis, 6379)), Question(_tcp(redis, "default/guest", 80))]
             for _ in range(2):
-                assert {answer.reach for answer in network.probe(asked, 1.0)} == {Reach.CONNECTED}
+                assert {answer.reach for answer in network.probe(asked, _ANSWER_S)} == {Reach.CONNECTED}
             address = network.cluster.pod("default/guest").addresses[0]
             found = stack.engine.networking.denied()
             assert {(d.source, d.destination, d.port, d.times) for d in found} == {
@@ -234,19 +246,16 @@ def test_each_outcome_is_told_apart(room: EnginePodNetwork, monkeypatch: pytest.
         open_ = _reaches(room, _tcp("y/c", "x/a"), _tcp("y/c", "x/a", 81), *udp)
         assert open_ == [Reach.CONNECTED, Reach.REFUSED, Reach.CONNECTED, Reach.REFUSED]
         room.enforce(room.cluster.with_policies([_DENY_X]))
-        assert _reaches(room, _tcp("y/c", "x/a"), _tcp("y/c", "x/a", 81), *udp) == [Reach.DROPPED] * 4
-        assert _reaches(room, _tcp("x/a", "y/c"), _tcp("x/a", "x/b"), _tcp(NODE, "x/a")) == [
-            Reach.DROPPED,
-            Reach.DROPPED,
-            Reach.CONNECTED,
-        ]
+        assert _are_dropped(room, _tcp("y/c", "x/a"), _tcp("y/c", "x/a", 81), *udp)
+        assert _are_dropped(room, _tcp("x/a", "y/c"), _tcp("x/a", "x/b"))
+        assert _reaches(room, _tcp(NODE, "x/a")) == [Reach.CONNECTED]
     room.close()
 
 
 def test_counters_tell_which_rule_decided(room: EnginePodNetwork) -> None:
     """A packet that is let through, or taken, is counted where it was."""
     room.enforce(room.cluster.with_policies([_DENY_X]))
-    assert _reaches(room, _tcp("y/c", "x/a"), _tcp("x/b", "y/c")) == [Reach.DROPPED] * 2
+    assert _are_dropped(room, _tcp("y/c", "x/a"), _tcp("x/b", "y/c"))
     counters = room.counters()
     assert counters["x/a"].dropped[Direction.INGRESS].packets > 0
     assert counters["x/b"].dropped[Direction.EGRESS].packets > 0
@@ -269,16 +278,16 @@ def test_a_prober_that_is_killed_has_failed_and_blocked_nothing(room: EnginePodN
 
 def test_a_container_is_isolated_from_its_first_packet(room: EnginePodNetwork) -> None:
     """Started under the policies, it never gets out; started without, it does."""
-    for policies, reach in (((), Reach.REFUSED), ([_DENY_X], Reach.DROPPED)):
+    for policies, within_s, reach in (((), _ANSWER_S, Reach.REFUSED), ([_DENY_X], 0.5, Reach.DROPPED)):
         room.enforce(room.cluster.with_policies(policies))
-        (answer,) = room.first_packets("x/a", [Question(_tcp("x/a", "y/c"))], 0.5)
+        (answer,) = room.first_packets("x/a", [Question(_tcp("x/a", "y/c"))], within_s)
         assert answer.reach is reach, answer
 
 
 def test_link_addresses_made_known_are_taken_back(room: EnginePodNetwork) -> None:
     """Each pod knows the others while a prober is there, and nothing of it stays behind it."""
     listed = ("cat", "/proc/net/arp")
-    _reaches(room, _tcp("y/c", "x/a"))
+    _reaches(room, _tcp("y/c", "x/a"), within_s=0.4)
     permanent = [line.split()[2] for line in room._networks.run("bare-x-a", listed)[1].splitlines()[1:]]
     assert permanent.count("0x6") == len(_PODS) - 1
     room.close()

@@ -160,7 +160,12 @@ def test_a_kernel_that_is_not_told_is_caught(ends: Mapping[str, _End]) -> None:
     pods = tuple(Pod(f"p{n}", "x", {}, (address,)) for n, address in enumerate(_PODS))
     expected = _expected(Cluster(pods=pods, policies=(deny,), node_addresses=(NODE,)))
     _enforce(ends, dict.fromkeys(_PODS, render_removal()))
-    wrong = _disagreements(expected, _seen(ends, expected))
+    # The kernel answers a handshake at once, but an echo takes a process, which may be late: that is waited for.
+    asked: dict[str, list[_Edge]] = {
+        source: [(to, protocol, port, allowed or protocol == "UDP") for to, protocol, port, allowed in edges]
+        for source, edges in expected.items()
+    }
+    wrong = _disagreements(expected, _seen(ends, asked))
     assert wrong == [(source, edge) for source, edges in expected.items() for edge in edges if not edge[3]]
     assert len(wrong) == (4 * 5 + 4) * len(_EDGES)
 

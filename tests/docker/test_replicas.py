@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 
@@ -11,25 +9,21 @@ import pytest
 
 from sim.errors import Unreachable
 from sim.runtime import active_faults, labels
-from sim.runtime.engine import connect
 from sim.runtime.policy_enforcement import MISSING
-from sim.runtime.stack import LiveStack, open_stack
+from sim.runtime.stack import LiveStack
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import kept_stack
+from tests.docker.readiness import is_ready
 
 STACK = "replicas-test"
 APP = "redis"
-_DEADLINE_S = 30.0
 
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """A cache alone, up for this module, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        subprocess.run([sys.executable, "-m", "sim", "up", "--only", APP, "--stack", STACK], check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([sys.executable, "-m", "sim", "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", APP) as found:
+        yield found
 
 
 def _containers(stack: LiveStack) -> set[str]:
@@ -38,7 +32,7 @@ def _containers(stack: LiveStack) -> set[str]:
 
 
 def _until_ready(stack: LiveStack, pod: str) -> None:
-    ends_s = time.monotonic() + _DEADLINE_S
+    ends_s = time.monotonic() + DEADLINE_S
     while not stack.control.ready(pod):
         assert time.monotonic() < ends_s, stack.logs(pod)
         time.sleep(0.1)
@@ -65,7 +59,7 @@ def test_pods_come_and_go(stack: LiveStack) -> None:
     finally:
         stack.control.release_pods(APP)
     assert _containers(stack) == before
-    assert stack.control.ready(APP)
+    assert is_ready(stack, APP)
 
 
 def test_a_name_can_be_used_again(stack: LiveStack) -> None:

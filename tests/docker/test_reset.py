@@ -21,6 +21,8 @@ from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.settings import MySqlSettings
 from sim.servers.object_store.setup import public_read
 from sim.servers.rabbitmq.settings import RabbitSettings
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import kept_stack
 
 STACK = "reset-test"
 DATABASE = "auth-service-mysql"
@@ -35,13 +37,8 @@ def sim(*words: str) -> subprocess.CompletedProcess[str]:
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """The service auth with all it needs, and the store, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        subprocess.run([sys.executable, "-m", "sim", "up", "--only", "auth,minio", "--stack", STACK], check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([sys.executable, "-m", "sim", "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "auth,minio") as found:
+        yield found
 
 
 def rows(stack: LiveStack, statement: str) -> list[tuple[str, ...]]:
@@ -72,7 +69,7 @@ def spoil(stack: LiveStack) -> None:
     publisher = broker.publisher(1)
     dead_letters = next(name for name in broker.depths() if name.endswith(".dead-letter"))
     for queue in ("sim.left", dead_letters):
-        assert publisher.publish("", queue, b"left").outcome == "OK"
+        assert publisher.publish("", queue, b"left", timeout_s=DEADLINE_S).outcome == "OK"
     publisher.close()
     broker.delete_queue(next(name for name in broker.depths() if name.startswith("newsletters")))
     node = broker.nodes[0]
@@ -256,7 +253,7 @@ def test_a_reset_killed_half_way_is_finished_by_the_next(
     """Killed outright it lets nobody judge on that stack; the same command again makes it whole."""
     rows(stack, "DELETE FROM {}.users")
     process = subprocess.Popen([sys.executable, "-m", "sim", "reset", "--stack", STACK])
-    ends_s = time.monotonic() + 20
+    ends_s = time.monotonic() + DEADLINE_S
     while not freshness.is_half_reset(STACK):
         assert time.monotonic() < ends_s
         time.sleep(0.005)

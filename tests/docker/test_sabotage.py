@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from sim.errors import EXIT_PLATFORM_FAILED
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
+from sim.runtime.stack import LiveStack
 from sim.servers.object_store.setup import public_read
+from tests.docker.kept import kept_stack
 
 STACK = "sabotage"
 
@@ -21,13 +21,8 @@ STACK = "sabotage"
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """The databases' owner auth, the broker and the store, up for this module, in a state folder of its own."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        subprocess.run([sys.executable, "-m", "sim", "up", "--only", "auth,minio", "--stack", STACK], check=True)
-        try:
-            yield open_stack(connect(), STACK)
-        finally:
-            subprocess.run([sys.executable, "-m", "sim", "down", "--stack", STACK], check=True)
+    with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "auth,minio") as found:
+        yield found
 
 
 def verdicts(reports: Path, *patterns: str) -> tuple[int, dict[str, str]]:

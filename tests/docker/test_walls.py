@@ -18,10 +18,11 @@ from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome
 from sim.judging import judge
 from sim.operations import ATTEMPT, MUTANT
-from sim.preparing import StackOptions, prepare, read_document
+from sim.preparing import StackOptions, prepare, read_topology_file
 from sim.resolved_image import ResolvedImage
 from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, start_stack
+from sim.runtime.lifecycle import start_stack
+from sim.runtime.stack import LiveStack
 from sim.runtime.startup import Phase
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import load_topology
@@ -45,7 +46,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         client = connect()
         wanted = StackOptions(only=("rabbitmq", "redis", "minio", *_DATABASES))
-        order = prepare(client, read_document(None), wanted, print)
+        order = prepare(client, read_topology_file(None), wanted, print)
         with start_stack(client, order, _Silent()) as found:
             yield found
 
@@ -81,7 +82,7 @@ def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:
     evidence = _evidence(stack, ())
     expected: dict[object, Access] = {
         question: access
-        for table in (mysql_checks.expected_root, mysql_checks.expected_deeds, mysql_checks.expected_views)
+        for table in (mysql_checks.expected_root, mysql_checks.expected_statements, mysql_checks.expected_views)
         for question, access in table(evidence).items()
         if question.server == _DATABASE
     }

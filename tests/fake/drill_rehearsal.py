@@ -1,4 +1,4 @@
-"""Runs one scenario on a modelled platform, in simulated time or faster than real time, and judges it."""
+"""Runs one scenario on a modelled platform, in simulated time, and judges it."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import functools
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from sim.clock import ScaledClock, SteppedClock
+from sim.clock import SteppedClock
 from sim.history import History, Observation
 from sim.judging import judge
 from sim.plan.model import Plan, ServerKind
@@ -50,16 +50,11 @@ def run(
     scenario: Scenario,
     sabotage: Sabotage | None = None,
     *,
-    speed: float | None = None,
     seed: int = 1,
     election_s: float = 0.4,
     environment: str = "development",
 ) -> Drill:
-    """With ``speed`` None, time is simulated; otherwise it runs ``speed`` times faster than real time.
-
-    A real clock is for scenarios that also wait by other means than the clock.
-    """
-    clock = SteppedClock() if speed is None else ScaledClock(speed)
+    clock = SteppedClock()
     platform = FakePlatform(
         topology(), _plan(frozenset(scenario.needs), environment), clock, seed, election_s=election_s
     )

@@ -18,7 +18,7 @@ from tests.fake.failover_sabotages import (
 
 def loses_message_with_leader(platform: FakePlatform) -> None:
     """A queue loses its newest message whenever it loses its leader."""
-    elect = platform.broker._elect
+    elect = platform.broker._hold_election
 
     def elect_and_drop(queue: FakeQueue) -> None:
         previous_leader = queue.leader
@@ -26,7 +26,7 @@ def loses_message_with_leader(platform: FakePlatform) -> None:
         if previous_leader is not None and queue.leader is None:
             del queue.messages[-1:]
 
-    platform.broker._elect = elect_and_drop  # type: ignore[method-assign]
+    platform.broker._hold_election = elect_and_drop  # type: ignore[method-assign]
 
 
 def ignores_partitions(platform: FakePlatform) -> None:
@@ -50,7 +50,7 @@ def changes_leader_every_second(platform: FakePlatform) -> None:
         for queue in platform.broker.queues.values():
             next_one = queue.members[int(clock.now_s()) % len(queue.members)]
             if queue.type == "quorum" and queue.leader not in {None, next_one}:
-                platform.broker.crown(queue, next_one)
+                platform.broker.elect(queue, next_one)
 
     platform.broker.settle = rotating  # type: ignore[method-assign]
 
@@ -63,7 +63,7 @@ def restarted_node_takes_leadership(platform: FakePlatform) -> None:
         start(server)
         for queue in platform.broker.queues.values():
             if server in queue.members and queue.type == "quorum":
-                platform.broker.crown(queue, server)
+                platform.broker.elect(queue, server)
 
     platform.processes.start = takes_over  # type: ignore[method-assign]
 

@@ -102,14 +102,14 @@ def truncates_latest_object(platform: FakePlatform) -> None:
     def truncate(server: str) -> None:
         if server in platform.objects:
             entries = platform.objects[server].entries
-            entries.halves |= {entry for ledger_store in entries.shelves.values() for entry in list(ledger_store)[-1:]}
+            entries.halves |= {entry for ledger_store in entries.ledgers.values() for entry in list(ledger_store)[-1:]}
 
     platform.processes.died.append(truncate)
 
 
 def requires_every_database(platform: FakePlatform) -> None:
     """Every service needs every database to work."""
-    platform.shop._has_database = lambda _: all(map(platform.processes.answers, platform.databases))  # type: ignore[method-assign]
+    platform.shop.availability.has_database = lambda _: all(map(platform.processes.answers, platform.databases))  # type: ignore[method-assign]
 
 
 def repeats_first_scrape(platform: FakePlatform) -> None:

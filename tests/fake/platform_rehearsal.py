@@ -69,4 +69,4 @@ class FakePlatformRun:
 
 def has_orders(platform: FakePlatform) -> bool:
     """Whether the orders database still holds orders."""
-    return bool(platform.shop.shelves.books["orders"].table("orders"))
+    return bool(platform.shop.data.books["orders"].table("orders"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from sim.runtime.fake.platform import FakePlatform
 from tests.fake.platform_rehearsal import Sabotage
@@ -27,9 +28,9 @@ def _loses_events(*events: str) -> Sabotage:
 
 def _without_variable(variable: str, server: str) -> Sabotage:
     def sabotage(platform: FakePlatform) -> None:
-        spec = platform.processes[server].spec
-        kept = {name: value for name, value in spec.environment.items() if name != variable}
-        object.__setattr__(spec, "environment", kept)
+        process = platform.processes[server]
+        kept = {name: value for name, value in process.spec.environment.items() if name != variable}
+        process.spec = replace(process.spec, environment=kept)  # the plan's own spec is shared by all tests
 
     return sabotage
 

@@ -80,6 +80,7 @@ RECOVERY_SABOTAGES: Mapping[str, tuple[Sabotage, ...]] = {
     "recovery/damaged-backups": (unchangeable_backups,),
     "recovery/backup-in-use": (half_a_transaction_in_dumps,),
     "recovery/dropped-table": (without_binary_log, incomplete_binary_log, slow_clocks),
+    "recovery/bad-migration": (without_binary_log, incomplete_binary_log, slow_clocks),
     "recovery/lost-volume": (without_binary_log, incomplete_binary_log),
     "recovery/one-instant": (without_binary_log, incomplete_binary_log, slow_clocks),
 }

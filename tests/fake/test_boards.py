@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from scenarios.observability import boards
 from scenarios.observability.boards import SCENARIOS
 from scenarios.observability.checks.boards import CONTROL
 from sim.history import Observation, Outcome
@@ -43,6 +44,24 @@ def test_panel_without_data_fails_and_names_the_database() -> None:
     result = run(SCENARIO, without_queries).result
     assert result.verdict is Status.FAIL
     assert result.reason == f"{_PANEL}: no data for database addresses-service-mysql"
+
+
+def test_panel_that_loses_its_data_for_a_moment_is_waited_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    """As when a scrape fails after the panel was first seen with data."""
+    empty = boards._empty
+    answers: list[str] = []
+
+    def with_a_gap(prometheus: Any, board: Any, panel: Any) -> str:
+        found = empty(prometheus, board, panel)
+        if f"{board['title']}: {panel['title']}" != _PANEL:
+            return found
+        answers.append("a gap" if answers[-1:] == [""] and "a gap" not in answers else found)
+        return answers[-1]
+
+    monkeypatch.setattr(boards, "_empty", with_a_gap)
+    assert run(SCENARIO).result.verdict is Status.PASS
+    assert "a gap" in answers
+    assert answers[-1] == ""
 
 
 def test_panel_whose_unit_differs_from_its_metrics_fails(drill: Drill) -> None:

@@ -13,7 +13,7 @@ from sim.capacity.calibration import read_calibration
 from sim.cli import calibrating
 from sim.clock import SteppedClock
 from sim.record import Host
-from sim.runtime import engine, stack
+from sim.runtime import engine, inventory, stack
 from sim.runtime.calibrations import latest_calibration
 from sim.runtime.fake.platform import FakePlatform
 from sim.servers.service.fake.workload import GATEWAY_CPU_S
@@ -30,11 +30,11 @@ def test_calibrate_measures_the_cost_of_requests_and_saves_it(tmp_path: Path, mo
         plan=platform.plan,
         servers=platform.servers,
         control=platform.control,
-        memory=SimpleNamespace(topology=topology_text()),
+        saved=SimpleNamespace(topology=topology_text()),
         machine=lambda: Host(2, 8 * 2**30, "6.1", "Docker 27", "3.11"),
     )
     monkeypatch.setattr(engine, "connect", lambda: None)
-    monkeypatch.setattr(stack, "resolve_stack_id", lambda _name: "dev")
+    monkeypatch.setattr(inventory, "resolve_stack_id", lambda _name: "dev")
     monkeypatch.setattr(stack, "open_stack", lambda _engine, _name: opened_stack)
     monkeypatch.setattr(calibrating, "SystemClock", lambda: clock)
     monkeypatch.setattr(calibrating, "capacity_model", lambda: capacity_model(Ladder((10.0, 60.0, 300.0), 4.0)))

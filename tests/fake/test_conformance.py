@@ -66,7 +66,7 @@ def test_history_with_one_unanswered_request_is_unknown(name: str) -> None:
     run = FakePlatformRun(name)
     run.execute()
     for answered in run.observations:
-        unanswered = replace(answered, outcome=Outcome.UNSURE, detail={"message": "no answer"})
+        unanswered = replace(answered, outcome=Outcome.INDETERMINATE, detail={"message": "no answer"})
         result = run.judge(tuple(unanswered if o is answered else o for o in run.observations))
         assert result.verdict is Status.UNKNOWN, answered
 

@@ -11,7 +11,7 @@ import pytest
 from scenarios.edge.table import SCENARIOS
 from sim.history import Outcome
 from sim.runtime.fake.platform import FakePlatform
-from sim.servers.fail2ban.fake import Flaws
+from sim.servers.fail2ban.fake import Fail2BanBugs
 from sim.servers.traefik.answers import NOBODY
 from sim.servers.traefik.fake import IngressBugs
 from sim.servers.traefik.fake_acme import AcmeBugs
@@ -41,9 +41,9 @@ def _no_alerts(platform: FakePlatform) -> None:
     platform.rules.deaf = True
 
 
-def _fail2ban_flaws(**values: object) -> Sabotage:
+def _fail2ban_bugs(**values: object) -> Sabotage:
     def sabotage(platform: FakePlatform) -> None:
-        platform.servers.client("fail2ban").flaws = Flaws(**values)  # type: ignore[arg-type]
+        platform.servers.client("fail2ban").bugs = Fail2BanBugs(**values)  # type: ignore[arg-type]
 
     return sabotage
 
@@ -58,30 +58,32 @@ SABOTAGES: Mapping[str, Sabotage] = {
     "edge/certificate-renewed": _acme_bugs(never_renews=True),
     "edge/certificate-authority-away": _acme_bugs(gives_up=True),
     "edge/certificate-expired": _no_alerts,
+    "edge/certificate-revoked": _acme_bugs(ignores_revocation=True),
     "edge/https-redirect": _traefik_bugs(no_redirect=True),
     "edge/unknown-host": _traefik_bugs(serves_any_host=True),
-    "edge/client-address": _traefik_bugs(believes_clients=True),
+    "edge/client-address": _traefik_bugs(trusts_forwarded_for=True),
     "edge/gateway-from-traefik-only": _gateway_without_policies,
     "edge/access-log": _traefik_bugs(loses_log_lines=True),
     "edge/rate-limit": _traefik_bugs(no_rate_limit=True),
     "edge/unhealthy-gateway": _traefik_bugs(no_health_checks=True),
     "edge/circuit-breaker": _traefik_bugs(no_circuit_breaker=True),
-    "edge/traefik-killed": _traefik_bugs(forgets_routes=True),
-    "edge/ban-passwords": _fail2ban_flaws(deaf=True),
-    "edge/ban-scans": _fail2ban_flaws(late_s=3.0),
-    "edge/ban-ends": _fail2ban_flaws(never_lifts=True),
-    "edge/ban-outlives-restart": _fail2ban_flaws(forgets=True),
-    "edge/ban-floods": _fail2ban_flaws(deaf=True),
+    "edge/traefik-killed": _traefik_bugs(loses_routes=True),
+    "edge/ban-passwords": _fail2ban_bugs(never_bans=True),
+    "edge/ban-scans": _fail2ban_bugs(late_s=1.0),
+    "edge/ban-ends": _fail2ban_bugs(never_lifts=True),
+    "edge/ban-outlives-restart": _fail2ban_bugs(loses_bans=True),
+    "edge/ban-floods": _fail2ban_bugs(never_bans=True),
 }
 _MORE_SABOTAGES = (
     ("edge/certificate-renewed", _acme_bugs(interrupts=True)),
     ("edge/certificate-authority-away", _acme_bugs(interrupts=True)),
     ("edge/certificate-expired", _acme_bugs(gives_up=True)),
+    ("edge/certificate-revoked", _acme_bugs(never_renews=True)),
     ("edge/rate-limit", _traefik_bugs(one_limit_for_all=True)),
     ("edge/circuit-breaker", _traefik_bugs(breaker_stays_open=True)),
-    ("edge/ban-passwords", _fail2ban_flaws(strict=3)),
-    ("edge/ban-scans", _fail2ban_flaws(bans_everybody=True)),
-    ("edge/ban-scans", _traefik_bugs(believes_clients=True)),
+    ("edge/ban-passwords", _fail2ban_bugs(strict=3)),
+    ("edge/ban-scans", _fail2ban_bugs(bans_everybody=True)),
+    ("edge/ban-scans", _traefik_bugs(trusts_forwarded_for=True)),
     ("edge/ban-floods", _traefik_bugs(no_rate_limit=True)),
 )
 
@@ -121,7 +123,7 @@ def test_incomplete_history_does_not_pass_and_json_gives_the_same_result(name: s
     parts = [seen[: len(seen) // 2], *(tuple(o for o in seen if o.op != op) for op in kinds)]
     parts.append(
         tuple(
-            replace(o, outcome=Outcome.UNSURE, detail={**o.detail, "by": NOBODY, "status": 0})
+            replace(o, outcome=Outcome.INDETERMINATE, detail={**o.detail, "by": NOBODY, "status": 0})
             for o in seen
             if o.op != "fault"
         )

@@ -10,6 +10,7 @@ from dataclasses import replace
 import pytest
 
 from scenarios.alerts import table as alerts
+from scenarios.alerts.causes import CRASH_LOOP
 from scenarios.failover import table as failover
 from scenarios.observability import board_faults
 from sim import leadership
@@ -17,8 +18,10 @@ from sim.cli.drill_view import DrillState
 from sim.history import Outcome
 from sim.operations import INTENT
 from sim.runtime.fake.platform import FakePlatform
-from sim.scenario import Scenario
+from sim.scenario import Scenario, ScenarioContext
 from sim.selection import lasting
+from sim.servers.messaging_protocol import RaftLog
+from sim.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.fake.failover_fault_sabotages import FAULT_SABOTAGES, PREPARATIONS
@@ -116,6 +119,20 @@ def test_history_read_back_from_json_gives_the_same_result(name: str) -> None:
     assert replace(judged(drill.scenario, again), began_s=0, ended_s=0) == replace(drill.result, began_s=0, ended_s=0)
 
 
+def test_crash_loop_waits_for_the_alert_of_an_earlier_one_to_end() -> None:
+    scenario = BY_NAME["alerts/crash-loop"]
+
+    def after_another(stage: ScenarioContext) -> None:
+        with CRASH_LOOP.trouble(stage) as effective:
+            assert effective
+            stage.clock.sleep_s(CRASH_LOOP.fires_s)
+        scenario.run(stage)
+
+    drill = run(replace(scenario, run=after_another))
+    assert drill.result.verdict is Status.PASS, (drill.result.reason, drill.result.evidence)
+    assert all(o.detail["after_s"] > 600 for o in drill.of("alert") if o.detail["phase"] == "before")
+
+
 def test_confirms_before_a_slow_pause_takes_effect_are_no_recovery() -> None:
     """The node must stay paused until messages are confirmed without it."""
 
@@ -134,3 +151,21 @@ def test_confirms_before_a_slow_pause_takes_effect_are_no_recovery() -> None:
     confirmed = [o for o in drill.of("publish") if o.outcome is Outcome.OK and frozen_s < o.t_s < thawed.t_s]
     assert confirmed
     assert drill.result.verdict is Status.PASS, drill.result.reason
+
+
+def test_partition_lasts_for_a_third_reading_if_the_first_log_positions_are_stale(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """By the first two readings every log grew."""
+    read, asked = FakeBrokerCluster.raft_log, set[str]()
+
+    def stale_at_first(broker: FakeBrokerCluster, queue: str, node: str) -> RaftLog:
+        log = read(broker, queue, node)
+        behind = 0 if node in asked else 10
+        asked.add(node)
+        return RaftLog(log.term, log.committed - behind)
+
+    monkeypatch.setattr(FakeBrokerCluster, "raft_log", stale_at_first)
+    drill = run(BY_NAME["failover/broker-minority-publisher"])
+    assert drill.result.verdict is Status.PASS, drill.result.reason
+    assert len(drill.of("split")) == 3 * len(asked)

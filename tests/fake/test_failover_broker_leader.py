@@ -53,7 +53,7 @@ def test_lost_confirmed_message_fails_and_is_named(sabotage: Sabotage) -> None:
 
 def test_queue_without_a_new_leader_for_a_minute_fails() -> None:
     """Section 6 of the document promises an election."""
-    result = run(_SCENARIO, speed=30.0, election_s=1e6).result
+    result = run(_SCENARIO, election_s=1e6).result
     assert result.verdict is Status.FAIL, result.reason
     assert any("no new leader" in line for line in result.evidence)
 
@@ -83,9 +83,9 @@ def _start_raises(platform: FakePlatform) -> None:
 @pytest.mark.parametrize(
     ("sabotage", "reason"),
     [
-        (_kill_without_effect, "not seen to work"),
-        (_kill_raises, "not seen to work"),
-        (_control_loses_nothing, "cannot see loss"),
+        (_kill_without_effect, "no observed effect"),
+        (_kill_raises, "no observed effect"),
+        (_control_loses_nothing, "cannot detect loss"),
     ],
 )
 def test_failed_kill_or_control_without_loss_is_unknown(sabotage: Sabotage, reason: str) -> None:

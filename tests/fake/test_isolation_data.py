@@ -19,8 +19,6 @@ from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 from tests.fake.isolation_sabotages import SABOTAGES
 
-# How many times faster than real time. The shop's sagas need some real time to finish.
-_SPEED, _SHOP_SPEED = 400.0, 25.0
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in DATA}
 NAMES = tuple(BY_NAME)
 
@@ -29,7 +27,7 @@ _WITH_CONTROL = tuple(name for name in NAMES if name != "isolation/customers")
 
 
 def _run(name: str, sabotage: Sabotage | None = None) -> Drill:
-    return run(BY_NAME[name], sabotage, speed=_SHOP_SPEED if "service" in BY_NAME[name].needs else _SPEED)
+    return run(BY_NAME[name], sabotage)
 
 
 _every_scenario = pytest.mark.parametrize("name", NAMES)
@@ -100,7 +98,8 @@ def test_history_without_one_observation_is_unknown(name: str, drills: Mapping[s
 def test_unanswered_request_is_unknown_not_isolated(name: str, drills: Mapping[str, Drill]) -> None:
     seen = drills[name].observations
     unanswered = [
-        replace(o, outcome=Outcome.UNSURE, detail={**o.detail, "code": "", "status": 0, "message": "no"}) for o in seen
+        replace(o, outcome=Outcome.INDETERMINATE, detail={**o.detail, "code": "", "status": 0, "message": "no"})
+        for o in seen
     ]
     assert judged(BY_NAME[name], unanswered).verdict is Status.UNKNOWN
     last = judged(BY_NAME[name], [*seen[:-1], unanswered[-1]])

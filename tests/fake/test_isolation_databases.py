@@ -14,7 +14,6 @@ from tests.fake.drill_rehearsal import Sabotage, judged, run
 
 _SCENARIO = DATABASES
 _AUTH, _ORDERS = "auth-service-mysql", "orders-service-mysql"
-_SPEED = 200.0
 _NATIVE = "mysql_native_password"
 
 
@@ -57,7 +56,7 @@ def _no_user(platform: FakePlatform) -> None:
 
 def test_all_logins_are_tried_and_the_canary_is_seen_and_removed() -> None:
     """Each of 11 users, root and an anonymous user on each of 11 servers."""
-    drill = run(_SCENARIO, speed=_SPEED)
+    drill = run(_SCENARIO)
     assert drill.result.verdict is Status.PASS, drill.result.reason
     pairs = {(o.detail["user"], o.target) for o in drill.of(LOGIN)}
     assert len(pairs) == 11 * 11 + 2 * 11
@@ -67,7 +66,7 @@ def test_all_logins_are_tried_and_the_canary_is_seen_and_removed() -> None:
 
 
 def test_history_contains_no_secrets() -> None:
-    drill = run(_SCENARIO, speed=_SPEED)
+    drill = run(_SCENARIO)
     text = "\n".join(o.to_json() for o in drill.observations)
     assert not any(secret in text for secret in drill.platform.secrets.values())
 
@@ -85,13 +84,13 @@ def test_history_contains_no_secrets() -> None:
     ],
 )
 def test_wrongly_accepted_or_rejected_login_fails_and_is_named(sabotage: Sabotage, named: str) -> None:
-    result = run(_SCENARIO, sabotage, speed=_SPEED).result
+    result = run(_SCENARIO, sabotage).result
     assert result.verdict is Status.FAIL, result.reason
     assert any(line.startswith(named) for line in result.evidence), result.evidence
 
 
 def test_server_that_is_down_is_unknown_not_isolated() -> None:
-    result = run(_SCENARIO, lambda p: p.control.kill(_AUTH), speed=_SPEED).result
+    result = run(_SCENARIO, lambda p: p.control.kill(_AUTH)).result
     assert result.verdict is Status.UNKNOWN
     assert _AUTH in result.reason
 
@@ -120,14 +119,14 @@ def _canary_is_not_dropped(platform: FakePlatform) -> None:
 
 @pytest.mark.parametrize(("sabotage", "phase"), [(_canary_is_not_created, "open"), (_canary_is_not_dropped, "closed")])
 def test_canary_not_seen_open_and_then_closed_is_unknown(sabotage: Sabotage, phase: str) -> None:
-    result = run(_SCENARIO, sabotage, speed=_SPEED).result
+    result = run(_SCENARIO, sabotage).result
     assert result.verdict is Status.UNKNOWN
-    assert "cannot see" in result.reason
+    assert "the control failed" in result.reason
     assert phase in result.reason
 
 
 def test_history_without_a_login_or_without_the_canary_is_unknown() -> None:
-    drill = run(_SCENARIO, speed=_SPEED)
+    drill = run(_SCENARIO)
     login = drill.of(LOGIN)[0]
     result = judged(_SCENARIO, [o for o in drill.observations if o is not login])
     assert result.verdict is Status.UNKNOWN
@@ -143,4 +142,4 @@ def test_error_in_the_rig_is_unknown() -> None:
 
         platform.servers.sql = sql  # type: ignore[method-assign,assignment]
 
-    assert run(_SCENARIO, broken, speed=_SPEED).result.verdict is Status.UNKNOWN
+    assert run(_SCENARIO, broken).result.verdict is Status.UNKNOWN

@@ -21,13 +21,11 @@ from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.fake.test_isolation_data import state_of
 
-_SPEED = 400.0
-
 
 @pytest.fixture(scope="module")
 def drill() -> Drill:
     """One run on a conformant platform."""
-    return run(MUTATIONS, speed=_SPEED)
+    return run(MUTATIONS)
 
 
 def test_all_mutants_of_access_rights_are_detected(drill: Drill) -> None:
@@ -43,13 +41,13 @@ def test_all_mutants_of_access_rights_are_detected(drill: Drill) -> None:
 
 def test_scenario_restores_all_access_rights() -> None:
     before: list[Any] = []
-    drill = run(MUTATIONS, lambda p: before.append(copy.deepcopy(state_of(p))), speed=_SPEED)
+    drill = run(MUTATIONS, lambda p: before.append(copy.deepcopy(state_of(p))))
     assert state_of(drill.platform) == before[0]
 
 
 def test_undetected_mutants_fail_and_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(FakeCacheAccess, "set_user", _ignore_flushall_rule(FakeCacheAccess.set_user))
-    result = run(MUTATIONS, speed=_SPEED).result
+    result = run(MUTATIONS).result
     assert result.verdict is Status.FAIL, result.reason
     assert result.numbers["survivors"] == 4
     assert any("cache: orders-service +flushall" in line for line in result.evidence)
@@ -70,16 +68,16 @@ def test_mutant_rejected_by_the_server_is_unknown(monkeypatch: pytest.MonkeyPatc
         raise Refused("redis refused (ERR).", "ERR")
 
     monkeypatch.setattr(FakeCacheAccess, "rules", refuse)
-    result = run(MUTATIONS, speed=_SPEED).result
+    result = run(MUTATIONS).result
     assert result.verdict is Status.UNKNOWN
-    assert "not shown" in result.reason
+    assert "inconclusive" in result.reason
 
 
 def test_check_that_fails_without_any_mutant_is_unknown() -> None:
     def sabotage(platform: FakePlatform) -> None:
         platform.objects["minio"].buckets["sav"].anonymous.add("s3:GetObject")
 
-    result = run(MUTATIONS, sabotage, speed=_SPEED).result
+    result = run(MUTATIONS, sabotage).result
     assert result.verdict is Status.UNKNOWN
     assert "control" in result.reason
 
@@ -89,7 +87,7 @@ def test_scenario_is_unknown_when_all_servers_are_killed() -> None:
         for spec in platform.plan.servers:
             platform.control.kill(spec.name)
 
-    assert run(MUTATIONS, kill, speed=_SPEED).result.verdict is Status.UNKNOWN
+    assert run(MUTATIONS, kill).result.verdict is Status.UNKNOWN
 
 
 def _without(observations: tuple[Observation, ...], **detail: str) -> list[Observation]:
@@ -112,7 +110,7 @@ def test_unanswered_check_is_unknown_and_no_surviving_mutant(drill: Drill) -> No
     unanswered = [
         replace(
             o,
-            outcome=Outcome.UNSURE,
+            outcome=Outcome.INDETERMINATE,
             detail={**o.detail, "detail": {**o.detail["detail"], "code": "", "message": "no answer"}},
         )
         if o.op == SEEN and "sim_stranger" in o.detail["mutant"]

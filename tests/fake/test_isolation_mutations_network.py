@@ -16,13 +16,11 @@ from sim.runtime.fake.platform import FakePlatform
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 
-_SPEED = 400.0
-
 
 @pytest.fixture(scope="module")
 def drill() -> Drill:
     """One run on a conformant platform."""
-    return run(NETWORK_MUTATIONS, speed=_SPEED)
+    return run(NETWORK_MUTATIONS)
 
 
 def test_all_mutants_of_network_policies_are_detected(drill: Drill) -> None:
@@ -58,7 +56,7 @@ def test_mutants_that_are_not_applied_survive_and_are_named() -> None:
 
         platform.control.flaws.distort = keep_documented_rules
 
-    result = run(NETWORK_MUTATIONS, sabotage, speed=_SPEED).result
+    result = run(NETWORK_MUTATIONS, sabotage).result
     assert result.verdict is Status.FAIL, result.reason
     assert result.numbers["survivors"] >= 200
     assert any("allow-own-database-auth-ingress" in line for line in result.evidence)
@@ -66,7 +64,9 @@ def test_mutants_that_are_not_applied_survive_and_are_named() -> None:
 
 def test_probe_failures_are_unknown_and_count_for_no_mutant(drill: Drill) -> None:
     with_dead_prober = [
-        replace(o, outcome=Outcome.UNSURE, detail={**o.detail, "detail": {"found": {"prober failed": ["TCP 1"]}}})
+        replace(
+            o, outcome=Outcome.INDETERMINATE, detail={**o.detail, "detail": {"found": {"prober failed": ["TCP 1"]}}}
+        )
         if o.op == SEEN and o.detail["op"] == EDGES and o.detail["mutant"] not in {BEFORE, AFTER}
         else o
         for o in drill.observations

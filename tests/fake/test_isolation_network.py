@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 import pytest
 
@@ -22,11 +23,10 @@ _SMALL = tuple(name for name in NAMES if not name.startswith("isolation/edges"))
 _SMALL_ON_STACK = tuple(s.name for s in EDGES if s.name in _SMALL)
 _WITH_CONTROL = tuple(name for name in NAMES if name != "isolation/names-under-policies")
 """``names-under-policies`` needs no separate control: it resolves names with and without the policy that allows it."""
-_REAL_TIME = 1.0
 
 
 def _run(name: str, sabotage: Sabotage | None = None) -> Drill:
-    return run(BY_NAME[name], sabotage, speed=_REAL_TIME)
+    return run(BY_NAME[name], sabotage)
 
 
 class _Drills(dict[str, Drill]):
@@ -162,6 +162,17 @@ def test_breach_names_port_and_the_directions_that_should_block_it() -> None:
     lines = "\n".join(result.evidence)
     assert "denied by the policies" in lines
     assert wanted.partition(":")[2][:24] in lines
+
+
+def test_policies_that_the_rig_applied_too_slowly_are_unknown(drills: Mapping[str, Drill]) -> None:
+    name = "isolation/policy-named-port"
+    slow = [
+        replace(o, detail={**o.detail, "spent_s": 7.4}) if o.op == ops.ENFORCED else o
+        for o in drills[name].observations
+    ]
+    result = judged(BY_NAME[name], slow)
+    assert result.verdict is Status.UNKNOWN
+    assert any("the rig took 7.4 s" in line for line in result.evidence), result.evidence
 
 
 @pytest.mark.parametrize("name", ["isolation/policy-expressions", "isolation/broker-ports"])

@@ -48,7 +48,7 @@ def test_server_that_needs_more_memory_than_development_allows_fails(name: str) 
     result = run.execute()
     assert result.verdict is Status.FAIL
     assert "under development's 256Mi" in result.reason
-    assert "killed for want of memory" in result.reason
+    assert "OOM-killed" in result.reason
     assert not any("staging" in line and "killed" in line for line in result.evidence)
 
 
@@ -58,7 +58,7 @@ def test_server_that_does_not_answer_in_time_fails(name: str) -> None:
     run.platform.processes.boot_s = 1000.0
     result = run.execute()
     assert result.verdict is Status.FAIL
-    assert "did not serve in time" in " ".join(result.evidence)
+    assert "was not ready in time" in " ".join(result.evidence)
 
 
 @_every_scenario

@@ -108,7 +108,7 @@ def test_history_without_any_answer_does_not_pass(name: str) -> None:
     run = FakePlatformRun(SCENARIOS[name])
     run.execute()
     unanswered = tuple(
-        replace(o, outcome=Outcome.UNSURE, detail={**o.detail, "status": 0, "ok": 0, "message": "no answer"})
+        replace(o, outcome=Outcome.INDETERMINATE, detail={**o.detail, "status": 0, "ok": 0, "message": "no answer"})
         for o in run.observations
     )
     assert run.judged(unanswered).verdict is not Status.PASS

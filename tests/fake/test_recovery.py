@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import functools
+from dataclasses import replace
+from typing import Any
 
 import pytest
 
 from scenarios.recovery.table import SCENARIOS
-from sim.operations import BACKUP, INTENT
+from sim.history import only
+from sim.load import writing
+from sim.operations import BACKUP, INTENT, MIGRATION
+from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 from tests.fake.recovery_sabotages import RECOVERY_SABOTAGES
@@ -55,6 +60,12 @@ def test_history_without_one_kind_of_observation_does_not_pass(name: str) -> Non
         assert judged(drill.scenario, rest, "production").verdict is not Status.PASS, kind
 
 
+def test_migration_that_damaged_nothing_proves_nothing() -> None:
+    drill = _drill("recovery/bad-migration")
+    harmless = [replace(o, detail={"damaged": 0}) if o.op == MIGRATION else o for o in drill.observations]
+    assert judged(drill.scenario, harmless, "production").verdict is Status.UNKNOWN
+
+
 @pytest.mark.parametrize("name", ["recovery/backup-in-use", "recovery/damaged-backups", "recovery/private-backups"])
 def test_scenario_that_needs_no_binary_log_passes_in_development(name: str) -> None:
     """Development's databases keep no binary log."""
@@ -66,5 +77,19 @@ def test_scenario_that_needs_no_binary_log_passes_in_development(name: str) -> N
 def test_scenario_deletes_its_backups_and_rows_and_leaves_all_servers_running(name: str) -> None:
     platform = _drill(name).platform
     assert "backups" not in platform.objects["minio"].buckets if platform.objects else True
-    assert not any(any(database.entries.shelves.values()) for database in platform.databases.values())
+    assert not any(any(database.entries.ledgers.values()) for database in platform.databases.values())
     assert {platform.control.state(spec.name).state for spec in platform.plan.servers} == {"running"}
+
+
+def test_scenario_waits_for_writers_that_stall_after_the_dump(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without a row between the dump and the recovery point, the control would show nothing."""
+    put = writing.put
+
+    def put_after_a_stall(stage: ScenarioContext, *arguments: Any) -> bool:
+        for dump in only(stage.history, BACKUP)[:1]:
+            stage.clock.sleep_s(max(0.0, stage.origin_s + dump.t_s + 5.0 - stage.clock.now_s()))
+        return put(stage, *arguments)
+
+    monkeypatch.setattr(writing, "put", put_after_a_stall)
+    result = run(_BY_NAME["recovery/dropped-table"], environment="production").result
+    assert result.verdict is Status.PASS, (result.reason, result.evidence)

@@ -42,7 +42,7 @@ def _pause_without_effect(platform: FakePlatform) -> None:
     ("sabotage", "status", "reason"),
     [
         (_kill_majority, Status.FAIL, "not confirmed"),
-        (_pause_without_effect, Status.UNKNOWN, "stall was not seen to work"),
+        (_pause_without_effect, Status.UNKNOWN, "stall had no observed effect"),
     ],
 )
 def test_broker_without_majority_fails_and_control_without_stall_is_unknown(

@@ -11,6 +11,7 @@ import pytest
 from scenarios.observability.tracing import SCENARIOS
 from sim.errors import Unreachable
 from sim.history import Outcome
+from sim.operations import SPANS
 from sim.runtime.fake.platform import FakePlatform
 from sim.servers.jaeger.fake import FakeJaeger
 from sim.servers.trace_protocol import Trace
@@ -91,6 +92,27 @@ def test_scenario_fails_on_a_sabotaged_shop(name: str) -> None:
     assert result.evidence
 
 
+@pytest.mark.parametrize(
+    ("detail", "verdict"),
+    [
+        ({"waited_s": 2.0, "limit_s": 2.0, "host_busy_share": 1.0}, Status.PASS),
+        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": 0.5}, Status.FAIL),
+        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": None}, Status.FAIL),
+        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": 0.97}, Status.UNKNOWN),
+        ({"waited_s": 4.9}, Status.PASS),
+        ({"waited_s": 5.1}, Status.FAIL),
+    ],
+)
+def test_late_span_fails_unless_the_machine_was_starved(detail: Mapping[str, float | None], verdict: Status) -> None:
+    """A history without ``limit_s`` is from a run whose limit was 5 s."""
+    run = FakePlatformRun(_BY_NAME["observability/tracing-delay"])
+    run.execute()
+    spans = [o for o in run.observations if o.op == SPANS]
+    assert {(o.detail["limit_s"], "host_busy_share" in o.detail) for o in spans} == {(2.0, True)}
+    late = (replace(o, detail={"counted": True, "complete": True, **detail}) for o in spans)
+    assert run.judged(late).verdict is verdict
+
+
 def test_service_that_drops_the_trace_context_is_named() -> None:
     run = FakePlatformRun(_BY_NAME["observability/tracing-order"])
     _drop_trace_context(run.platform)
@@ -103,7 +125,7 @@ def test_empty_history_and_unanswered_requests_are_unknown(name: str) -> None:
     run.execute()
     assert run.judged(()).verdict is Status.UNKNOWN
     unanswered = (
-        replace(o, outcome=Outcome.UNSURE, detail={"counted": True, "pair": 0, "taken_s": [], "refused": 0})
+        replace(o, outcome=Outcome.INDETERMINATE, detail={"counted": True, "pair": 0, "taken_s": [], "refused": 0})
         for o in run.observations
     )
     assert run.judged(unanswered).verdict is Status.UNKNOWN

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from sim.boards.courses import Course
 from sim.boards.grafana import board_documents
+from sim.boards.time_series import TimeSeries
 from sim.failed_requests.evidence import FailedRequest, FailedRequests, Line, Span, as_observation
 from sim.failed_requests.monitoring import Watched, signals
 from sim.history import Observation
@@ -22,8 +22,8 @@ def sample_failures(topology: Topology, scenario: str) -> Sequence[Observation]:
     board = board_documents(topology)["ecommerce-overview"]
     panel = next(panel for panel in board["panels"] if panel["title"] == "Failed requests by service")
     times_s = [_ZERO_S + 15.0 * step for step in range(-3, 7)]
-    orders = Course("orders", [(at_s, 0.62 if at_s > _ZERO_S + 30 else 0.0) for at_s in times_s])
-    products = Course("products", [(at_s, 0.0) for at_s in times_s])
+    orders = TimeSeries("orders", [(at_s, 0.62 if at_s > _ZERO_S + 30 else 0.0) for at_s in times_s])
+    products = TimeSeries("products", [(at_s, 0.0) for at_s in times_s])
     alert = {"alertname": "DatabaseConnectionFailure", "alertstate": "pending"}
     watched = Watched([(board["title"], panel, [products, orders])], [(alert, [(_ZERO_S + 45, 1.0)])], 15.0)
     return [as_observation(60.0, found), as_observation(61.0, signals(watched, topology, found, _ZERO_S))]

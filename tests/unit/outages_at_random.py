@@ -76,7 +76,7 @@ Load = Callable[[Service], list[Observation]]
 
 
 def _seen(op: str, due_s: float, sent_s: float, done_s: float, good: bool) -> Observation:
-    outcome = Outcome.OK if good else Outcome.UNSURE
+    outcome = Outcome.OK if good else Outcome.INDETERMINATE
     return seen(done_s, op, outcome=outcome, id=f"{sent_s}", intended_s=due_s, latency_s=done_s - sent_s)
 
 

@@ -282,7 +282,7 @@ def _logins(topology: Topology) -> list[Observation]:
                 code = "0"
             if (i, j) == (5, 6):
                 code = "2013"
-            outcome = {"0": Outcome.OK, "2013": Outcome.UNSURE}.get(code, Outcome.FAILED)
+            outcome = {"0": Outcome.OK, "2013": Outcome.INDETERMINATE}.get(code, Outcome.FAILED)
             detail = {"user": mine.user, "owner": owner, "code": code}
             rows.append(
                 Observation(
@@ -310,7 +310,9 @@ def _failover(rng: random.Random) -> list[Observation]:
         if 28.0 < t_s < 29.9:
             if rng.random() < 0.05:
                 rows.append(
-                    Observation(t_s, name, "publisher", "publish", queue, rng.choice([Outcome.UNSURE, Outcome.FAILED]))
+                    Observation(
+                        t_s, name, "publisher", "publish", queue, rng.choice([Outcome.INDETERMINATE, Outcome.FAILED])
+                    )
                 )
             continue
         detail = {"latency_s": 0.002 + rng.expovariate(400), "intended_s": t_s - 0.003 - rng.expovariate(300)}

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
-from sim.clock import Clock, ScaledClock
+from sim.clock import Clock, SteppedClock
 from sim.errors import RigError
 from sim.faults.stage import stage_on
 from sim.history import History, Outcome
@@ -105,7 +105,7 @@ class StubbornControl:
 
 
 def stage(control: StubbornControl | None = None, clock: Clock | None = None) -> ScenarioContext:
-    running_clock = clock or ScaledClock(100.0)
+    running_clock = clock or SteppedClock()
     unused = cast("Any", None)
     return ScenarioContext(
         scenario="drill",
@@ -122,7 +122,7 @@ def stage(control: StubbornControl | None = None, clock: Clock | None = None) ->
 
 def platform_stage() -> tuple[ScenarioContext, FakePlatform]:
     """A ScenarioContext on the in-memory platform, for faults that act on pod networks or on several servers."""
-    running_clock = ScaledClock(100.0)
+    running_clock = SteppedClock()
     document = topology()
     plan = build_plan(document, "development", fake_images(document), "192.0.2.0/24")
     platform = FakePlatform(document, plan, running_clock, 1)

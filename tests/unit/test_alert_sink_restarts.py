@@ -46,10 +46,11 @@ def test_each_restart_of_a_container_of_the_stack_is_counted(tmp_path: Path) -> 
     restarts = Restarts(tmp_path / "cgroup", pods)
     restarts.watch()
     _eventually(lambda: _count(restarts, "redis") == "0")
+    # Before the restarts, whose count then shows that this event was read: the kernel merges equal unread events.
+    _start_and_exit(groups, _LATER)
     for _ in range(3):
         _start_and_exit(groups, f"docker-{_REDIS}.scope")
         _start_and_exit(groups, _UNRELATED)
-    _start_and_exit(groups, _LATER)
     _write_pods_file(pods, redis=_REDIS, later=_LATER)
     _eventually(lambda: _count(restarts, "redis") == "3")
     _eventually(lambda: _count(restarts, "later") == "0")

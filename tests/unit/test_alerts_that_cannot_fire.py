@@ -49,7 +49,7 @@ def _scraped(*jobs: str) -> dict[str, Any]:
         ("mysql_up == 0 or nothing_gives_it > 1", Status.PASS, "the rules are loaded"),
         ("redis_up == 0", Status.FAIL, "Mine can never fire: no target gives redis_up (redis_exporter would"),
         ("rabbitmq_queue_message_ready > 1", Status.FAIL, "no target gives rabbitmq_queue_message_ready"),
-        ("orders_paid_total < 1", Status.UNKNOWN, "no target gives orders_paid_total (a real one may"),
+        ("orders_paid_total < 1", Status.UNKNOWN, "no target gives orders_paid_total (the real target may"),
         ('up{job="mysqld"} == 0', Status.FAIL, "no scrape job is called mysqld"),
     ],
 )
@@ -104,6 +104,7 @@ def test_coverage_lists_alerts_triggered_by_chosen_and_by_other_scenarios() -> N
     assert found.elsewhere == {
         "DatabaseConnectionFailure": "failover/database-alert",
         "CertificateExpired": "edge/certificate-expired",
+        "CertificateRevoked": "edge/certificate-revoked",
     }
     assert found.left_out() == ()
     assert coverage(packaged(), [SCENARIOS[_ALERTS[0]]]) is None

@@ -17,7 +17,7 @@ _ROOT = Edge("root", "auth-service-mysql", "")
 
 
 def _login(edge: Edge, code: str) -> Observation:
-    outcome = Outcome.UNSURE if not code else Outcome.OK if code == "0" else Outcome.FAILED
+    outcome = Outcome.INDETERMINATE if not code else Outcome.OK if code == "0" else Outcome.FAILED
     return seen(1.0, LOGIN, edge.server, outcome, user=edge.user, database=edge.database, owner=True, code=code)
 
 
@@ -100,7 +100,7 @@ def test_login_contrary_to_the_document_fails(codes: dict[str, str]) -> None:
         (_history()[:-1], "not probed"),
         (_canary(), "not probed"),
         ([*_history(), _login(_FOREIGN, "")], "no answer"),
-        (_history(foreign="1040"), "no answer that tells"),
+        (_history(foreign="1040"), "an inconclusive answer"),
         ([*_history(), _login(Edge("stranger", "auth-service-mysql", ""), "1045")], "not in the document"),
     ],
 )

@@ -56,8 +56,8 @@ def test_alert_that_fired_notified_and_cleared_passes() -> None:
     [
         (_history_with(ALERT, where={"phase": "during", "target": "prometheus-1"}, state="pending"), "prometheus-1"),
         (_history_with(ALERT, where={"phase": "after"}, state="firing"), "was firing"),
-        (_history_with(TOLD, where={"status": "firing"}, channels=["email"]), "slack was never told"),
-        (_history_with(TOLD, where={"status": "resolved"}, channels=[]), "email, slack was never told"),
+        (_history_with(TOLD, where={"status": "firing"}, channels=["email"]), "slack got no notification"),
+        (_history_with(TOLD, where={"status": "resolved"}, channels=[]), "email, slack got no notification"),
     ],
 )
 def test_alert_that_did_not_fire_notify_or_clear_fails(history: list[Observation], message: str) -> None:
@@ -75,12 +75,22 @@ def test_alert_that_did_not_fire_notify_or_clear_fails(history: list[Observation
         without(_history(), TOLD),
         without(_history(), ALERT, phase="during"),
         _history_with(ALERT, where={"phase": "before"}, state="firing"),
-        _history_with(ALERT, Outcome.UNSURE, where={"phase": "during"}),
-        _history_with(TOLD, Outcome.UNSURE, where={"status": "firing"}),
+        _history_with(ALERT, Outcome.INDETERMINATE, where={"phase": "during"}),
+        _history_with(TOLD, Outcome.INDETERMINATE, where={"status": "firing"}),
     ],
 )
 def test_missing_evidence_or_alert_firing_before_the_fault_is_unknown(history: list[Observation]) -> None:
     assert judge_alerted(_ALERT)(evidence(history)).status is Status.UNKNOWN
+
+
+def test_alert_that_fired_before_owes_no_second_notification() -> None:
+    history = [
+        replace(o, detail={**o.detail, "channels": []}) if o.op == TOLD and o.detail["status"] == "firing" else o
+        for o in _history_with(ALERT, where={"phase": "before"}, state="firing")
+    ]
+    verdict = judge_alerted(_ALERT)(evidence(history))
+    assert verdict.status is Status.UNKNOWN
+    assert "was firing before the fault was injected" in verdict.reason
 
 
 _SENT = [["email", "critical-alerts", "[FIRING:1] Down"], ["slack", "critical-alerts", "[FIRING:1] Down"]]
@@ -89,11 +99,11 @@ _SENT = [["email", "critical-alerts", "[FIRING:1] Down"], ["slack", "critical-al
 @pytest.mark.parametrize(
     ("sent", "status", "message"),
     [
-        (_SENT, Status.PASS, "was told"),
-        ([*_SENT, ["slack", "critical-alerts", "[FIRING:2] Down"]], Status.PASS, "was told"),
-        ([*_SENT, _SENT[1]], Status.FAIL, "critical-alerts was told 2 times by slack: [FIRING:1] Down"),
-        ([*_SENT, ["webhook", "web.hook", "[FIRING:1] Down"]], Status.FAIL, "web.hook was told by webhook"),
-        (None, Status.UNKNOWN, "how often it was told"),
+        (_SENT, Status.PASS, "was notified"),
+        ([*_SENT, ["slack", "critical-alerts", "[FIRING:2] Down"]], Status.PASS, "was notified"),
+        ([*_SENT, _SENT[1]], Status.FAIL, "critical-alerts was notified 2 times by slack: [FIRING:1] Down"),
+        ([*_SENT, ["webhook", "web.hook", "[FIRING:1] Down"]], Status.FAIL, "web.hook was notified by webhook"),
+        (None, Status.UNKNOWN, "the number of notifications"),
     ],
 )
 def test_duplicate_or_misrouted_notification_fails(sent: list[list[str]] | None, status: Status, message: str) -> None:
@@ -119,8 +129,8 @@ def test_alert_need_not_clear_if_the_scenario_does_not_wait_for_it() -> None:
         ([1.4, 1.3, 0.1], [0.01], ""),
         ([0.1, 0.2, 1.4], [0.01], "not slow during"),
         ([1.4], [1.4, 1.4, 0.1], "not quick after"),
-        ([], [0.01], "nobody asked the API during"),
-        ([1.4], [], "nobody asked the API after"),
+        ([], [0.01], "no request was sent to the API during"),
+        ([1.4], [], "no request was sent to the API after"),
     ],
 )
 def test_latency_must_be_high_only_during_the_fault_or_it_is_inconclusive(

@@ -21,7 +21,7 @@ from scenarios.edge.checks.bans import (
     judge_flood,
 )
 from sim.history import Observation
-from sim.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST
+from sim.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT, MACHINE_LOAD
 from sim.scenario import Evidence
 from sim.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
 from sim.verdict import Status, Verdict
@@ -92,9 +92,14 @@ def _flood(*, refused: int = 900, by: str = NOBODY) -> list[Observation]:
     ]
 
 
+def _attempt(history: list[Observation], busy_share: float | None) -> list[Observation]:
+    return [seen(0.0, INTENT, tries=[MACHINE_LOAD]), *history, seen(20.0, MACHINE_LOAD, busy_share=busy_share)]
+
+
+_LATE = _banned_in_time(refused_s=1.5)
 _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation], str]] = (
     (judge_banned_in_time(404), Status.PASS, _banned_in_time(), "banned 700 ms after 30 failures"),
-    (judge_banned_in_time(404), Status.FAIL, _banned_in_time(refused_s=3.0), "the ban came 3.0 s after"),
+    (judge_banned_in_time(404), Status.FAIL, _banned_in_time(refused_s=3.0), "the ban came 3.00 s after"),
     (
         judge_banned_in_time(404),
         Status.FAIL,
@@ -110,12 +115,21 @@ _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation],
     ),
     (judge_banned_in_time(404), Status.UNKNOWN, _banned_in_time(failures=3), "only 3 of 30 requests"),
     (judge_banned_in_time(404), Status.UNKNOWN, [], "only 0 of 30"),
+    (judge_banned_in_time(404), Status.PASS, _LATE, "banned 1.5 s after"),  # an old run keeps its verdict
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, 0.3), "the ban came 1.50 s after"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.99), "cores were 99 % busy"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, None), "load is unknown"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.3)[:-1], "load was not recorded"),
+    (judge_banned_in_time(404), Status.PASS, _attempt(_LATE, 1) + _attempt(_banned_in_time(), 1), "700 ms"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time(others=NOBODY), 1), "is refused, too"),
+    (judge_ban_ends, Status.UNKNOWN, _attempt(_ban_ended(9.0), 1), "cores were 100 % busy"),
+    (judge_ban_ends, Status.FAIL, _attempt(_ban_ended(1.0), 1), "ended after 1.0 s"),
     (judge_ban_ends, Status.PASS, _ban_ended(3.6), "a ban of 4 s ended after 3.6 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(1.0), "ended after 1.0 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(9.0), "ended after 9.0 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(3.6, configured_s=60), "a ban lasts 60 s, documented are 600 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(3.6)[:-1], "still banned"),
-    (judge_ban_ends, Status.UNKNOWN, [], "nobody knows"),
+    (judge_ban_ends, Status.UNKNOWN, [], "ban time was not recorded"),
     (judge_ban_outlives_restart, Status.PASS, _fail2ban_restarted(NOBODY), "stays banned"),
     (judge_ban_outlives_restart, Status.FAIL, _fail2ban_restarted(GATEWAY), "still served"),
     (
@@ -125,10 +139,10 @@ _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation],
         "not served without the ban",
     ),
     (judge_ban_outlives_restart, Status.UNKNOWN, [], "no fault was injected"),
-    (judge_flood, Status.PASS, _flood(), "400 requests came in and 900 were refused"),
+    (judge_flood, Status.PASS, _flood(), "flood were admitted and 900 refused"),
     (judge_flood, Status.FAIL, _flood(by=GATEWAY), "still served"),
     (judge_flood, Status.UNKNOWN, _flood(refused=50), "too few for a ban"),
-    (judge_flood, Status.UNKNOWN, [], "no client asked for too much"),
+    (judge_flood, Status.UNKNOWN, [], "no flood was sent"),
 )
 
 

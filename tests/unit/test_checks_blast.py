@@ -27,7 +27,7 @@ def _calls(outages: Mapping[str, tuple[float, float]]) -> list[Observation]:
             t + 0.01,
             CALL,
             kind,
-            Outcome.UNSURE if kind in outages and outages[kind][0] <= t < outages[kind][1] else Outcome.OK,
+            Outcome.INDETERMINATE if kind in outages and outages[kind][0] <= t < outages[kind][1] else Outcome.OK,
             intended_s=t,
             status=200,
         )
@@ -71,7 +71,7 @@ def test_fault_that_affects_only_the_databases_owner_passes() -> None:
 @pytest.mark.parametrize(
     ("history", "expected_message"),
     [
-        (_history({**_AS_DOCUMENTED, "sav": (11.0, 14.0)}), "sav had no good answer for"),
+        (_history({**_AS_DOCUMENTED, "sav": (11.0, 14.0)}), "sav had no successful response for"),
         (_history(_AS_DOCUMENTED, sold=1), "moved stock 0 times"),
         (_history(_AS_DOCUMENTED, orders=1), "there is no such order: o-1"),
     ],
@@ -102,10 +102,10 @@ def test_service_that_never_recovers_fails_only_after_60_s_of_requests() -> None
     """A shorter observation is UNKNOWN."""
     gone = _history({"orders": (_DIES_S, 99.0)})
     assert judge_blast_radius(BlastLimits(2.0))(evidence(gone)).status is Status.UNKNOWN
-    late = seen(_DIES_S + 61, CALL, "orders", Outcome.UNSURE, intended_s=_DIES_S + 60, status=0)
+    late = seen(_DIES_S + 61, CALL, "orders", Outcome.INDETERMINATE, intended_s=_DIES_S + 60, status=0)
     verdict = judge_blast_radius(BlastLimits(2.0))(evidence([*gone, late]))
     assert verdict.status is Status.FAIL
-    assert "orders had no good answer again within 60 s" in verdict.reason
+    assert "orders did not recover within 60 s" in verdict.reason
 
 
 @pytest.mark.parametrize("op", [CALL, "load", "fault", "checkout", "orders", "deliveries", "stock"])
@@ -144,7 +144,7 @@ def _recovery(**outcomes: Outcome) -> list[Observation]:
     [
         (passed("fine"), _recovery(), Status.PASS),
         (passed("fine"), _recovery(queues=Outcome.FAILED), Status.FAIL),
-        (passed("fine"), _recovery(cluster=Outcome.UNSURE), Status.UNKNOWN),
+        (passed("fine"), _recovery(cluster=Outcome.INDETERMINATE), Status.UNKNOWN),
         (passed("fine"), [], Status.UNKNOWN),
         (unknown("open"), _recovery(queues=Outcome.FAILED), Status.UNKNOWN),
         (failed("lost"), [], Status.FAIL),

@@ -51,7 +51,7 @@ def test_confirm_without_a_majority_fails() -> None:
         if o.op != "consume" or o.detail["id"] in kept
     ]
     assert judge_broker_drill(promise)(evidence(quiet)).status is Status.UNKNOWN
-    tried = [*quiet, publish("publish", "m-late", 11.0, outcome=Outcome.UNSURE, after_s=5.0)]
+    tried = [*quiet, publish("publish", "m-late", 11.0, outcome=Outcome.INDETERMINATE, after_s=5.0)]
     tried = [replace(o, detail={**o.detail, "attempted": len(kept) + 1}) if o.op == "load" else o for o in tried]
     assert judge_broker_drill(promise)(evidence(tried)).status is Status.PASS
 
@@ -59,7 +59,7 @@ def test_confirm_without_a_majority_fails() -> None:
 def test_gap_between_confirms_above_the_promised_limit_fails() -> None:
     verdict = judge_broker_drill(Promise(quiet_ms=200.0))(evidence(failover()))
     assert verdict.status is Status.FAIL
-    assert "would be noise" in verdict.reason
+    assert "allowed as noise" in verdict.reason
     assert judge_broker_drill(Promise(quiet_ms=600.0))(evidence(failover())).status is Status.PASS
 
 
@@ -97,7 +97,7 @@ def test_each_fault_is_paired_with_its_healing() -> None:
     assert [(o.from_s, o.effect_s, o.to_s) for o in found] == [(1.0, 1.1, 2.0), (3.0, 3.1, 4.0)]
     assert not findings.inconclusive
     assert outages(history[:3], findings, wanted=2)[1].to_s == float("inf")
-    assert any("being healed" in line for line in findings.inconclusive)
+    assert any("the healing of" in line for line in findings.inconclusive)
 
 
 def test_drill_with_fewer_faults_than_required_is_unknown() -> None:

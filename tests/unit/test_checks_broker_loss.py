@@ -98,9 +98,9 @@ def test_knee_whose_70_percent_load_is_not_steady_is_replaced_by_a_lower_one() -
     verdict = _verdict([*steps, *_history(range(11, 15))])
     assert verdict.status is Status.PASS
     assert verdict.numbers["knee_per_s"] == pytest.approx(57.1)
-    assert "80/s was no knee: 56/s, 70 % of it, was not carried steadily" in verdict.evidence
+    assert "80/s was not the knee: 56/s, 70 % of it, was not sustained" in verdict.evidence
     never_steady = [o for o in (*steps, *_history()) if "loaded" not in o.detail.values() and o.op != "fault"]
-    assert "not even 40 requests a second were carried steadily" in _verdict(never_steady).reason
+    assert "not even 40 requests a second were sustained" in _verdict(never_steady).reason
 
 
 def test_errors_of_the_whole_run_use_up_the_error_budget() -> None:

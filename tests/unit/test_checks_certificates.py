@@ -1,4 +1,4 @@
-"""The checks of certificates by ACME, by histories written by hand: good ones, bad ones, and such as prove nothing."""
+"""Verdicts on ACME certificates, from handwritten histories: good, bad and inconclusive ones."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 import pytest
 
 from scenarios.edge.checks.certificates import (
+    check_expiry,
     judge_authority_away,
     judge_issued,
     judge_renewed,
-    ran_out,
 )
 from scenarios.edge.checks.outages import AFTER, BEFORE, DURING
 from scenarios.edge.checks.routing import KNOWN, OUTSIDER
@@ -117,12 +117,12 @@ def test_what_proves_nothing_is_unknown(
     assert words in verdict.reason
 
 
-def test_an_alert_is_owed_only_for_a_certificate_that_ran_out() -> None:
+def test_an_alert_is_owed_only_for_a_certificate_that_check_expiry() -> None:
     """And a new one has to come, or the alert clears for nothing."""
     good, bad, nothing = Findings(), Findings(), Findings()
-    ran_out([_refused(100.0, DURING), _refused(190.0, AFTER), _shown(200.0, AFTER, "B")], good)
-    ran_out([_refused(100.0, DURING), _refused(190.0, AFTER)], bad)
-    ran_out([_shown(100.0, DURING, "A"), _shown(200.0, AFTER, "B")], nothing)
+    check_expiry([_refused(100.0, DURING), _refused(190.0, AFTER), _shown(200.0, AFTER, "B")], good)
+    check_expiry([_refused(100.0, DURING), _refused(190.0, AFTER)], bad)
+    check_expiry([_shown(100.0, DURING, "A"), _shown(200.0, AFTER, "B")], nothing)
     assert (good.failures, good.inconclusive) == ([], [])
     assert (bad.failures, bad.inconclusive) == ([f"the certificate was not renewed: {_EXPIRED}"], [])
-    assert (nothing.failures, nothing.inconclusive) == ([], ["the certificate did not run out"])
+    assert (nothing.failures, nothing.inconclusive) == ([], ["the certificate did not expire"])

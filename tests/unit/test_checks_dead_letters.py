@@ -31,7 +31,7 @@ def test_queue_that_may_lose_dead_letters_fails_with_a_hint() -> None:
 
 def test_missing_or_failed_observation_of_queues_is_inconclusive() -> None:
     assert _findings().inconclusive
-    unseen = _findings(seen(1.0, DEAD_LETTERING, "orders-service", Outcome.UNSURE, message="no answer"))
+    unseen = _findings(seen(1.0, DEAD_LETTERING, "orders-service", Outcome.INDETERMINATE, message="no answer"))
     assert (len(unseen.inconclusive), unseen.failures) == (1, [])
 
 

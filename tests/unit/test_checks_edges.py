@@ -95,7 +95,7 @@ def test_empty_history_is_unknown() -> None:
         (_set(_CLOSED, Reach.CONNECTED), "denied by the policies (egress and ingress), but connected"),
         (_set(_CLOSED, Reach.REFUSED), "denied by the policies (egress and ingress), but refused"),
         (_set(_CLOSED, SILENT), "denied by the policies (egress and ingress), but silent"),
-        (_set(_OPEN, Reach.DROPPED), "allowed by the policies, but dropped; the node had an answer: connected"),
+        (_set(_OPEN, Reach.DROPPED), "allowed by the policies, but dropped; from the node: connected"),
     ],
 )
 def test_connection_contrary_to_the_policies_fails(change: Change, message: str) -> None:

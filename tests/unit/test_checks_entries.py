@@ -57,10 +57,10 @@ def test_history_with_exactly_the_acknowledged_entries_passes() -> None:
     ("history", "message"),
     [
         (_good(lost=("r-010",)), "1 acknowledged rows lost: r-010"),
-        (_good(more=("ghost",)), "nobody wrote: ghost"),
+        (_good(more=("ghost",)), "never written: ghost"),
         (_good(more=("open-0",)), "never finished: open-0"),
         (_good(more=("r-060",)), "that were refused: r-060"),
-        (_good(broken=("r-011",)), "only half there: r-011"),
+        (_good(broken=("r-011",)), "incomplete: r-011"),
     ],
 )
 def test_lost_unexpected_or_incomplete_entries_fail_and_are_named(history: list[Observation], message: str) -> None:
@@ -103,12 +103,12 @@ def test_loss_of_all_entries_is_unknown_even_within_the_allowed_time() -> None:
 @pytest.mark.parametrize(
     ("history", "message"),
     [
-        ([], "not seen"),
-        (without(_good(), INVENTORY), "was not seen"),
-        (without(_good(), "load"), "did not end well"),
+        ([], "inventory was not taken"),
+        (without(_good(), INVENTORY), "inventory was not taken"),
+        (without(_good(), "load"), "did not finish cleanly"),
         (without(_good(), "fault"), "no fault"),
-        (without(_good(), UNFINISHED), "nothing was under way"),
-        (without(_good(), CONTROL_INVENTORY), "can see loss"),
+        (without(_good(), UNFINISHED), "no write was in progress"),
+        (without(_good(), CONTROL_INVENTORY), "can detect loss"),
         (
             [
                 o
@@ -116,9 +116,9 @@ def test_loss_of_all_entries_is_unknown_even_within_the_allowed_time() -> None:
                 else replace(o, detail={"whole": [f"c-{n}" for n in range(10)], "broken": []})
                 for o in _good()
             ],
-            "cannot see loss",
+            "cannot detect loss",
         ),
-        ([o if o.op != "fault" else replace(o, outcome=Outcome.FAILED) for o in _good()], "not seen to work"),
+        ([o if o.op != "fault" else replace(o, outcome=Outcome.FAILED) for o in _good()], "no observed effect"),
     ],
 )
 def test_missing_evidence_is_unknown(history: list[Observation], message: str) -> None:
@@ -132,7 +132,7 @@ def test_simulated_loss_is_mentioned_in_the_evidence() -> None:
     cut = [o if o.op != CONTROL_INVENTORY else replace(o, detail={**o.detail, "simulated": True}) for o in _good()]
     verdict = judge_durability(_PROMISE)(evidence(cut))
     assert verdict.status is Status.PASS
-    assert any("cut the end off" in line for line in verdict.evidence)
+    assert any("truncated the inventory" in line for line in verdict.evidence)
 
 
 @settings(max_examples=60)

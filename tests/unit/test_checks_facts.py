@@ -96,7 +96,7 @@ def test_unobserved_servers_are_unknown_and_named() -> None:
 
 
 def test_timeout_is_unknown_and_refusal_fails() -> None:
-    timeout = Observation(0.0, "s", "rig", "op", "b", Outcome.UNSURE, {"message": "timed out"})
+    timeout = Observation(0.0, "s", "rig", "op", "b", Outcome.INDETERMINATE, {"message": "timed out"})
     refusal = Observation(0.0, "s", "rig", "op", "b", Outcome.FAILED, {"message": "1049"})
     assert _fact()(_evidence(_observed("a", "red"), timeout)).status is Status.UNKNOWN
     assert _fact()(_evidence(_observed("a", "red"), refusal)).status is Status.FAIL
@@ -154,7 +154,7 @@ def test_refusal_is_recorded_as_failed_and_unreachable_server_as_unsure() -> Non
     assert ask(context, "op", "b", time_out) is None
     first, second = context.history.of("s")
     assert (first.outcome, first.detail["code"]) == (Outcome.FAILED, "1044")
-    assert second.outcome is Outcome.UNSURE
+    assert second.outcome is Outcome.INDETERMINATE
     assert "timed out" in second.detail["message"]
 
 
@@ -208,5 +208,5 @@ def test_login_refused_for_another_reason_is_inconclusive() -> None:
     blocked = {"accepted": False, "code": "1129", "message": "host blocked"}
     assert isinstance(refused(blocked, ("1045",)), Inconclusive)
     assert refused({**blocked, "code": "1045"}, ("1045",)) == ""
-    assert refused({**blocked, "accepted": True}, ("1045",)) == "let in, documented refused"
+    assert refused({**blocked, "accepted": True}, ("1045",)) == "accepted, documented refused"
     assert "1129" in accepted(blocked, None)

@@ -77,7 +77,7 @@ def test_history_without_purchases_in_the_last_minutes_is_unknown() -> None:
     late = [replace(o, t_s=o.t_s + 200) if o.op == "game" else o for o in _history()]
     verdict = judge_game_day(evidence(late))
     assert verdict.status is Status.UNKNOWN
-    assert "nobody bought" in verdict.reason
+    assert "no checkout was accepted in the last" in verdict.reason
 
 
 def test_complete_history_passes_with_losses_and_recovery_times() -> None:
@@ -91,7 +91,7 @@ def test_complete_history_passes_with_losses_and_recovery_times() -> None:
     ("history", "message"),
     [
         (without(_history(), "consume", id="m-3"), "messages lost: m-3"),
-        ([*_history(), seen(16, "consume", id="ghost")], "nobody published: ghost"),
+        ([*_history(), seen(16, "consume", id="ghost")], "never published: ghost"),
         (_history_without("row", "row-4"), "rows lost: row-4"),
         (_history_without("object", "object-4"), "objects lost: object-4"),
         (_history_without("entry", "entry-4"), "entries lost: entry-4"),
@@ -100,7 +100,7 @@ def test_complete_history_passes_with_losses_and_recovery_times() -> None:
                 replace(o, detail={**o.detail, "broken": ["row-1"]}) if o.op == "row-inventory" else o
                 for o in _history()
             ],
-            "only half there: row-1",
+            "incomplete: row-1",
         ),
         ([replace(o, detail={"items": []}) if o.op == "deliveries" else o for o in _history()], "has 0 deliveries"),
     ],

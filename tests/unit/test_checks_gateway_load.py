@@ -68,7 +68,7 @@ def test_fast_use_of_the_error_budget_is_mentioned_in_the_evidence() -> None:
     [
         ({"slow": 8}, "inconclusive: a 99th percentile of"),
         ({"errors": 6}, "inconclusive: 6 errors of 800"),
-        ({"rate_per_s": 5}, "more samples would tell"),
+        ({"rate_per_s": 5}, "more samples would decide it"),
         ({"cpu_share": 0.81}, "generator saturated: it used 81 %"),
         ({"unsent": 2}, "2 of 800 requests were never sent"),
         ({"late_p99_s": 0.2}, "200 ms late"),

@@ -13,6 +13,7 @@ from sim.history import Observation
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
+from tests.changed_services import changed_topology
 from tests.unit.load_histories import observation, segment, step, without
 
 _TOPOLOGY = load_topology()
@@ -46,11 +47,11 @@ def test_knee_with_its_cause_passes() -> None:
     verdict = _verdict(_history())
     assert verdict.status is Status.PASS, verdict.evidence
     assert (verdict.numbers["knee_per_s"], verdict.numbers["broken_per_s"]) == (40, 80)
-    assert verdict.evidence[0] == "named first: api-gateway (one core)"
+    assert verdict.evidence[0] == "likely causes: api-gateway (one core)"
 
 
 @pytest.mark.parametrize(
-    ("broken", "component", "sign"),
+    ("broken", "component", "symptom"),
     [
         ({"limits": {"products-service": (0.1, 0.6)}}, "products-service", "CPU limit"),
         (
@@ -74,18 +75,20 @@ def test_knee_with_its_cause_passes() -> None:
     ],
 )
 def test_each_kind_of_saturation_is_attributed_to_its_component(
-    broken: Mapping[str, Any], component: str, sign: str
+    broken: Mapping[str, Any], component: str, symptom: str
 ) -> None:
-    named = causes(_history(broken), "step-80")
+    named = causes(_history(broken), "step-80", _TOPOLOGY)
     assert named[0].component == component, named
-    assert sign in named[0].sign
+    assert symptom in named[0].symptom
     assert component in named[0].said
     assert _verdict(_history(broken)).status is Status.PASS
 
 
 def test_component_at_its_limit_is_named_before_the_machine() -> None:
     """A busy machine is a weaker indication."""
-    named = causes(_history({"limits": {"products-service": (0.1, 0.6)}, "host": {"busy_share": 0.97}}), "step-80")
+    named = causes(
+        _history({"limits": {"products-service": (0.1, 0.6)}, "host": {"busy_share": 0.97}}), "step-80", _TOPOLOGY
+    )
     assert [cause.component for cause in named] == ["products-service", "the machine"]
 
 
@@ -93,49 +96,59 @@ def test_service_with_slow_handlers_is_named_as_the_cause() -> None:
     """It waits 50 ms per request without using the CPU. The first step shows that, as nothing is saturated there."""
     first = {"handling": {"products-service": (54.0, 60.0)}}
     seen = _history({"host": {"busy_share": 0.95}}, first)
-    slow = slow_by_itself(seen, "step-10", 8.0)
+    slow = slow_by_itself(seen, "step-10", 8.0, _TOPOLOGY)
     assert [cause.component for cause in slow] == ["products-service"]
     verdict = _verdict(seen)
     assert verdict.status is Status.PASS
-    assert verdict.evidence[0].startswith("named first: products-service (slow by itself)")
+    assert verdict.evidence[0].startswith("likely causes: products-service (slow by itself)")
 
 
 def test_throttled_database_is_named_instead_of_the_service_waiting_for_it() -> None:
     """The limit of an unrelated database explains nothing."""
     first = {"handling": {"orders-service": (90.0, 99.0)}, "cores": {"orders-service-mysql": 0.01}}
     held = _history(first={**first, "limits": {"orders-service-mysql": (0.01, 0.6)}})
-    assert _verdict(held).evidence[0].startswith("named first: orders-service-mysql (CPU limit), ")
+    assert _verdict(held).evidence[0].startswith("likely causes: orders-service-mysql (CPU limit), ")
     other = {"auth-service-mysql": (0.01, 0.6)}
     seen = _history(first={**first, "cores": {"auth-service-mysql": 0.01}, "limits": other})
-    assert [cause.component for cause in slow_by_itself(seen, "step-10", 8.0)] == ["orders-service"]
+    assert [cause.component for cause in slow_by_itself(seen, "step-10", 8.0, _TOPOLOGY)] == ["orders-service"]
+
+
+def test_database_of_a_renamed_service_is_found_in_the_topology() -> None:
+    topology = changed_topology(deployed_as={"orders": "purchases"})
+    database = {"cores": {"orders-service-mysql": 0.01}, "limits": {"orders-service-mysql": (0.01, 0.6)}}
+    waiting = {**database, "handling": {"purchases": (90.0, 99.0)}}
+    seen = _history({**waiting, "under_way": {"purchases": 8.0}}, waiting)
+    assert [cause.component for cause in slow_by_itself(seen, "step-10", 8.0, topology)] == ["orders-service-mysql"]
+    (pool,) = (cause for cause in causes(seen, "step-80", topology) if cause.component == "purchases")
+    assert pool.said.endswith("its database at 0.01 cores")
 
 
 def test_slow_handlers_on_a_busy_machine_are_named_with_a_reservation() -> None:
     """Waiting for the CPU looks the same as waiting for anything else."""
     slow_handlers = {"handling": {"products-service": (54.0, 60.0)}}
-    (quiet,) = slow_by_itself(_history(first=slow_handlers), "step-10", 8.0)
-    (busy,) = slow_by_itself(_history(first={**slow_handlers, "host": {"busy_share": 0.99}}), "step-10", 8.0)
+    (quiet,) = slow_by_itself(_history(first=slow_handlers), "step-10", 8.0, _TOPOLOGY)
+    (busy,) = slow_by_itself(_history(first={**slow_handlers, "host": {"busy_share": 0.99}}), "step-10", 8.0, _TOPOLOGY)
     assert "looks the same" in busy.said
     assert "looks the same" not in quiet.said
     full = _verdict(_history({"host": {"busy_share": 0.99}}, first={**slow_handlers, "host": {"busy_share": 0.99}}))
-    assert full.evidence[0] == "named first: the machine (host CPU), products-service (slow by itself)"
+    assert full.evidence[0] == "likely causes: the machine (host CPU), products-service (slow by itself)"
 
 
 def test_slow_service_with_few_requests_is_not_named() -> None:
     first = {"handling": {"contacts-service": (54.0, 60.0)}, "requests": 4}
-    assert slow_by_itself(_history(first=first), "step-10", 8.0) == ()
+    assert slow_by_itself(_history(first=first), "step-10", 8.0, _TOPOLOGY) == ()
 
 
 def test_service_that_uses_the_cpu_is_not_named_as_waiting() -> None:
     """Here the 54 ms per request are CPU time: 100 requests in 8 s use 0.675 of a core."""
     first = {"handling": {"products-service": (54.0, 60.0)}, "cores": {"products-service": 0.675}}
-    assert slow_by_itself(_history(first=first), "step-10", 8.0) == ()
+    assert slow_by_itself(_history(first=first), "step-10", 8.0, _TOPOLOGY) == ()
 
 
 def test_knee_without_any_saturation_is_unknown() -> None:
     verdict = _verdict(_history({}))
     assert verdict.status is Status.UNKNOWN
-    assert "cause cannot be told" in verdict.reason
+    assert "the cause is unknown" in verdict.reason
 
 
 def test_machine_busy_with_other_processes_is_unknown() -> None:
@@ -159,8 +172,8 @@ def test_full_machine_is_named_before_worker_pools_and_queues() -> None:
     """They fill because their services wait for the CPU. Only the time under load counts."""
     full = {**_POOL, "host": {"busy_share": 0.7, "loaded_share": 0.96}}
     verdict = _verdict(_history(full))
-    assert verdict.evidence[0] == "named first: the machine (host CPU), orders-service (worker pool)"
-    assert verdict.reason.endswith("held back by the machine (host CPU)")
+    assert verdict.evidence[0] == "likely causes: the machine (host CPU), orders-service (worker pool)"
+    assert verdict.reason.endswith("limited by the machine (host CPU)")
 
 
 def test_limit_exceeded_at_the_lowest_rate_fails() -> None:

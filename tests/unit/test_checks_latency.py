@@ -36,14 +36,14 @@ def test_late_messages_of_an_overloaded_generator_are_unknown() -> None:
     [
         (steady(slow=dict.fromkeys(range(30), 1.5)), "99th percentile is above"),
         (
-            [replace(o, outcome=Outcome.UNSURE) if o.detail.get("id") == "measured-3" else o for o in steady()],
+            [replace(o, outcome=Outcome.INDETERMINATE) if o.detail.get("id") == "measured-3" else o for o in steady()],
             "not confirmed",
         ),
         (
             [replace(o, outcome=Outcome.FAILED) if o.detail.get("id") == "measured-3" else o for o in steady()],
             "not confirmed",
         ),
-        ([*without(steady(), "stored"), replace(steady()[-1], detail={"messages": 900})], "900 lay in the queue"),
+        ([*without(steady(), "stored"), replace(steady()[-1], detail={"messages": 900})], "900 were in the queue"),
     ],
 )
 def test_slow_unconfirmed_or_missing_messages_fail(history: list[Observation], message: str) -> None:
@@ -76,11 +76,11 @@ def _history_with_fault(phase: str, outcome: Outcome) -> list[Observation]:
         (steady(due=1010), "1000 confirmed of 1010 due"),
         (steady(count=200), "inconclusive: 200 samples"),
         (steady(slow=dict.fromkeys(range(10), 1.5)), "inconclusive"),
-        (_history_with_control_stall(0.3), "blind to stalls"),
-        (without(steady(), "control-publish"), "blind to stalls"),
-        (without(steady(), "fault"), "control was not carried through"),
-        (_history_with_fault("inject", Outcome.FAILED), "not seen to work"),
-        (_history_with_fault("heal", Outcome.FAILED), "not seen to work"),
+        (_history_with_control_stall(0.3), "does not reveal stalls"),
+        (without(steady(), "control-publish"), "does not reveal stalls"),
+        (without(steady(), "fault"), "control was not completed"),
+        (_history_with_fault("inject", Outcome.FAILED), "no observed effect"),
+        (_history_with_fault("heal", Outcome.FAILED), "no observed effect"),
     ],
 )
 def test_missing_or_unreliable_measurement_is_unknown(history: list[Observation], message: str) -> None:

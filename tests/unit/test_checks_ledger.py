@@ -34,7 +34,7 @@ def test_ledger_agrees_with_a_simple_model(tried: list[tuple[str, Outcome]], tak
     assert set(result.duplicated) == {m for m in taken if taken.count(m) > 1}
     assert set(result.recovered) == {m for m in taken if m in outcomes and m not in acked}
     assert set(result.indeterminate) == {
-        m for m, found in outcomes.items() if Outcome.UNSURE in found and m not in acked
+        m for m, found in outcomes.items() if Outcome.INDETERMINATE in found and m not in acked
     }
     assert len(result.attempted) == len(outcomes)
 
@@ -97,7 +97,7 @@ def test_message_that_was_never_published_fails_and_is_named() -> None:
 def test_duplicated_and_recovered_messages_pass_and_are_counted() -> None:
     """Delivery is at least once, and an unconfirmed message may have been stored."""
     history = [
-        replace(o, outcome=Outcome.UNSURE) if o.op == "publish" and o.detail["id"] == "m-000005" else o
+        replace(o, outcome=Outcome.INDETERMINATE) if o.op == "publish" and o.detail["id"] == "m-000005" else o
         for o in failover()
     ]
     verdict = _JUDGE(evidence([*history, seen(21, "consume", id="m-000009")]))
@@ -131,6 +131,23 @@ def test_no_recovery_within_60_s_fails() -> None:
     assert any("no new leader within 60 s" in line for line in verdict.evidence)
 
 
+def test_slow_boot_of_all_nodes_is_no_failure_if_confirms_resume() -> None:
+    """The same silence of over a minute fails a drill that leaves a majority."""
+    history = _without_recovery()
+    resumed = [publish("publish", f"m-after-{n}", KILLED_S + 70 + n / 10) for n in range(30)]
+    history += [*resumed, *(seen(KILLED_S + 95, "consume", id=o.detail["id"]) for o in resumed)]
+    assert "no confirm again within 60 s" in judge_broker_drill(Promise())(evidence(history)).reason
+    verdict = judge_broker_drill(Promise(all_down=True))(evidence(history))
+    assert verdict.status is not Status.FAIL, verdict.reason
+    assert verdict.numbers["rto_ms"] > 60_000
+
+
+def test_no_confirm_after_all_nodes_were_down_fails() -> None:
+    verdict = judge_broker_drill(Promise(all_down=True))(evidence(_without_recovery()))
+    assert verdict.status is Status.FAIL
+    assert "no confirm again within 60 s" in verdict.reason
+
+
 def test_classic_queue_or_missing_queue_member_fails() -> None:
     """Section 6 requires quorum queues, and the killed node must join again."""
     classic = [replace(o, detail={**o.detail, "type": "classic"}) if o.op == "queue" else o for o in failover()]
@@ -152,18 +169,18 @@ def _with_fault(phase: str, outcome: Outcome) -> list[Observation]:
     ("history", "message"),
     [
         ([], "ever acknowledged"),
-        (_with_fault("inject", Outcome.FAILED), "not seen to work"),
+        (_with_fault("inject", Outcome.FAILED), "no observed effect"),
         (_with_fault("heal", Outcome.FAILED), "did not come back"),
         (without(failover(), "fault"), "no fault"),
-        (without(failover(), "drain"), "not drained"),
-        (without(failover(), "load"), "did not end well"),
-        (without(failover(), "leader"), "was killed, but nobody"),
-        (without(failover(), "queue"), "not seen whole"),
-        (without(failover(), "control-drain"), "can see loss"),
-        ([*failover(), *(seen(21, "control-consume", id=f"c-{n}") for n in range(20))], "cannot see loss"),
+        (without(failover(), "drain"), "not fully drained"),
+        (without(failover(), "load"), "did not finish cleanly"),
+        (without(failover(), "leader"), "was killed, but the observed leader was none"),
+        (without(failover(), "queue"), "not seen with all members online"),
+        (without(failover(), "control-drain"), "can detect loss"),
+        ([*failover(), *(seen(21, "control-consume", id=f"c-{n}") for n in range(20))], "cannot detect loss"),
         (
             [replace(o, detail={**o.detail, "attempted": 3}) if o.op == "load" else o for o in failover()],
-            "did not end well",
+            "did not finish cleanly",
         ),
         (
             [o for o in failover() if o.op != "leader" or o.t_s < KILLED_S or o.t_s > HEALED_S],

@@ -107,5 +107,5 @@ def test_missing_fault_canary_or_log_data_is_unknown(judge: Any, history: list[O
 def test_empty_history_or_log_store_without_an_answer_is_unknown(scenario: Any) -> None:
     assert scenario.judge(evidence([])).status is Status.UNKNOWN
     for op in (ops.LOG_NEWEST, ops.LOG_SEARCH, ops.LOG_LINES, ops.LOG_TRACE, ops.LOG_SECRETS, ops.LOG_SIZE):
-        silent = seen(1, op, outcome=Outcome.UNSURE, message="redis gave no answer")
+        silent = seen(1, op, outcome=Outcome.INDETERMINATE, message="redis gave no answer")
         assert scenario.judge(evidence([silent])).status is Status.UNKNOWN

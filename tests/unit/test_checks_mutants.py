@@ -51,5 +51,5 @@ def test_undetected_mutant_fails_and_missing_evidence_is_unknown() -> None:
 
 
 def test_mutant_without_a_confirmed_effect_is_unknown() -> None:
-    silent = [seen(2.0, MUTANT, outcome=Outcome.UNSURE, name="m") if o.op == MUTANT else o for o in _HISTORY]
+    silent = [seen(2.0, MUTANT, outcome=Outcome.INDETERMINATE, name="m") if o.op == MUTANT else o for o in _HISTORY]
     assert _status(*silent) is Status.UNKNOWN

@@ -51,7 +51,7 @@ def test_duplicate_message_keeps_the_position_of_its_first_delivery() -> None:
 def test_reordering_ends_where_the_order_is_restored() -> None:
     """Unconfirmed messages and those of other publishers have no position in the order."""
     tried = [publish("publish", f"m-{n}", n / 10) for n in range(8)]
-    tried[2] = replace(tried[2], outcome=Outcome.UNSURE)
+    tried[2] = replace(tried[2], outcome=Outcome.INDETERMINATE)
     order = ("m-0", "m-3", "n-0", "m-2", "m-1", "m-4", "m-6", "m-5", "m-7")
     found = shuffles(tried, [seen(9 + n, "consume", id=m, link=1) for n, m in enumerate(order)])
     assert found == (Shuffle(("m-1",), 10.0, backwards=True), Shuffle(("m-5",), 15.0, backwards=True))

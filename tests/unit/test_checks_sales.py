@@ -39,7 +39,7 @@ def _history(
         _seen(STOCK, phase="before", on_hand=on_hand[0], reserved=0, movements=[]),
         *(_seen(CHECKOUT, status=201, order_id=o) for o in accepted),
         *(_seen(CHECKOUT, Outcome.FAILED, status=status, order_id="") for status in refused),
-        *(_seen(CHECKOUT, Outcome.UNSURE, status=504, order_id="") for _ in range(unsure)),
+        *(_seen(CHECKOUT, Outcome.INDETERMINATE, status=504, order_id="") for _ in range(unsure)),
         _seen(ORDERS, items=[{"order_id": o, "state": s, "settled": True} for o, s in orders]),
         _seen(DELIVERIES, items=[{"order_id": o, "delivery_id": f"d-{o}", "state": "created"} for o in deliveries]),
         _seen(STOCK, phase="after", on_hand=on_hand[1], reserved=reserved, movements=movements),
@@ -76,7 +76,7 @@ def test_selling_exactly_the_available_stock_passes() -> None:
         ({"refused": (500,)}, "refused with 500, not 409"),
         ({"on_hand": (2, -1)}, "3 were sold of 2"),
         ({"reserved": 1}, "still reserved"),
-        ({"accepted": ("o1",), "refused": (409, 409)}, "orders nobody was told of"),
+        ({"accepted": ("o1",), "refused": (409, 409)}, "orders without an accepted checkout"),
     ],
 )
 def test_order_not_processed_exactly_once_fails_and_is_named(changes: dict[str, Any], message: str) -> None:

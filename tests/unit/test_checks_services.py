@@ -100,7 +100,7 @@ def test_ineffective_fault_or_missing_probe_is_unknown() -> None:
 
 def _invalid_messages(**changed: Any) -> list[Observation]:
     values = {"sent": 10, "left": 0, "dead": 7, "answered": 2, "after": "t0", "well": Outcome.OK, **changed}
-    owed = {bad_messages.DEAD: 7, bad_messages.ANSWERED: 2, bad_messages.PASSED_OVER: 1, **values.get("owed", {})}
+    owed = {bad_messages.DEAD: 7, bad_messages.ANSWERED: 2, bad_messages.IGNORED: 1, **values.get("owed", {})}
     pods = deployment_names(_TOPOLOGY)
     return [
         *(_observed(POD, pod, phase="before", state="running", started_at="t0") for pod in pods),

@@ -31,7 +31,7 @@ from sim.topology.cluster import DisruptionBudget
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import LEADER, NODES, OTHER, evidence, publish, seen
 
-FAILED, UNSURE = Outcome.FAILED, Outcome.UNSURE
+FAILED, UNSURE = Outcome.FAILED, Outcome.INDETERMINATE
 PARTITION_S, HEALED_S = 10.0, 60.0
 _ALL = ",".join(NODES)
 
@@ -294,7 +294,7 @@ def test_alert_that_did_not_reach_every_channel_fails() -> None:
 
 
 def test_returned_replica_without_a_known_log_position_is_unknown() -> None:
-    silent = seen(80.0, "replica", NODES[2], outcome=Outcome.UNSURE)
+    silent = seen(80.0, "replica", NODES[2], outcome=Outcome.INDETERMINATE)
     history = [*partition(NODES[2]), *leaders((65.0, OTHER)), *_LOG_POSITIONS[:2], silent]
     assert status_of(no_election_after_rejoin, history) is Status.UNKNOWN
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -78,6 +79,7 @@ def sim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureF
         ("logs", "x", "--tail", "0"),
         ("logs", "x", "--level", "loud"),
         ("restart",),
+        ("logs", "--trace", ""),
         ("list", "no-such-scenario"),
         ("run", "no-such-scenario"),
         ("run", "--stack", "t1", "conformance"),
@@ -132,6 +134,19 @@ def test_run_on_several_in_memory_stacks_writes_one_record(sim: Program, tmp_pat
     record = json.loads((tmp_path / "reports" / "latest" / "record.json").read_text())
     assert record["stacks"] == ["fake-1", "fake-2"]
     assert {s["verdict"] for s in record["scenarios"]} == {"PASS"}
+
+
+def test_the_command_to_run_it_again_fails_again(sim: Program, tmp_path: Path) -> None:
+    """On the documented topology this claim holds, so the command must name the file."""
+    document = yaml.safe_load(topology_text(None))
+    rule = {"name": "Never", "severity": "warning", "expr": "redis_up == 0", "for": "1m", "summary": "It is down"}
+    document["monitoring"]["prometheus"]["rules"].append(rule)
+    (tmp_path / "my shop.yaml").write_text(yaml.safe_dump(document))
+    name = "conformance/prometheus-alert-rules"
+    first = sim("run", name, "--runtime", "fake", "--topology", "my shop.yaml", "--no-policies", "--seed", "4")
+    command = first.stdout.partition("Run it again: sim ")[2].splitlines()[0]
+    assert command.endswith("--topology 'my shop.yaml' --no-policies --seed 4 --runtime fake")
+    assert first.returncode == sim(*shlex.split(command)).returncode == 1
 
 
 @pytest.mark.parametrize("typed", ["auth-servce", "auth"])
@@ -290,7 +305,9 @@ from sim.cli import app
 
 def wait(*_args, **_options):
     print("waiting", flush=True)
-    time.sleep(60)
+    # A signal that comes just before a sleep begins is handled only when that sleep has ended.
+    for _ in range(1200):
+        time.sleep(0.05)
 
 sim.cli.listing.select = wait
 sys.argv = ["sim", "list"]

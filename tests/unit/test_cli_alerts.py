@@ -8,10 +8,10 @@ from email.message import EmailMessage
 import pytest
 import yaml
 
-from sim.cli.alerts import letter, summary
+from sim.cli.alerts import message_text, summary
 from sim.render.kustomize.monitoring import monitoring_objects
 from sim.servers.alert_sink.client import SentMessage
-from sim.servers.alert_sink.reading import as_read
+from sim.servers.alert_sink.reading import to_plain_text
 from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.services.alert_sink import sink
 from sim.services.alert_sink.messages import Message, read_mail, read_slack
@@ -38,7 +38,7 @@ def test_mail_is_shown_as_text_without_its_html_markup() -> None:
     mail["Subject"] = "[FIRING:1] Down (critical)"
     mail.set_content("for programs without HTML")
     mail.add_alternative(_MAIL, subtype="html")
-    shown = letter(_received("email", read_mail(mail.as_bytes())))
+    shown = message_text(_received("email", read_mail(mail.as_bytes())))
     assert "Mail to critical-alerts" in shown
     assert "\n[FIRING:1] Down (critical)\n" in shown
     assert f"summary = {_SUMMARY}\n[Source](http://prometheus-0/graph)" in shown
@@ -48,13 +48,13 @@ def test_mail_is_shown_as_text_without_its_html_markup() -> None:
 def test_slack_message_is_shown_with_its_text_below_the_title() -> None:
     escaped = _SUMMARY.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     attachment = {"title": "[FIRING:1] Down", "text": f"{escaped}\n<http://wiki/down|runbook>"}
-    shown = letter(_received("slack", read_slack({"attachments": [attachment]})))
+    shown = message_text(_received("slack", read_slack({"attachments": [attachment]})))
     assert shown.endswith(f"\n[FIRING:1] Down\n{_SUMMARY}\nrunbook (http://wiki/down)")
 
 
 def test_terminal_control_characters_in_a_message_are_removed() -> None:
     message = SentMessage("slack", "ops", "now", "Down\x1b[2J", "\x1b]0;owned\x07plain \x9b1m text", "text")
-    shown = letter(message).removeprefix("\x1b[1m").replace("\x1b[0m", "", 1)
+    shown = message_text(message).removeprefix("\x1b[1m").replace("\x1b[0m", "", 1)
     assert not set(shown) & {"\x1b", "\x9b", "\x07"}
 
 
@@ -63,7 +63,7 @@ def test_terminal_control_characters_in_a_message_are_removed() -> None:
     [("&amp;lt;", "&lt;"), ("&copy;", "&copy;"), ("<http://a>", "http://a"), ("a < b > c", "a < b > c")],
 )
 def test_slack_escapes_are_decoded_exactly_once(text: str, shown: str) -> None:
-    assert as_read(text, "mrkdwn") == shown
+    assert to_plain_text(text, "mrkdwn") == shown
 
 
 def test_summary_names_firing_and_pending_alerts() -> None:

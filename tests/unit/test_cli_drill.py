@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 import subprocess
 import sys
 from dataclasses import replace
@@ -13,10 +14,11 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from scenarios import SCENARIOS
+from scenarios.failover.durations import DURATIONS_S
 from sim.cli.drill import drill
 from sim.cli.drill_view import DrillState, LiveView, PlainView
 from sim.history import Observation, Outcome
-from sim.record import Record, ScenarioResult
+from sim.record import Record, ScenarioResult, ServerRow
 from sim.report.runbook import as_html, as_markdown, runbook
 from sim.verdict import Fidelity, Status
 from tests.unit.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
@@ -37,7 +39,7 @@ def test_new_leader_during_a_partition_is_taken_from_the_logs_and_shown_once() -
     state = DrillState()
     history = [
         seen(1.0, "leader", leader="a", term=1),
-        seen(5.0, "leader", outcome=Outcome.UNSURE, message="no answer"),
+        seen(5.0, "leader", outcome=Outcome.INDETERMINATE, message="no answer"),
         seen(0.5, "election", leader="a", term=1),
         seen(4.5, "election", leader="b", term=2),
         seen(9.0, "leader", leader="a"),
@@ -48,7 +50,8 @@ def test_new_leader_during_a_partition_is_taken_from_the_logs_and_shown_once() -
 
 def test_plain_view_shows_faults_leader_changes_and_outages() -> None:
     history = sorted(
-        [*failover(), seen(KILLED_S + 0.52, "leader", outcome=Outcome.UNSURE, message="asked")], key=lambda o: o.t_s
+        [*failover(), seen(KILLED_S + 0.52, "leader", outcome=Outcome.INDETERMINATE, message="asked")],
+        key=lambda o: o.t_s,
     )
     lines = _shown_lines(history)
     words = [line.split(" s  ", 1)[1] for line in lines]
@@ -64,7 +67,7 @@ def test_outage_lasts_until_the_first_successful_operation() -> None:
     state = DrillState()
     state.see(seen(1.0, "publish", id="a"))
     state.see(seen(1.1, "fault", LEADER, name="kill -9", phase="inject", evidence="gone"))
-    lines_shown = state.see(seen(3.0, "leader", outcome=Outcome.UNSURE))
+    lines_shown = state.see(seen(3.0, "leader", outcome=Outcome.INDETERMINATE))
     assert lines_shown == ["NO SERVICE for 2.00 s"]
     assert state.gap_s == 2.0
     assert state.see(seen(4.0, "publish", id="b")) == ["SERVICE BACK after 3.00 s"]
@@ -136,6 +139,17 @@ def test_runbook_describes_fault_impact_recovery_and_commands() -> None:
     assert page.count("<h2>") == len(sections) == 6
 
 
+def test_runbook_of_a_killed_cache_has_its_commands_and_nothing_about_the_broker() -> None:
+    result = _result()
+    cache = ServerRow("redis", "redis", "shop", "redis", "ready", "192.0.2.3", {}, Fidelity.DOCUMENTED, "8")
+    history = [seen(1.0, "fault", "redis", name="kill -9", phase="inject", evidence="container exited")]
+    sections = runbook(replace(_record(result), servers=(cache,)), result, history, topology())
+    (advice,) = [section for section in sections if section.title == "What to do in production"]
+    assert advice.commands == ("kubectl -n shop get pods -o wide", "kubectl -n shop logs deployment/redis --previous")
+    (line,) = advice.lines
+    assert "started again by its controller" in line
+
+
 def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:
     result = _result()
     text = as_markdown("x", runbook(_record(result), result, (), topology()))
@@ -174,4 +188,28 @@ def test_list_names_every_drill_once_within_80_columns() -> None:
     assert sorted(listed) == sorted(n.partition("/")[2] for n, s in SCENARIOS.items() if s.group == "failover")
     assert listed[:3] == ["broker-leader", "mysql-commits", "shop-gateway"]
     words = {word for s in SCENARIOS.values() for word in s.claim.split()}
-    assert all(set(line.split()[1:]) <= {*words, "…"} for line in lines if line.startswith("  "))
+    claims = [re.sub(r"^  \S+ +(\d+ (s|min) )?", "", line) for line in lines if line.startswith("  ")]
+    assert all(set(claim.split()) <= {*words, "…"} for claim in claims)
+
+
+def test_list_shows_about_how_long_every_drill_takes(tmp_path: Path) -> None:
+    """Also where no drill has been run yet."""
+    expected_s = {name: s.expected_duration_s for name, s in SCENARIOS.items() if s.group == "failover"}
+    assert expected_s == DURATIONS_S, "give each drill a row in scenarios/failover/durations.py"
+    lines = CliRunner().invoke(drill, ["--report", str(tmp_path)]).output.splitlines()
+    assert lines[0].endswith(" about")
+    assert sum(bool(re.match(r"  \S+ +[1-9]\d* (s|min)  ", line)) for line in lines) == len(expected_s)
+
+
+def test_list_shows_how_long_a_drill_last_took_on_real_servers(tmp_path: Path) -> None:
+    """Runs in memory and damaged runs are ignored."""
+    runs = {
+        "1": replace(_record(replace(_result(), began_s=10.0, ended_s=33.0)), runtime="docker").to_json(),
+        "2": replace(_record(replace(_result(), began_s=0.0, ended_s=1.0)), runtime="fake").to_json(),
+        "3": "{",
+    }
+    for name, text in runs.items():
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "record.json").write_text(text, encoding="utf-8")
+    listed = CliRunner().invoke(drill, ["--report", str(tmp_path)]).output
+    assert re.search(r"^  broker-leader +23 s  ", listed, re.MULTILINE), listed

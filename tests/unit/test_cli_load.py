@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from click.testing import CliRunner
 from sim.cli.app import cli
 from sim.cli.load_summary import _ms
 from sim.errors import BadInput
+from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import TinyGateway, tiny_gateway
 
 _SIM = [sys.executable, "-m", "sim", "load"]
@@ -22,7 +24,7 @@ _SIM = [sys.executable, "-m", "sim", "load"]
 
 def _run_load(tiny: TinyGateway, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [*_SIM, "--url", tiny.url, "--duration", "1", *arguments],
+        [*_SIM, "--url", tiny.url, "--duration", "1", "--seed", "3", "--workers", "1", *arguments],
         capture_output=True,
         text=True,
         timeout=60,
@@ -35,7 +37,7 @@ def test_load_summary_fits_80_columns_and_the_histogram_is_written(tmp_path: Pat
     """Without ``--writing``, only GET requests are sent."""
     with tiny_gateway() as tiny:
         tiny.status = lambda _method, path: 503 if path == "/api/questions" else None
-        done = _run_load(tiny, "--rate", "40", "--seed", "3", "--hdr", str(tmp_path / "load.hgrm"))
+        done = _run_load(tiny, "--rate", "40", "--hdr", str(tmp_path / "load.hgrm"))
     # On a busy machine the generator may correctly report that it was late.
     assert done.returncode == (3 if "generator saturated" in done.stdout else 0), done.stderr
     output = done.stdout.splitlines()
@@ -67,7 +69,7 @@ def test_ctrl_c_exits_with_130_and_a_partial_summary() -> None:
         with subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             while len(tiny.seen) < 90:  # registration of customers, warm-up and one second of load
                 assert process.poll() is None
-                os.sched_yield()
+                time.sleep(0.01)
             process.send_signal(signal.SIGINT)
             output, errors = process.communicate(timeout=30)
     assert process.returncode == 130, errors
@@ -102,6 +104,7 @@ def test_invalid_options_are_refused_before_any_request_is_sent(arguments: tuple
 
 
 def test_url_without_a_gateway_is_bad_input() -> None:
-    outcome = CliRunner().invoke(cli, ["load", "--url", "http://127.0.0.1:9"])
+    with reserved_port() as port:
+        outcome = CliRunner().invoke(cli, ["load", "--url", f"http://127.0.0.1:{port}"])
     assert isinstance(outcome.exception, BadInput)
     assert "No gateway answers" in str(outcome.exception)

@@ -7,6 +7,8 @@ import shlex
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from sim.cli.welcome import Welcome, welcome
 from sim.plan.model import Plan, ServerSpec
 from sim.record import ServerRow
@@ -86,7 +88,8 @@ def test_without_products_service_welcome_prints_a_health_check_instead() -> Non
     assert "sim seed" not in text
 
 
-def test_welcome_fits_80_columns_with_the_longest_stack_name() -> None:
+def test_welcome_fits_80_columns_with_the_longest_stack_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("XDG_STATE_HOME", raising=False)
     full_plan = plan()
     message = welcome("x" * 31, full_plan, _rows(full_plan))
     lines = [*message.lines(generate(full_plan.secret_names)), *message.brief()]

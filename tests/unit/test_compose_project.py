@@ -10,7 +10,7 @@ from typing import Any, cast
 import pytest
 
 from scenarios import SCENARIOS
-from sim.compose_run import CANNOT_SHOW, shown_by
+from sim.compose_run import UNSUPPORTED, supported_scenarios
 from sim.errors import BadInput, RigError
 from sim.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.plan.model import PLACEHOLDER, Plan
@@ -107,7 +107,7 @@ def test_plan_of_a_project_has_only_its_own_servers_at_their_addresses(started: 
     assert {s.name for s in seen.servers} == {s.name for s in started[0].servers}
     assert all(server.address.startswith("10.214.0.") for server in seen.servers)
     assert set(seen.secret_names) == set(started[0].secret_names), "others need not be in .env"
-    with pytest.raises(BadInput, match="runs what this topology has not"):
+    with pytest.raises(BadInput, match="servers outside this topology"):
         _find(started).as_it_runs(plan(only=("redis",)))
 
 
@@ -148,7 +148,7 @@ def test_endpoint_is_the_port_that_the_engine_reports(
     assert control.endpoint("redis", "redis") == Endpoint("127.0.0.1", 4001)
 
 
-@pytest.mark.parametrize("pattern", CANNOT_SHOW)
+@pytest.mark.parametrize("pattern", UNSUPPORTED)
 def test_each_pattern_of_unsupported_scenarios_matches_a_scenario(pattern: str) -> None:
     """If a scenario were renamed, it would run and end UNKNOWN instead of being left out with a reason."""
     assert fnmatch.filter(SCENARIOS, pattern)
@@ -159,11 +159,11 @@ def test_scenarios_that_a_project_cannot_support_are_left_out_with_the_reason(
 ) -> None:
     stack = cast("ComposeStack", SimpleNamespace(plan=started[0]))
     names = ("conformance/cache-answer", "isolation/edges", "conformance/prometheus-retention")
-    kept, left_out = shown_by(stack, [SCENARIOS[name] for name in names], TopologyFile("", packaged()))
+    kept, left_out = supported_scenarios(stack, [SCENARIOS[name] for name in names], TopologyFile("", packaged()))
     assert [scenario.name for scenario in kept] == ["conformance/cache-answer"]
     assert {one.name: one.reason for one in left_out} == {
         "isolation/edges": "a Compose project enforces no network policies",
         "conformance/prometheus-retention": "the Compose project lacks prometheus",
     }
-    with pytest.raises(BadInput, match="shows none"):
-        shown_by(stack, [SCENARIOS["isolation/edges"]], TopologyFile("", packaged()))
+    with pytest.raises(BadInput, match="None of the matching"):
+        supported_scenarios(stack, [SCENARIOS["isolation/edges"]], TopologyFile("", packaged()))

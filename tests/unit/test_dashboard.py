@@ -16,8 +16,8 @@ import pytest
 import requests
 import uvicorn
 
-from sim.boards.courses import Course
 from sim.boards.grafana import board_documents
+from sim.boards.time_series import TimeSeries
 from sim.dashboard.actions import ACTIONS
 from sim.dashboard.app import Dashboard
 from sim.dashboard.commands import Command, Commands
@@ -68,7 +68,7 @@ class _Site:
 
     def post(self, action: str, origin: str | None = None, **fields: str) -> requests.Response:
         headers = {"origin": origin or self.origin}
-        return requests.post(f"{self.url}actions/{action}", data=fields, headers=headers, timeout=5)
+        return requests.post(f"{self.url}actions/{action}", data=fields, headers=headers, timeout=60)
 
 
 @pytest.fixture(scope="module")
@@ -91,7 +91,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[_Site]:
 
 
 def _get(url: str, **headers: str) -> requests.Response:
-    return requests.get(url, headers=headers, timeout=5)
+    return requests.get(url, headers=headers, timeout=60)
 
 
 def test_page_and_its_files_are_served_only_below_the_secret_path(site: _Site) -> None:
@@ -114,7 +114,7 @@ def test_request_with_a_foreign_host_header_is_refused(site: _Site) -> None:
 def test_action_from_another_or_no_origin_is_refused(site: _Site, origin: str) -> None:
     before = list(site.commands.started)
     assert site.post("reset", origin=origin).status_code == 403
-    assert requests.post(f"{site.url}actions/reset", timeout=5).status_code == 403
+    assert requests.post(f"{site.url}actions/reset", timeout=60).status_code == 403
     assert site.commands.started == before
 
 
@@ -143,6 +143,15 @@ def test_form_fields_become_arguments_of_the_sim_command(
     action: str, sent: Mapping[str, str], arguments: tuple[str, ...]
 ) -> None:
     assert tuple(ACTIONS[action](PLAN, sent)) == arguments
+
+
+def test_run_button_runs_scenarios_on_this_stack_into_the_listed_folder(site: _Site) -> None:
+    assert site.post("run", scenarios="conformance/* alerts/calm", reports="/elsewhere").status_code == 204
+    *words, folder = site.commands.started[-1]
+    assert words == ["run", "conformance/*", "alerts/calm", "--reuse", "--report"]
+    assert (Path(folder) / "page.html").exists()
+    for refused in ("", "--strict", "conformance --scenarios=x.py"):
+        assert site.post("run", scenarios=refused).status_code == 400
 
 
 def test_injecting_an_unknown_fault_is_refused() -> None:
@@ -240,8 +249,8 @@ def test_chart_names_its_series_breaks_lines_at_gaps_and_draws_a_limit_in_range(
     panels = board_documents(TOPOLOGY)["ecommerce-mysql"]["panels"]
     panel = next(panel for panel in panels if panel["title"] == "Connections in use")
     courses = [
-        Course("<one>", [(0, 0.1), (60, math.nan), (120, 0.2)]),
-        Course("busy", [(0, 0.5), (120, 0.95)]),
+        TimeSeries("<one>", [(0, 0.1), (60, math.nan), (120, 0.2)]),
+        TimeSeries("busy", [(0, 0.5), (120, 0.95)]),
     ]
     drawn = str(chart(panel, courses, 0, 120))
     assert "Connections in use: &lt;one&gt; 20 %, busy 95 %" in drawn
@@ -252,9 +261,9 @@ def test_chart_names_its_series_breaks_lines_at_gaps_and_draws_a_limit_in_range(
 
 def test_series_that_ended_has_no_latest_value() -> None:
     """A service that failed and is no longer queried must not be shown as failing."""
-    course = Course("questions", [(0, 0.9), (60, 1.0), (120, math.nan)])
-    assert (course.latest(100), Course("auth", [(60, 1.0)]).latest(100)) == (None, None)
-    assert Course("auth", [(60, 1.0)]).latest(60) == 1.0
+    course = TimeSeries("questions", [(0, 0.9), (60, 1.0), (120, math.nan)])
+    assert (course.latest(100), TimeSeries("auth", [(60, 1.0)]).latest(100)) == (None, None)
+    assert TimeSeries("auth", [(60, 1.0)]).latest(60) == 1.0
 
 
 def test_missing_report_folder_and_broken_record_count_as_no_runs(tmp_path: Path) -> None:

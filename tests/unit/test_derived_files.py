@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from scenarios import SCENARIOS
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.render.compose import project_subnet, render_compose
 from sim.render.contract_page import render_contract
 from sim.render.documented import documented_images
@@ -19,19 +19,19 @@ ROOT = Path(__file__).parents[2]
 
 
 def test_committed_compose_file_is_up_to_date() -> None:
-    document = read_document(None)
+    document = read_topology_file(None)
     subnet = project_subnet(document.topology, "development")
     plan = planner(document, StackOptions(), documented_images(document.topology))(subnet)
     assert (ROOT / "compose" / "compose.yaml").read_text() == render_compose(plan, document.topology, initialised=False)
 
 
 def test_committed_contract_page_is_up_to_date() -> None:
-    topology = read_document(None).topology
+    topology = read_topology_file(None).topology
     assert (ROOT / "compose" / "CONTRACT.md").read_text() == render_contract(topology)
 
 
 def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> None:
-    topology = read_document(None).topology
+    topology = read_topology_file(None).topology
     page = render_contract(topology)
     deployments = {key: service.name for key, service in topology.services.items()}
     named = (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from scenarios.failover.broker_drills import drain_to_the_end
+from scenarios.failover.draining import drain_to_the_end
 from sim.history import Outcome, only
 from sim.operations import CONSUME, PUBLISH, READY
 from tests.unit.staging import platform_stage

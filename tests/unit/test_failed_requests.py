@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
-from sim.boards.courses import Course
 from sim.boards.grafana import board_documents
+from sim.boards.time_series import TimeSeries
 from sim.checks.blast_radius import KINDS
 from sim.clock import SteppedClock
 from sim.errors import Unreachable
 from sim.failed_requests import collecting
-from sim.failed_requests.access_log import failed_answers, worth_keeping
+from sim.failed_requests.access_log import failed_answers, sample_failures
 from sim.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
 from sim.failed_requests.monitoring import Watched, signals
 from sim.history import History, Observation, Outcome, read_history
@@ -60,9 +60,9 @@ def test_of_many_failures_one_of_each_frequent_kind_is_kept() -> None:
     """The one whose trace tells the most, where there is one."""
     kinds = ["a", "b", "b", "b", "c", "c", "d", "d"]
     lines = [(float(n), _log(503, f"{n}", f"/{kind}")) for n, kind in enumerate(kinds)]
-    kept = worth_keeping(failed_answers(lines), {"1": 1, "2": 4, "3": 1, "5": 1})
+    kept = sample_failures(failed_answers(lines), {"1": 1, "2": 4, "3": 1, "5": 1})
     assert [one.trace_id for one in kept] == ["2", "5", "6"]
-    assert worth_keeping((), {}) == ()
+    assert sample_failures((), {}) == ()
 
 
 def _platform() -> FakePlatform:
@@ -119,7 +119,7 @@ def test_a_store_of_traces_that_is_silent_costs_the_trace_alone(monkeypatch: pyt
 
 
 def test_a_mistake_of_the_collector_leaves_the_scenario_alone(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(collecting, "worth_keeping", lambda *_: 1 / 0)
+    monkeypatch.setattr(collecting, "sample_failures", lambda *_: 1 / 0)
     history = _history_of(_platform())
     assert len(history.of("shop/questions")) == 5
     assert "ZeroDivisionError" in read_failures(history.of(FAILED_REQUESTS))["shop/questions"].problem
@@ -146,9 +146,9 @@ def test_what_is_kept_is_bounded_and_without_secrets(monkeypatch: pytest.MonkeyP
     assert secret[:8] not in repr(history.of(FAILED_REQUESTS))
 
 
-def _course(name: str, **values: float) -> Course:
+def _course(name: str, **values: float) -> TimeSeries:
     """``at_60=1.0``: the value 60 s after the run began."""
-    return Course(name, [(_ZERO_S + int(at.removeprefix("at_")), value) for at, value in values.items()])
+    return TimeSeries(name, [(_ZERO_S + int(at.removeprefix("at_")), value) for at, value in values.items()])
 
 
 def _panel(board: str, title: str) -> tuple[str, Any]:
@@ -160,7 +160,7 @@ _FAILED, _PODS = _panel("overview", "Failed requests by service"), _panel("servi
 _FOUND = FailedRequests("shop/questions", began_s=60.0, first_s=70.0, last_s=80.0, count=5)
 
 
-def _seen(*panels: tuple[tuple[str, Any], Sequence[Course]], alerts: Any = ()) -> Any:
+def _seen(*panels: tuple[tuple[str, Any], Sequence[TimeSeries]], alerts: Any = ()) -> Any:
     watched = Watched([(*panel, series) for panel, series in panels], alerts, 15.0)
     return signals(watched, packaged(), _FOUND, _ZERO_S)
 

@@ -100,7 +100,7 @@ def test_quorum_queue_without_majority_confirms_nothing_and_loses_nothing(
     for node in cluster.nodes[:2]:
         platform.control.kill(node)
     late = cluster.publisher(1).publish("", "orders", b"late", timeout_s=2.0)
-    assert late.outcome is Outcome.UNSURE
+    assert late.outcome is Outcome.INDETERMINATE
     with pytest.raises(Unreachable):
         cluster.get("orders")
     platform.control.start(cluster.nodes[0])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.faults.partition import Partition
-from sim.faults.partition_shapes import bridge, halves, isolated, majorities_ring
+from sim.faults.partition_shapes import halves, isolated, majorities_ring
 from sim.history import Outcome
 from tests.unit.staging import phases, platform_stage
 
@@ -71,7 +71,7 @@ def test_recorded_undo_steps_of_a_partition_alone_restore_the_network() -> None:
 
 
 def test_partition_shapes_split_nodes_as_in_jepsen() -> None:
-    """Halves, one isolated node, a ring in which every node sees another majority, and a bridge node that sees all."""
+    """Halves, one isolated node, and a ring in which every node sees another majority."""
     stage, _ = platform_stage()
     side, other = halves(_NODES, stage.rng)
     assert sorted((*side, *other)) == list(_NODES)
@@ -81,5 +81,3 @@ def test_partition_shapes_split_nodes_as_in_jepsen() -> None:
     visible = {node: set(five) - set(deaf) for node, deaf in majorities_ring(five, stage.rng).items()}
     assert all(len(seen) == 3 and node in seen for node, seen in visible.items())
     assert len({frozenset(seen) for seen in visible.values()}) == 5
-    left, right = bridge(five, "c")
-    assert (set(left), set(right)) == ({"a", "b"}, {"d", "e"})

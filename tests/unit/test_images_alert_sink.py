@@ -38,9 +38,9 @@ def test_slack_and_webhook_notifications_are_recorded_per_alert_and_receiver(url
         ]
     }
     slack = {"attachments": [{"title": "[RESOLVED] HighLatency (critical)"}]}
-    assert requests.post(f"{url}/webhook/ops", json=webhook, timeout=5).text == "ok"
-    assert requests.post(f"{url}/slack/team%20one", json=slack, timeout=5).text == "ok"
-    found = requests.get(f"{url}/deliveries", params={"alert": "HighLatency"}, timeout=5).json()
+    assert requests.post(f"{url}/webhook/ops", json=webhook, timeout=60).text == "ok"
+    assert requests.post(f"{url}/slack/team%20one", json=slack, timeout=60).text == "ok"
+    found = requests.get(f"{url}/deliveries", params={"alert": "HighLatency"}, timeout=60).json()
     assert [(d["channel"], d["receiver"], d["status"]) for d in found] == [
         ("webhook", "ops", "firing"),
         ("slack", "team one", "resolved"),
@@ -67,11 +67,11 @@ def test_sink_refuses_malformed_and_oversized_payloads_and_keeps_running(
     url: str, path: str, body: bytes, status: int
 ) -> None:
     try:
-        assert requests.post(url + path, data=body, timeout=5).status_code == status
+        assert requests.post(url + path, data=body, timeout=60).status_code == status
     except requests.ConnectionError:
         assert status == 413  # the sink closed the connection before the whole body was sent
-    assert requests.get(f"{url}/deliveries", timeout=5).json() == []
-    assert requests.get(f"{url}/healthz", timeout=5).json() == {"status": "ok"}
+    assert requests.get(f"{url}/deliveries", timeout=60).json() == []
+    assert requests.get(f"{url}/healthz", timeout=60).json() == {"status": "ok"}
 
 
 def test_sink_keeps_a_limited_number_of_deliveries_with_shortened_texts() -> None:

@@ -13,7 +13,7 @@ import sim.cli.judge
 from sim.cli.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.judging import judge_history, overall
+from sim.judging import judge_history, judge_run, overall
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
 from sim.report.write import point_latest, write_run
 from sim.scenario import Evidence, Scenario
@@ -73,15 +73,21 @@ def test_changed_history_changes_the_verdict_and_names_the_recorded_one(director
     assert "conformance/ping: recorded PASS, now FAIL (one did not answer)" in result.output
 
 
-def test_changed_wording_of_a_claim_is_reported_but_is_no_different_verdict(
-    directory: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(
+    ("verdict", "reasons"),
+    [
+        (passed("every database replied", "a new line of evidence"), []),
+        (passed("all answered", numbers={"answers": 1.0}), ["same verdict, other evidence or numbers"]),
+        (failed("all answered"), ["all answered"]),
+    ],
+)
+def test_another_verdict_or_number_is_a_difference_and_other_wording_is_not(
+    directory: Path, monkeypatch: pytest.MonkeyPatch, verdict: Verdict, reasons: list[str]
 ) -> None:
-    scenarios = {s.name: s for s in (replace(SCENARIO, claim="Every database is there"), PRODUCT_SCENARIO)}
-    monkeypatch.setattr(sim.cli.judge, "known_scenarios", lambda: scenarios)
-    result = CliRunner().invoke(judge, [str(directory)])
-    assert result.exit_code == 0
-    assert "words the claim or its source otherwise" in result.stdout
-    assert "The verdicts differ" not in result.stdout
+    changed = replace(SCENARIO, claim="Every database is there", source="the manual", judge=lambda _: verdict)
+    monkeypatch.setattr(sim.cli.judge, "known_scenarios", lambda: {s.name: s for s in (changed, PRODUCT_SCENARIO)})
+    document = json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)
+    assert [difference["reason"] for difference in document["differences"]] == reasons
 
 
 def test_strict_exits_3_if_a_stand_in_cannot_prove_a_claim(directory: Path) -> None:
@@ -113,3 +119,22 @@ def test_judging_again_changes_no_file_of_the_run(directory: Path) -> None:
 def test_path_that_is_no_run_folder_is_bad_input(directory: Path, name: str) -> None:
     result = CliRunner().invoke(judge, [str(directory / name)])
     assert isinstance(result.exception, BadInput)
+
+
+def test_edited_history_with_the_same_verdict_is_named_apart_from_the_differences(directory: Path) -> None:
+    """The record says that one database failed, the history that another did."""
+    _mark_observations_failed(directory)
+    record = judge_run(directory, {s.name: s for s in (SCENARIO, PRODUCT_SCENARIO)})
+    (directory / RECORD_FILE).write_text(record.to_json(), encoding="utf-8")
+    assert json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)["reworded"] == []
+    assert "other words" not in CliRunner().invoke(judge, [str(directory)]).output
+
+    history = directory / HISTORY_FILE
+    history.write_text(history.read_text(encoding="utf-8").replace("auth-", "orders-", 1), encoding="utf-8")
+    document = json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)
+    assert document["differences"] == []
+    assert document["reworded"] == [
+        {"name": "conformance/ping", "recorded": "auth-service-mysql", "now": "orders-service-mysql"}
+    ]
+    text = " ".join(CliRunner().invoke(judge, [str(directory)]).output.split())
+    assert "other words than recorded: conformance/ping." in text

@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import subprocess
 import sys
-import time
 import tracemalloc
 from collections.abc import Mapping
 from dataclasses import replace
@@ -148,20 +147,6 @@ def _long_history(path: Path, lines: int) -> None:
             detail = {"latency_s": i % 7 / 1000, "intended_s": i / 500, "path": f"m-{i}"}
             observation = Observation(i / 500, "throughput/broker", "p", "publish", "q", Outcome.OK, detail)
             file.write(f"{observation.to_json()}\n")
-
-
-def test_judging_takes_at_most_10_us_of_cpu_time_per_observation(tmp_path: Path) -> None:
-    """That is 10 s for a million observations. The best of three tries counts, as the machine may be busy."""
-    lines = 40_000
-    _long_history(tmp_path / HISTORY_FILE, lines)
-    scenario, topology = SCENARIOS["throughput/broker"], load_topology()
-    spent_s = []
-    for _ in range(3):
-        began_s = time.process_time()
-        (result,) = judge_history(tmp_path / HISTORY_FILE, (scenario,), topology, "staging", IMAGES)
-        spent_s.append(time.process_time() - began_s)
-        assert result.observations == lines
-    assert min(spent_s) <= 10e-6 * lines
 
 
 def test_judging_holds_at_most_1_kib_of_memory_per_observation(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ def test_elections_in_the_logs_take_precedence_over_the_polled_leader() -> None:
     """During the partition polling got no answer, and just after it still the old leader."""
     polled = [
         seen(1.0, "leader", leader=LEADER, term=1),
-        seen(12.0, "leader", outcome=Outcome.UNSURE, message="no answer"),
+        seen(12.0, "leader", outcome=Outcome.INDETERMINATE, message="no answer"),
         seen(21.0, "leader", leader=LEADER),
         seen(22.0, "leader", leader=OTHER, term=2),
     ]
@@ -26,7 +26,7 @@ def test_polled_leader_counts_if_a_nodes_log_could_not_be_read() -> None:
     polled = [seen(1.0, "leader", leader=LEADER, term=1), seen(22.0, "leader", leader=OTHER, term=2)]
     logs = [
         seen(0.5, "election", leader=LEADER, term=1),
-        seen(23.0, "election", outcome=Outcome.UNSURE, message="gone"),
+        seen(23.0, "election", outcome=Outcome.INDETERMINATE, message="gone"),
     ]
     assert leader_terms([*polled, *logs]) == (LeaderTerm(LEADER, 0.5, 1), LeaderTerm(OTHER, 22.0, 2))
 

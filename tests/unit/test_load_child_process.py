@@ -27,7 +27,7 @@ def test_child_process_dies_when_its_parent_is_killed() -> None:
         pid = int(process.stdout.readline())
         process.send_signal(signal.SIGKILL)
         process.wait()
-        deadline_s = time.monotonic() + 5
+        deadline_s = time.monotonic() + 30
         while _alive(pid) and time.monotonic() < deadline_s:
             time.sleep(0.02)
         assert not _alive(pid)

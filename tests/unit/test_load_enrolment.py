@@ -7,23 +7,24 @@ from collections.abc import Callable
 
 import pytest
 
-from sim.clock import ScaledClock
+from sim.clock import SteppedClock
 from sim.errors import Refused, SimError, Unreachable
 from sim.load.enrolment import enrol
 from sim.servers.gateway.client import UrlGateway
+from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import TinyGateway, tiny_gateway
 
 
 def _enrol(tiny: TinyGateway, customers: int = 2) -> object:
     rng = random.Random(1)  # noqa: S311 - repeatable, not secret
-    return enrol(UrlGateway(tiny.url), ScaledClock(200.0), rng, customers)
+    return enrol(UrlGateway(tiny.url), SteppedClock(), rng, customers)
 
 
 def test_customers_are_registered_signed_in_and_given_an_address() -> None:
     """Each registers from its own client address, because the gateway limits the rate per address."""
     with tiny_gateway() as tiny:
         rng = random.Random(1)  # noqa: S311 - repeatable, not secret
-        people = enrol(UrlGateway(tiny.url), ScaledClock(200.0), rng, 3)
+        people = enrol(UrlGateway(tiny.url), SteppedClock(), rng, 3)
     assert len({customer.email for customer in people.customers}) == 3
     assert {(c.token, c.address_id) for c in people.customers} == {("fresh", "a-1")}
     assert people.goods.skus == ("A-1",)
@@ -56,6 +57,5 @@ def test_enrolment_error_names_the_refused_request_and_its_status(
 
 
 def test_enrolment_without_a_gateway_is_unreachable() -> None:
-    tiny = TinyGateway(url="http://127.0.0.1:9")
-    with pytest.raises(Unreachable, match="got no answer"):
-        _enrol(tiny)
+    with reserved_port() as port, pytest.raises(Unreachable, match="got no answer"):
+        _enrol(TinyGateway(url=f"http://127.0.0.1:{port}"))

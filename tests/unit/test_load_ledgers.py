@@ -70,7 +70,7 @@ def test_messages_in_flight_when_all_nodes_die_are_indeterminate(stage: Scenario
         stage.control.kill(nodes[2])
         stage.clock.sleep_s(2.0)
     outcomes = [o.outcome for o in only(stage.history, "publish")]
-    assert Outcome.UNSURE in outcomes
+    assert Outcome.INDETERMINATE in outcomes
     assert outcomes[-1] is Outcome.FAILED
 
 

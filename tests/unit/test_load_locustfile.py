@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import socket
 import subprocess
 import sys
 import time
@@ -13,16 +12,30 @@ from pathlib import Path
 import requests
 
 import sim.load
+from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import tiny_gateway
 
 _FILE = Path(sim.load.__file__).with_name("locustfile.py")
+_ENDING = """
+import gevent
+from locust import events
+
+@events.init.add_listener
+def count_requests(environment, **_):
+    @events.request.add_listener
+    def end_when_enough(**_):
+        if environment.stats.total.num_requests == 30:
+            gevent.spawn(environment.runner.quit)
+"""
 
 
-def test_locust_statistics_list_each_request_by_name_without_failures() -> None:
-    """Reading the catalogue first takes part of the five seconds, so there may be few requests."""
+def test_locust_statistics_list_each_request_by_name_without_failures(tmp_path: Path) -> None:
+    """A second file ends the run after 30 requests: a time limit could pass before the first."""
+    ending = tmp_path / "ending.py"
+    ending.write_text(_ENDING)
     with tiny_gateway() as tiny:
-        arguments = ["-f", str(_FILE), "--headless", "--host", tiny.url, "--json", "--loglevel", "ERROR"]
-        load_options = ["-u", "10", "-r", "10", "-t", "5s", "--rate", "30", "--mix", "browse,search"]
+        arguments = ["-f", f"{_FILE},{ending}", "--headless", "--host", tiny.url, "--json", "--loglevel", "ERROR"]
+        load_options = ["-u", "10", "-r", "10", "--rate", "30", "--mix", "browse,search"]
         result = subprocess.run(
             [sys.executable, "-m", "locust", *arguments, *load_options],
             capture_output=True,
@@ -35,16 +48,16 @@ def test_locust_statistics_list_each_request_by_name_without_failures() -> None:
     assert "site" in stats or "search" in stats
     assert not any(entry["num_failures"] for entry in stats.values())
     shown = sum(entry["num_requests"] for entry in stats.values())
-    assert 0 < shown <= len(tiny.seen)
+    assert 30 <= shown <= len(tiny.seen)
 
 
 def test_locust_web_form_has_defaults_that_work_at_once() -> None:
     """40 users are enough for twice the default rate."""
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    arguments = ["-f", str(_FILE), "--web-host", "127.0.0.1", "--web-port", str(port), "--loglevel", "ERROR"]
-    with subprocess.Popen([sys.executable, "-m", "locust", *arguments], stdin=subprocess.DEVNULL) as program:
+    command = [sys.executable, "-m", "locust", "-f", str(_FILE), "--web-host", "127.0.0.1", "--loglevel", "ERROR"]
+    with (
+        reserved_port() as port,
+        subprocess.Popen([*command, "--web-port", str(port)], stdin=subprocess.DEVNULL) as program,
+    ):
         try:
             page = _page(f"http://127.0.0.1:{port}/", program)
         finally:
@@ -81,3 +94,20 @@ print(crowd._settle(0.0, goes_on=True), len(crowd.errands[1].early), crowd._sett
 """
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
     assert result.stdout.split() == ["0", "1", "1"]
+
+
+def test_free_connection_takes_requests_that_were_handed_out_after_the_segments_end() -> None:
+    """The generator woke late. Locust's own program allows no time for responses, yet none counts as never sent."""
+    program = """
+from sim.load.shop_user import SharedState
+import time, gevent
+from sim.load.open_loop import Segment
+from sim.load.people import People
+crowd, taken = SharedState(People.nobody(), {"browse": 1.0}, "0", 0), []
+crowd.users = 1
+gevent.spawn(lambda: [taken.append(crowd.ready.get()) for _ in range(10)])
+played = crowd.play(Segment("late", 10.0, 1.0), time.monotonic() - 2.0, 0.0, goes_on=True)
+print(played["unsent"], len(taken))
+"""
+    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
+    assert result.stdout.split() == ["0", "10"]

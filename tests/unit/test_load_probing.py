@@ -61,7 +61,7 @@ def test_probing_records_every_request_and_one_total_for_all_askers() -> None:
 def test_request_without_answer_is_indeterminate_and_a_crashed_prober_is_failed() -> None:
     """A crashed prober must not look like one that had nothing to report."""
     context = _probe_for(0.5, lambda s: Question(_answer_after(s, 0.01, _NO_ANSWER), 20.0))
-    assert {o.outcome for o in only(context.history, CALL)} == {Outcome.UNSURE}
+    assert {o.outcome for o in only(context.history, CALL)} == {Outcome.INDETERMINATE}
 
     def crash() -> HttpReply:
         raise ZeroDivisionError("broken")

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Mapping
 from typing import Any
 
-from sim.clock import ScaledClock
+from sim.clock import SteppedClock
 from sim.history import Outcome, only
-from sim.load.publishing import PublishSpec, publishing
+from sim.load.publishing import PublishSpec, pipelining
 from sim.operations import LOAD
 from sim.scenario import ScenarioContext
-from sim.servers.messaging_protocol import Confirm
+from sim.servers.messaging_protocol import OperationResult
 from tests.unit.staging import stage
 
 _PUBLISH_SPEC = PublishSpec("publish", "q", "m", rate_per_s=20.0, timeout_s=5.0)
@@ -27,34 +26,36 @@ class _Publisher:
         self.closed = False
         self._stage = context
         self._stall_at, self._stall_s, self._raises_at = stall_at, stall_s, raises_at
+        self._confirmed: list[OperationResult] = []
 
-    def publish(
-        self,
-        exchange: str,
-        routing_key: str,
-        body: bytes,
-        *,
-        persistent: bool = True,
-        timeout_s: float = 5.0,
-        headers: Mapping[str, Any] | None = None,
-    ) -> Confirm:
-        assert (exchange, routing_key, headers, timeout_s) == ("", "q", None, 5.0)
-        assert not persistent
+    @property
+    def in_flight(self) -> int:
+        return len(self._confirmed)
+
+    def send(self, exchange: str, routing_key: str, body: bytes, **options: Any) -> None:
+        assert (exchange, routing_key, options["timeout_s"], options["persistent"]) == ("", "q", 5.0, False)
         if len(self.bodies) == self._raises_at:
             raise ZeroDivisionError("broken")
         if len(self.bodies) == self._stall_at:
             self._stage.clock.sleep_s(self._stall_s)
         self.bodies.append(body)
-        return Confirm(Outcome.OK, 0.001)
+        self._confirmed.append(OperationResult(options["id"], Outcome.OK))
 
-    def close(self) -> None:
+    def settled(self, wait_s: float) -> list[OperationResult]:
+        if not self._confirmed:
+            self._stage.clock.sleep_s(wait_s)
+        confirmed, self._confirmed = self._confirmed, []
+        return confirmed
+
+    def finish(self, _wait_s: float) -> list[OperationResult]:
         self.closed = True
+        return self.settled(0.0)
 
 
 def _publish_for(seconds: float, **behaviour: Any) -> tuple[ScenarioContext, _Publisher]:
-    context = stage(clock=ScaledClock(5.0))
+    context = stage(clock=SteppedClock())
     publisher = _Publisher(context, **behaviour)
-    with publishing(context, publisher, _PUBLISH_SPEC) as load:
+    with pipelining(context, publisher, _PUBLISH_SPEC) as load:
         ends_s = load.began_s + seconds
         while context.clock.now_s() < ends_s and not load.failure:
             context.clock.sleep_s(0.1)

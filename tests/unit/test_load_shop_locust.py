@@ -14,6 +14,7 @@ from sim.load.journeys import MIX
 from sim.load.open_loop import Segment
 from sim.load.people import Catalogue, Customer, People
 from sim.load.shop_engine import LoadSpec, locust_shop
+from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import TinyGateway, tiny_gateway
 
 _PEOPLE = People(
@@ -114,7 +115,7 @@ def test_two_locust_workers_share_one_schedule_and_give_one_report() -> None:
 
 
 def test_requests_to_an_unreachable_gateway_are_errors_without_passwords() -> None:
-    with locust_shop("http://127.0.0.1:9", _LOAD_SPEC, SystemClock()) as shop:
+    with reserved_port() as port, locust_shop(f"http://127.0.0.1:{port}", _LOAD_SPEC, SystemClock()) as shop:
         report = shop.play(Segment("nobody", 20.0, 1.0))
     assert report.good == 0
     assert report.error_count > 5
@@ -124,7 +125,7 @@ def test_requests_to_an_unreachable_gateway_are_errors_without_passwords() -> No
 
 @pytest.mark.parametrize("already_dead", [True, False])
 def test_death_of_the_load_generator_raises_rig_error(*, already_dead: bool) -> None:
-    with locust_shop("http://127.0.0.1:9", _LOAD_SPEC, SystemClock()) as shop:
+    with reserved_port() as port, locust_shop(f"http://127.0.0.1:{port}", _LOAD_SPEC, SystemClock()) as shop:
         shop._child.kill()
         if already_dead:
             shop._child.wait()

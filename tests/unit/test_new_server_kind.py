@@ -10,7 +10,8 @@ from sim.errors import BadInput, Unreachable
 from sim.preparing import StackOptions, fake_stack
 from sim.render.compose import render_compose
 from sim.runtime.fake.platform import FakePlatform
-from sim.servers.kinds import KINDS, HttpReadiness, Kind, Part
+from sim.servers.kind import HttpReadiness, Kind, Part
+from sim.servers.kinds import KINDS
 from sim.topology.model import Topology
 from tests.unit.static_web.plan import KIND, plan_static_web
 from tests.unit.topology_variants import variant

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from scenarios.failover.broker_drills import newcomers
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.history import Observation, Outcome, only
-from sim.load.arriving import PATIENCE_S, arriving
+from sim.load.new_connections import PATIENCE_S, new_connections
 from sim.load.pacing import Progress
 from sim.operations import ARRIVAL
 from sim.waiting import poll
@@ -22,8 +22,8 @@ def test_new_connections_are_opened_only_while_the_publisher_gets_no_confirms() 
     stage, _ = platform_stage()
     stage.servers.broker().declare_queue("q")
     load = Progress(stage.clock.now_s())
-    load.confirmed_sent_s.append(stage.clock.now_s() + 60.0)  # counts as answered, however slow this machine is
-    with arriving(stage, newcomers("q"), load):
+    load.confirmed_sent_s.append(stage.clock.now_s() + 60.0)  # counts as answered
+    with new_connections(stage, newcomers("q"), load):
         stage.clock.sleep_s(2.0)
         assert not only(stage.history, ARRIVAL)
         load.confirmed_sent_s[:] = [stage.clock.now_s()]
@@ -45,7 +45,7 @@ def _outage(away_s: float, rng: random.Random) -> Iterator[Observation]:
             yield o
         elif due_s < KILLED_S + _PUBLISHER_WAITS_S:
             late_s = KILLED_S + 5.0 if due_s < KILLED_S + 2.5 else KILLED_S + _PUBLISHER_WAITS_S
-            yield publish("publish", o.detail["id"], due_s, after_s=late_s - due_s, outcome=Outcome.UNSURE)
+            yield publish("publish", o.detail["id"], due_s, after_s=late_s - due_s, outcome=Outcome.INDETERMINATE)
         else:
             yield o
     yield from (publish("publish", f"late-{n}", KILLED_S + _PUBLISHER_WAITS_S + n / 50) for n in range(150))
@@ -54,7 +54,7 @@ def _outage(away_s: float, rng: random.Random) -> Iterator[Observation]:
     for number in range(int((_PUBLISHER_WAITS_S - 0.2) / 0.05)):
         sent_s = KILLED_S + 0.2 + number * 0.05
         good = sent_s >= KILLED_S + away_s and rng.random() > 1 / 3
-        outcome, took_s = (Outcome.OK, 0.012) if good else (Outcome.UNSURE, PATIENCE_S)
+        outcome, took_s = (Outcome.OK, 0.012) if good else (Outcome.INDETERMINATE, PATIENCE_S)
         yield publish(ARRIVAL, f"n-{number}", sent_s, after_s=took_s, outcome=outcome)
         yield seen(29.0, "consume", id=f"n-{number}")
 
@@ -81,7 +81,7 @@ def test_recovery_time_is_near_zero_if_the_first_new_connection_succeeds() -> No
 
 def test_new_connections_that_fail_do_not_change_the_recovery_time() -> None:
     without_arrivals = judge_broker_drill(Promise())(evidence(failover())).numbers
-    arrival = publish(ARRIVAL, "n-1", KILLED_S + 0.3, after_s=PATIENCE_S, outcome=Outcome.UNSURE)
+    arrival = publish(ARRIVAL, "n-1", KILLED_S + 0.3, after_s=PATIENCE_S, outcome=Outcome.INDETERMINATE)
     numbers = judge_broker_drill(Promise())(evidence(sorted([*failover(), arrival], key=lambda o: o.t_s))).numbers
     assert numbers["rto_ms"] == without_arrivals["rto_ms"]
     assert "held_on_ms" not in numbers

@@ -239,7 +239,7 @@ def _jobs(planned: Plan, name: str = "prometheus-0") -> dict[str, dict[str, Any]
 
 def test_every_scrape_job_has_targets_and_all_of_them_are_planned() -> None:
     """A target that does not run would raise an alert without a cause."""
-    planned = plan()
+    planned = plan(kinds=frozenset(KINDS))
     known = {alias for s in planned.servers for alias in (s.hostname, *s.aliases)}
     jobs = _jobs(planned)
     assert set(jobs) == {job.name for job in packaged().monitoring.prometheus.scrape_jobs}
@@ -347,7 +347,7 @@ def test_draft_assigns_each_address_once_and_no_reserved_one() -> None:
     new_draft = draft()
     assigned = [new_draft.next_address() for _ in range(200)]
     assert len(set(assigned)) == 200
-    assert not {"10.213.7.0", "10.213.7.1", new_draft.dns_address, "10.213.7.255"} & set(assigned)
+    assert not {"10.213.7.0", "10.213.7.1", "10.213.7.2", "10.213.7.255"} & set(assigned)
 
 
 def test_planned_images_are_exactly_those_of_the_known_components() -> None:

@@ -123,6 +123,22 @@ def test_folder_without_a_kustomization_has_its_manifests_and_all_overlays(tmp_p
     assert manifests.notes == ("left out, for no kustomization lists them: base/deep/forgotten.yaml",)
 
 
+@pytest.mark.parametrize(("components", "policies"), [("[../part]", ["prod/shut"]), ("[]", [])])
+def test_kustomization_that_a_component_lists_is_deployed_only_with_it(
+    components: str, policies: list[str], tmp_path: Path
+) -> None:
+    files = {
+        "prod/kustomization.yaml": f"namespace: prod\nresources: [till.yaml]\ncomponents: {components}",
+        "prod/till.yaml": _TILL,
+        "part/kustomization.yaml": _component("resources: [walls]"),
+        "part/walls/kustomization.yaml": "resources: [shut.yaml]",
+        "part/walls/shut.yaml": _SHUT,
+    }
+    manifests = load_manifests(folder(tmp_path, files))
+    assert list(_pods(manifests)) == ["prod/till-0"]
+    assert [policy.full_name for policy in manifests.cluster.policies] == policies
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -151,6 +167,10 @@ def test_kustomization_that_cannot_be_built_is_refused_with_the_cause(text: str,
         "outside.yaml": _SHUT,
     }
     assert expected in _refusal(folder(tmp_path, files) / "k")
+
+
+def test_missing_resource_gets_no_advice_to_build_it_elsewhere(tmp_path: Path) -> None:
+    assert "kubectl kustomize" not in _refusal(folder(tmp_path, {"kustomization.yaml": "resources: [gone.yaml]"}))
 
 
 def test_resource_in_utf_16_is_refused(tmp_path: Path) -> None:

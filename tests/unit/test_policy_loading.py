@@ -14,7 +14,7 @@ from sim.errors import BadInput
 from sim.policy import files
 from sim.policy.loading import load_manifests
 from sim.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.render.documented import documented_images
 from sim.render.policies import policy_files
 from tests.unit.policy_sample import folder, loaded, namespace, pod, policy
@@ -135,6 +135,12 @@ def test_pods_of_two_workloads_with_the_same_name_get_different_names(tmp_path: 
     both = f"{text}---\n{text.replace('Deployment', 'StatefulSet')}"
     names = _names(load_manifests(folder(tmp_path, {"a.yaml": both})).cluster)
     assert names == ["default/web-0", "default/web-0-statefulset", "default/web-1", "default/web-1-statefulset"]
+
+
+def test_empty_namespace_and_protocol_of_a_pod_get_their_defaults(tmp_path: Path) -> None:
+    text = _WEB.replace("{name: web}", "{name: web, namespace: ''}").replace("protocol: UDP", "protocol: ''")
+    first, _ = load_manifests(folder(tmp_path, {"a.yaml": text})).cluster.pods
+    assert (first.namespace, first.ports[1]) == ("default", PodPort(53, Protocol.TCP))
 
 
 def test_every_namespace_has_its_name_label_even_if_not_declared(tmp_path: Path) -> None:
@@ -265,7 +271,7 @@ def test_first_hundred_problems_are_listed_and_the_others_counted(tmp_path: Path
 
 def test_rendered_policies_are_equal_to_the_planned_ones_after_loading(tmp_path: Path) -> None:
     """``sim render policies`` therefore writes what a stack enforces."""
-    document = read_document(None)
+    document = read_topology_file(None)
     plan = planner(document, StackOptions(None, "development"), documented_images(document.topology))("10.0.0.0/24")
     folder(tmp_path, policy_files(plan.policies))
     read = {each.full_name: replace(each, source="") for each in load_manifests(tmp_path).cluster.policies}

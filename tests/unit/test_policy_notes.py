@@ -55,6 +55,14 @@ def test_address_blocks_that_policies_treat_alike_share_one_place(tmp_path: Path
     assert _open_ports(table, "x/a", "198.51.100.1") != []
 
 
+def test_block_of_all_ipv6_addresses_is_a_place_in_the_table(tmp_path: Path) -> None:
+    rules = [{"from": [_block("::/0")], "ports": [{"port": 80}]}]
+    table = expected_table(loaded(tmp_path, [pod("x", "a"), policy("x", "p", ingress=rules)]).cluster)
+    assert table.places == ("x/a", "::/0", OUTSIDE)
+    assert _open_ports(table, "::/0", "x/a") == [80]
+    assert _open_ports(table, OUTSIDE, "x/a") == []
+
+
 _DNS = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}}}
 _DNS_PORT = [{"port": 53, "protocol": "UDP"}]
 

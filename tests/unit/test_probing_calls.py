@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import threading
 from collections.abc import Iterator
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -47,7 +48,8 @@ def port() -> Iterator[int]:
 
 
 def _send(port: int, *series: Series) -> tuple[tuple[Called, ...], ...]:
-    argv = command(Target("127.0.0.1", port, _HOST), series)
+    patient = [replace(one, timeout_s=60.0, lasts_s=60.0) for one in series]
+    argv = command(Target("127.0.0.1", port, _HOST), patient)
     return read(subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout)
 
 

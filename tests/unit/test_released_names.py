@@ -58,3 +58,7 @@ def test_released_and_new_names_read_and_replace_the_same_fields() -> None:
     )
     assert (SCENARIO.run, SCENARIO.expected_duration_s) == (_read_log_and_keys, 90.0)
     assert replace(SCENARIO, lasts_s=5.0).expected_duration_s == 5.0
+
+
+def test_outcome_unsure_is_still_a_name_and_the_stored_value() -> None:
+    assert Outcome["UNSURE"] is Outcome("UNSURE") is Outcome.INDETERMINATE

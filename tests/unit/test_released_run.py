@@ -33,7 +33,8 @@ Change = Callable[[Observation], Observation | None]
 def recorded_run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     directory = tmp_path_factory.mktemp("released")
     with tarfile.open(_ARCHIVE) as archive:
-        archive.extractall(directory, filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python has it from 3.11.4 on
+        archive.extractall(directory)  # noqa: S202 - the project's own file
     (found,) = directory.iterdir()
     return found
 
@@ -55,19 +56,10 @@ def _detail(o: Observation, **changed: Any) -> Observation:
     return replace(o, detail={**o.detail, **changed})
 
 
-def test_recorded_run_gets_the_same_verdicts_evidence_and_numbers(recorded_run: Path) -> None:
-    """A run announces in its history what it will try, and a check may require new attempts only of runs that do.
-
-    One claim has been reworded since.
-    """
+def test_recorded_run_gets_the_same_verdicts_and_numbers(recorded_run: Path) -> None:
+    """A run announces in its history what it will try, and a check may require new attempts only of runs that do."""
     result = CliRunner().invoke(judge, [str(recorded_run), "--json"])
-    differences = json.loads(result.stdout)["differences"]
-    assert [(each["name"], each["reason"]) for each in differences] == [
-        (
-            "conformance/databases-binary-log",
-            "same verdict and evidence, but this sim words the claim or its source otherwise",
-        )
-    ]
+    assert json.loads(result.stdout)["differences"] == []
     assert result.exit_code == 0
 
 

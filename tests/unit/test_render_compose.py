@@ -179,7 +179,12 @@ def test_minio_setup_creates_the_buckets_of_the_topology() -> None:
     topology, project = packaged(), _project(plan())
     setup = project["services"]["minio-setup"]
     wanted = json.loads(project["configs"][setup["configs"][0]["source"]]["content"])
-    assert setup["entrypoint"] == ["python3", "-m", "sim.services.chassis.bucket_setup", setup["configs"][0]["target"]]
+    assert setup["entrypoint"] == [
+        "python3",
+        "-m",
+        "sim.services.framework.bucket_setup",
+        setup["configs"][0]["target"],
+    ]
     assert {b["name"]: (b["versioning"], b["noncurrent_expiry_days"]) for b in wanted["buckets"]} == {
         b.name: (b.versioning, b.noncurrent_expiry_days) for b in topology.object_store.buckets
     }

@@ -21,7 +21,7 @@ from sim.policy.loading import Manifests, load_manifests
 from sim.policy.matching import resolve
 from sim.policy.table import expected_table
 from sim.policy.verdict import Oracle
-from sim.preparing import StackOptions, planner, read_document
+from sim.preparing import StackOptions, planner, read_topology_file
 from sim.render.documented import documented_images
 from sim.render.kustomize.layout import Layout
 from sim.render.kustomize.tree import kustomize_tree
@@ -47,7 +47,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def _plan(environment: str, topology: Path | None = None) -> Plan:
-    document = read_document(topology)
+    document = read_topology_file(topology)
     return planner(document, StackOptions(topology, environment), documented_images(document.topology))(SUBNET)
 
 
@@ -243,7 +243,7 @@ def test_overlay_folder_outside_the_tree_is_bad_input() -> None:
     def elsewhere(data: dict[str, Any]) -> None:
         data["kustomize"]["overlays"]["staging"] = "../staging"
 
-    with pytest.raises(BadInput, match=r"'\.\./staging' is no folder below"):
+    with pytest.raises(BadInput, match=r"'\.\./staging' is not inside the output folder"):
         Layout.of(variant(elsewhere))
 
 

@@ -47,7 +47,7 @@ def test_longest_gap_ignores_a_longer_pause_before_the_fault() -> None:
         [
             *(_publish(t) for t in (0.0, 5.0, 5.1, 5.2, 7.7, 7.8)),
             _event(5.15, "fault", name="kill", phase="inject"),
-            _publish(6.0, Outcome.UNSURE),
+            _publish(6.0, Outcome.INDETERMINATE),
             _event(9.0, "fault", name="kill", phase="heal"),
         ]
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -55,6 +56,30 @@ def test_lines_fit_into_80_columns_except_the_command_and_the_report_path(record
     assert max(map(len, lines)) <= 80
     assert again.startswith("Run it again: sim run ")
     assert last == f"Report: {path}"
+
+
+def test_a_run_on_a_stack_that_is_up_is_repeated_there(record: Record) -> None:
+    """That stack decides the environment and stays up: ``--env`` and ``--keep`` would be refused."""
+    reused = replace(record, environment="production", options=("--reuse", "--stack", "shop"))
+    assert _printed(reused).splitlines()[-1].endswith(f" --reuse --stack shop --seed {record.seed}")
+
+
+def test_key_number_comes_before_the_reason_which_is_cut_between_words(record: Record) -> None:
+    drill = replace(record.scenarios[0], name="failover/x", numbers={"rto_ms": 480.0, "lost": 0.0}, reason="word " * 40)
+    line = _printed(replace(record, scenarios=(drill,) * 4)).splitlines()[0]
+    assert re.fullmatch(r"✓ PASS +\S failover/x RTO 480 ms, 0 lost  (word )+…", line), line
+
+
+def test_key_number_of_an_alert_is_when_it_fired(record: Record) -> None:
+    alert = replace(record.scenarios[0], numbers={"fired_after_ms": 480.0, "rto_ms": 14_500.0, "lost": 0.0})
+    line = _printed(replace(record, scenarios=(alert,) * 4)).splitlines()[0]
+    assert "fired after 480 ms" in line
+    assert "RTO" not in line
+
+
+def test_reason_of_a_single_scenario_is_printed_in_full(record: Record) -> None:
+    alone = replace(record.scenarios[0], reason="word " * 40)
+    assert _printed(replace(record, scenarios=(alone,))).count("word") == 40
 
 
 def test_output_has_colour_codes_only_on_a_terminal(record: Record) -> None:

@@ -7,7 +7,7 @@ import pytest
 from scenarios import SCENARIOS, scenarios_for
 from sim.errors import BadInput
 from sim.plan.model import ServerKind
-from sim.preparing import TopologyFile, complete_plan
+from sim.preparing import available_kinds
 from sim.selection import applicable, select
 from sim.topology.model import Topology
 from tests.changed_services import changed_topology
@@ -15,7 +15,7 @@ from tests.unit.plan_sample import edited, packaged
 
 
 def _kinds(topology: Topology) -> frozenset[ServerKind]:
-    return frozenset(server.kind for server in complete_plan(TopologyFile("", topology), "development").servers)
+    return frozenset(available_kinds(topology, "development"))
 
 
 def _left_out(topology: Topology) -> dict[str, str]:
@@ -34,7 +34,7 @@ def test_point_in_time_recovery_scenarios_are_left_out_in_development() -> None:
     """Only production promises it, so the reason names ``--env production``."""
     _, left_out = applicable(tuple(SCENARIOS.values()), packaged(), "development", _kinds(packaged()))
     assert {one.name for one in left_out} == {
-        f"recovery/{name}" for name in ("binary-log", "dropped-table", "lost-volume", "one-instant")
+        f"recovery/{name}" for name in ("binary-log", "dropped-table", "bad-migration", "lost-volume", "one-instant")
     }
     assert all("--env production" in one.reason for one in left_out)
 

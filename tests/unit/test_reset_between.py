@@ -119,14 +119,14 @@ def test_reset_follows_a_scenario_that_raised_an_error() -> None:
 
 
 def test_scenario_after_an_incomplete_reset_is_unknown() -> None:
-    """``clings`` keeps Redis from being reset. The reset is repeated before the third scenario, which passes."""
+    """``not_resettable`` keeps Redis from being reset. A second reset lets the third scenario pass."""
     stack = _stack()
-    stack.resets.clings.add("redis")
+    stack.resets.not_resettable.add("redis")
     third = _scenario("again", _look_for_data)
 
     def allow_reset(_scenario: Scenario, number: int, _total: int) -> None:
         if number == 3:
-            stack.resets.clings.clear()
+            stack.resets.not_resettable.clear()
 
     history, clock = History(), stack.processes.clock
     runner = ScenarioRunner(packaged(), stack, clock, 1, history, clock.now_s(), resets=True)
@@ -168,7 +168,7 @@ def test_report_lists_each_reset_with_what_it_removed_or_what_remained() -> None
     assert fine.removed >= 4
     assert "redis" in fine.where
     stack = _stack()
-    stack.resets.clings.add("redis")
+    stack.resets.not_resettable.add("redis")
     (clinging,) = resets(_run_scenarios(WRITER, READER, stack=stack).of(RESET))
     assert "redis: values" in clinging.problem
 

@@ -11,7 +11,7 @@ import pytest
 
 from sim.errors import EXIT_UNKNOWN, RigError
 from sim.runtime import freshness
-from sim.runtime.freshness import RecordedContents
+from sim.servers.data_parts import RecordedContents
 from sim.servers.mysql import contents as mysql_contents
 from sim.servers.mysql.contents import TableContents
 from sim.servers.object_store import contents as object_contents

@@ -14,7 +14,7 @@ from sim.cli.reset import _document, _print
 from sim.errors import RigError
 from sim.record import Host
 from sim.reset_report import LIMITS, SETTINGS, Reset, Restored
-from sim.runtime.configured import ConfiguredLimits, ConfiguredServer, put_right
+from sim.runtime.configured import ConfiguredLimits, ConfiguredServer, reconcile
 from sim.runtime.freshness import _FRESH
 from sim.runtime.policy_enforcement import MISSING, difference
 from sim.scenario import ServerState, Usage
@@ -66,7 +66,7 @@ def test_redis_users_and_directives_are_restored() -> None:
     fresh = settings.read()
     redis.users |= {"orders": "on nopass ~* +@all", "mallory": "on nopass ~* +@all"}
     redis.directives |= {"maxmemory-policy": "allkeys-random", "port": "1"}
-    result = put_right(ConfiguredServer("redis", settings, fresh))
+    result = reconcile(ConfiguredServer("redis", settings, fresh))
     assert result.found == ("directive maxmemory-policy", "directive port", "user mallory", "user orders")
     assert result.left == ("directive port",)
     assert result.returned == 3
@@ -88,7 +88,7 @@ def test_server_that_stops_answering_during_the_reset_is_not_fresh() -> None:
         def restore(self, *_: object) -> None:
             """Change nothing."""
 
-    result = put_right(ConfiguredServer("redis", Silent(), {"a": "1"}))
+    result = reconcile(ConfiguredServer("redis", Silent(), {"a": "1"}))
     assert result.left == ("No answer.",)
 
 
@@ -206,7 +206,7 @@ def test_changed_container_limits_are_listed_and_restored() -> None:
     assert _limits(engine).differences() == []
     was = engine.memory["redis"]
     engine.memory["redis"], engine.cores["redis"] = _HOST.memory_bytes, 4.0
-    result = put_right(_limits(engine))
+    result = reconcile(_limits(engine))
     assert len(result.found) == 2
     assert "redis: memory limit 8192 MiB, should be 256 MiB" in result.found
     assert (result.left, engine.memory["redis"]) == ((), was)
@@ -216,7 +216,7 @@ def test_memory_limit_below_the_current_use_is_not_restored() -> None:
     """The kernel would kill the server."""
     engine = _FakeEngine(uses_bytes=4096 * _MIB)
     engine.memory["redis"] = 0
-    result = put_right(_limits(engine))
+    result = reconcile(_limits(engine))
     assert result.left == result.found == ("redis: memory limit none, should be 256 MiB",)
 
 
@@ -256,7 +256,7 @@ def test_reset_prints_what_it_restored_and_what_it_could_not(capsys: pytest.Capt
     )
     _print("dev", done)
     lines = capsys.readouterr().out.splitlines()
-    assert "✗ Settings   2 changed, 1 put back" in lines
+    assert "✗ Settings   2 changed, 1 restored" in lines
     assert "  redis user orders" in lines
     assert "  redis: directive port" in lines
     assert "stack dev is not fresh. Again: sim reset --stack dev" in lines

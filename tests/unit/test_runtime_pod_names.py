@@ -63,5 +63,5 @@ def test_no_file_is_written_without_an_alert_sink() -> None:
     _write(engine, replace(stack_plan, servers=(stack_plan.server("redis"),)))
     assert engine.put == []
     _write(_FakeEngine(NotFound("gone")), stack_plan)
-    with pytest.raises(RigError, match="assigned to their pods"):
+    with pytest.raises(RigError, match="mapped to pods"):
         _write(_FakeEngine(DockerException("no")), stack_plan)

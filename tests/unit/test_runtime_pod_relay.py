@@ -4,19 +4,31 @@ from __future__ import annotations
 
 import asyncio
 import socket
+from collections.abc import Iterator
 
 import pytest
 
 from sim.runtime import pod_relay
 from sim.runtime.local_service import _running, _Tunnels
 from sim.servers.endpoint import Endpoint
+from tests.unit.reserved_ports import reserved_port
 
 _TOKEN = b"0123456789abcdef"
 
 
-def _free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as one:
-        return int(one.getsockname()[1])
+@pytest.fixture
+def ports() -> Iterator[tuple[int, int]]:
+    """The relay's and the program's."""
+    with reserved_port() as inside, reserved_port() as local:
+        yield inside, local
+
+
+async def _listening(port: int) -> None:
+    while True:
+        with socket.socket() as client:
+            if client.connect_ex(("127.0.0.1", port)) == 0:
+                return
+        await asyncio.sleep(0.01)
 
 
 async def _echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -34,20 +46,20 @@ async def _ask(port: int, text: bytes) -> bytes:
     return answer
 
 
-def test_forty_clients_reach_the_program_and_the_relays_port_is_free_afterwards() -> None:
+def test_forty_clients_reach_the_program_and_the_relays_port_is_free_afterwards(ports: tuple[int, int]) -> None:
     """At most 16 tunnels wait for a client, and a client that sends nothing must not use one up."""
-    inside, local = _free_port(), _free_port()
+    inside, local = ports
 
     async def exchange() -> list[bytes]:
         relay = asyncio.create_task(pod_relay.Relay(_TOKEN).serve(inside))
         program = await asyncio.start_server(_echo, "127.0.0.1", local)
-        await asyncio.sleep(0.1)
+        await asyncio.wait_for(_listening(inside), 60)
         assert await _ask(inside, b"") == b""
         texts = [f"client {number}".encode() for number in range(40)]
-        answers = await asyncio.wait_for(asyncio.gather(*(_ask(inside, text) for text in texts)), 20)
+        answers = await asyncio.wait_for(asyncio.gather(*(_ask(inside, text) for text in texts)), 60)
         program.close()
-        await asyncio.wait_for(pod_relay.end(inside, _TOKEN), 10)
-        await asyncio.wait_for(relay, 10)
+        await asyncio.wait_for(pod_relay.end(inside, _TOKEN), 60)
+        await asyncio.wait_for(relay, 60)
         return answers
 
     with _running(_Tunnels(Endpoint("127.0.0.1", inside), _TOKEN, local)):

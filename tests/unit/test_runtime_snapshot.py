@@ -15,7 +15,7 @@ from sim.errors import BadInput, RigError
 from sim.preparing import StackOptions, fake_stack
 from sim.runtime import active_faults
 from sim.runtime.fake.platform import FakePlatform
-from sim.runtime.snapshot import order_of, save
+from sim.runtime.snapshot import save, stack_spec
 from sim.runtime.snapshot_file import opened
 from sim.runtime.state import StackState
 from sim.undo import ActiveFault
@@ -48,7 +48,7 @@ def engine() -> _FakeEngine:
 def stack(engine: _FakeEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     platform, control = engine.platform, engine.platform.control
-    memory = StackState(
+    saved = StackState(
         "dev",
         "now",
         kept=True,
@@ -65,7 +65,7 @@ def stack(engine: _FakeEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     return SimpleNamespace(
         id="dev",
         plan=platform.plan,
-        memory=memory,
+        saved=saved,
         clock=SteppedClock(),
         engine=SimpleNamespace(client=SimpleNamespace(api=engine), **given),
         servers=SimpleNamespace(cache=lambda: SimpleNamespace(save=lambda: None)),
@@ -105,9 +105,9 @@ def test_stack_with_a_stopped_server_or_an_active_fault_is_not_saved(
 def test_restored_stack_has_the_same_servers_and_secrets_in_another_subnet(stack: Any, tmp_path: Path) -> None:
     save(stack, tmp_path / "s")
     with opened(tmp_path / "s") as found:
-        order = order_of(found, "again", found.state.stack.plan)
+        order = stack_spec(found, "again", found.state.stack.plan)
         moved = order.plan_on("10.213.7.0/24")
-    assert order.secrets == stack.memory.secrets
+    assert order.secrets == stack.saved.secrets
     assert "192.0.2." not in repr(moved)
     assert [s.name for s in moved.servers] == [s.name for s in stack.plan.servers]
     assert {s.address.rpartition(".")[0] for s in moved.servers} == {"10.213.7"}

@@ -14,7 +14,7 @@ import pytest
 
 from sim.errors import BadInput, RigError
 from sim.runtime.secrets import generate
-from sim.runtime.snapshot_file import opened, written
+from sim.runtime.snapshot_file import opened, write_snapshot
 from sim.runtime.state import StackState
 from tests.unit.plan_sample import plan
 
@@ -32,14 +32,14 @@ def _failing(error: BaseException) -> Iterator[bytes]:
 
 
 def _written(target: Path) -> Path:
-    with written(target, _state()) as file:
+    with write_snapshot(target, _state()) as file:
         file.add("redis", [_DATA[:1000], _DATA[1000:]])
     return target
 
 
 def test_snapshot_reads_back_equal_and_is_private_to_its_owner(tmp_path: Path) -> None:
     state = _state()
-    with written(tmp_path / "s", state) as file:
+    with write_snapshot(tmp_path / "s", state) as file:
         file.add("redis", [_DATA])
     assert (tmp_path / "s").stat().st_mode & 0o777 == 0o600
     with opened(tmp_path / "s") as found:
@@ -52,7 +52,7 @@ def test_snapshot_reads_back_equal_and_is_private_to_its_owner(tmp_path: Path) -
 def test_interrupted_or_failed_save_keeps_the_earlier_snapshot(tmp_path: Path, error: BaseException) -> None:
     target = _written(tmp_path / "s")
     before = target.read_bytes()
-    with pytest.raises((KeyboardInterrupt, RigError)), written(target, _state()) as file:
+    with pytest.raises((KeyboardInterrupt, RigError)), write_snapshot(target, _state()) as file:
         file.add("redis", _failing(error))
     assert target.read_bytes() == before
     assert list(tmp_path.iterdir()) == [target]
@@ -63,7 +63,7 @@ def test_killed_writer_leaves_no_file(tmp_path: Path) -> None:
     """An unfinished snapshot contains passwords already."""
     writer = os.fork()
     if writer == 0:
-        with written(tmp_path / "s", _state()) as file:
+        with write_snapshot(tmp_path / "s", _state()) as file:
             file.add("redis", [_DATA])
             os.kill(os.getpid(), signal.SIGKILL)
     assert os.waitstatus_to_exitcode(os.waitpid(writer, 0)[1]) == -signal.SIGKILL
@@ -72,7 +72,7 @@ def test_killed_writer_leaves_no_file(tmp_path: Path) -> None:
 
 def test_target_that_cannot_be_written_is_refused_before_anything_is_saved(tmp_path: Path) -> None:
     for target in (tmp_path, tmp_path / "missing" / "s"):
-        with pytest.raises(BadInput), written(target, _state()):
+        with pytest.raises(BadInput), write_snapshot(target, _state()):
             pytest.fail("the block ran")
 
 

@@ -5,15 +5,19 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Mapping
+from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 import pytest
 
 from sim.errors import NotReady, RigError
 from sim.plan.model import Plan, ServerSpec
-from sim.runtime.startup import CREATORS, Phase, Probe, Starter
+from sim.runtime.startup import CREATORS, Phase, Starter
 from sim.scenario import ServerState
+from sim.servers.readiness import Probe
 from tests.unit.plan_sample import plan, server
+from tests.unit.steady_starter import Creations, SteadyStarter
 
 
 class VirtualClock:
@@ -41,10 +45,22 @@ class FakeBackend:
     created: dict[str, float] = field(default_factory=dict)
     finished: list[str] = field(default_factory=list)
     progress: list[tuple[str, Phase]] = field(default_factory=list)
+    last_lines: Mapping[str, str] = field(default_factory=dict)
+    killed: list[str] = field(default_factory=list)
+    ready_at_kill: tuple[str, ...] = ()
+    ready_after_restart_s: float = float("inf")
 
     def create(self, server: ServerSpec) -> None:
         self.on_create(server)
         self.created[server.name] = self.clock.now_s()
+
+    def kill(self, server: str) -> None:
+        self.killed.append(server)
+        self.ready_at_kill = tuple(self.finished)
+
+    def start(self, server: str) -> None:
+        self.created[server] = self.clock.now_s()
+        self.ready_after_s = {**self.ready_after_s, server: self.ready_after_restart_s}
 
     def states(self) -> Mapping[str, str]:
         return {name: self.state(name).state for name in list(self.created)}
@@ -54,7 +70,7 @@ class FakeBackend:
 
     def logs(self, server: str, tail: int | str = "all") -> str:
         assert isinstance(tail, int)
-        return "".join(f"{server} line {n}\n" for n in range(100))
+        return "".join(f"{server} line {n}\n" for n in range(100)) + self.last_lines.get(server, "")
 
     def probe_of(self, server: ServerSpec) -> Probe:
         def probe() -> str | None:
@@ -71,7 +87,7 @@ class FakeBackend:
         self.finished.append(server.name)
 
     def starter(self) -> Starter:
-        return Starter(self, self.clock, self.probe_of, self.finish, self)
+        return SteadyStarter(self, self.clock, self.probe_of, self.finish, self, _created=Creations())
 
 
 def _plan_of(*servers: ServerSpec) -> Plan:
@@ -114,6 +130,32 @@ def test_slow_server_is_probed_less_and_less_often() -> None:
     assert span.ready_s < 21.5
 
 
+_CRASHED_IMPORT = "[error] <0.566.0>    {worker_pool_worker,start_link,[definition_import_pool]}},\n"
+_BROKER = replace(server("node"), kind="rabbitmq")
+
+
+def test_broker_node_whose_import_of_definitions_crashed_is_restarted_once_its_peers_are_ready() -> None:
+    backend = FakeBackend(VirtualClock(), {"peer": 30.0}, last_lines={"node": _CRASHED_IMPORT})
+    backend.ready_after_restart_s = 30.0
+    backend.starter().start_all(_plan_of(_BROKER, replace(_BROKER, name="peer")))
+    assert (backend.killed, backend.ready_at_kill, backend.finished) == (["node"], ("peer",), ["peer", "node"])
+    assert [phase for name, phase in backend.progress if name == "node"] == ["creating", "starting", "hung", "ready"]
+
+
+def test_broker_node_that_hangs_again_is_restarted_only_once() -> None:
+    backend = FakeBackend(VirtualClock(), last_lines={"node": _CRASHED_IMPORT})
+    with pytest.raises(NotReady):
+        backend.starter().start_all(_plan_of(_BROKER))
+    assert backend.killed == ["node"]
+
+
+def test_broker_node_that_is_only_slow_is_not_restarted() -> None:
+    started = "[info] <0.216.0> Starting worker pool 'definition_import_pool' with 1 processes in it\n"
+    backend = FakeBackend(VirtualClock(), {"node": 40.0}, last_lines={"node": started})
+    backend.starter().start_all(_plan_of(_BROKER))
+    assert backend.killed == []
+
+
 def test_server_is_created_after_its_dependencies_are_ready() -> None:
     backend = _backend(sink=5.0, other=2.0, alerts=1.0)
     spans = backend.starter().start_all(_plan_of(server("sink"), server("other"), server("alerts", "sink", "other")))
@@ -124,35 +166,47 @@ def test_server_is_created_after_its_dependencies_are_ready() -> None:
 
 def test_number_of_servers_created_at_once_is_limited() -> None:
     lock, now, most = threading.Lock(), 0, 0
+    all_creators = threading.Barrier(CREATORS)
 
     def count(_: ServerSpec) -> None:
         nonlocal now, most
         with lock:
             now += 1
             most = max(most, now)
+        all_creators.wait(60)
         time.sleep(0.005)
         with lock:
             now -= 1
 
-    names = [f"s{n}" for n in range(12)]
+    names = [f"s{n}" for n in range(3 * CREATORS)]
     backend = FakeBackend(VirtualClock(), dict.fromkeys(names, 0.0), count)
     backend.starter().start_all(_plan_of(*(server(n) for n in names)))
     assert most == CREATORS
 
 
 def test_failed_creation_cancels_the_servers_not_yet_created() -> None:
+    """The other creations that have begun end only when the last has been cancelled."""
     release = threading.Event()
 
     def break_first(spec: ServerSpec) -> None:
         if spec.name == "s0":
             raise RigError("s0 could not be created.", evidence="no space left on device")
-        release.wait(0.2)
+        release.wait(60)
 
     names = [f"s{n}" for n in range(20)]
     backend = FakeBackend(VirtualClock(), dict.fromkeys(names, 0.0), break_first)
+    creations = Creations()
+    put = creations.put
+
+    def release_after_the_last(finished: tuple[Any, Future[None]]) -> None:
+        put(finished)
+        if finished[0].server.name == names[-1]:
+            release.set()
+
+    creations.put = release_after_the_last
     with pytest.raises(RigError, match="s0 could not be created"):
-        backend.starter().start_all(_plan_of(*(server(n) for n in names)))
-    assert len(backend.created) <= 2 * CREATORS
+        replace(backend.starter(), _created=creations).start_all(_plan_of(*(server(n) for n in names)))
+    assert len(backend.created) <= CREATORS
     assert ("s0", "failed") in backend.progress
     assert not any(thread.name.startswith("create") for thread in threading.enumerate()), "nobody creates any more"
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import signal
@@ -209,6 +210,24 @@ def test_checking_for_an_owner_never_prevents_ownership() -> None:
         for watcher in watchers:
             watcher.join()
     assert not state.owner_alive("t1")
+
+
+def test_check_for_an_owner_that_stalls_is_waited_for(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The check still has its shared lock when the time for an owner to finish is over."""
+    (home / "t1").mkdir(parents=True)
+    owner_alive = state.owner_alive
+    with (home / "t1" / "lock").open("w") as checking:
+        fcntl.flock(checking, fcntl.LOCK_SH)
+
+        def end_the_check_afterwards(stack_id: str) -> bool:
+            found = owner_alive(stack_id)
+            checking.close()
+            return found
+
+        monkeypatch.setattr(state, "_OWNER_TIMEOUT_S", 0.0)
+        monkeypatch.setattr(state, "owner_alive", end_the_check_afterwards)
+        with state.ownership("t1"):
+            assert owner_alive("t1")
 
 
 def test_stack_removed_by_its_owner_can_be_owned_again_at_once(home: Path) -> None:

@@ -37,7 +37,7 @@ def _watchdog(state_home: Path) -> Iterator[subprocess.Popen[bytes]]:
 def test_released_watchdog_exits_at_once_without_asking_the_engine(tmp_path: Path) -> None:
     """There is no engine here, and its attempts to reach one would take two minutes."""
     with _watchdog(tmp_path) as process:
-        _, errors = process.communicate(b"release\n", timeout=10)
+        _, errors = process.communicate(b"release\n", timeout=60)
         assert (process.returncode, errors) == (0, b"")
 
 
@@ -62,7 +62,7 @@ def test_watchdog_ignores_sigint_sigterm_and_sighup(tmp_path: Path) -> None:
             process.send_signal(number)
         with pytest.raises(subprocess.TimeoutExpired):
             process.wait(timeout=0.5)
-        process.communicate(b"release\n", timeout=10)
+        process.communicate(b"release\n", timeout=60)
         assert process.returncode == 0
 
 
@@ -79,6 +79,7 @@ def _wait_until_signals_are_ignored(pid: int) -> None:
 def test_released_watchdog_has_exited_after_its_with_block(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     monkeypatch.setenv("DOCKER_HOST", _NO_ENGINE)
+    monkeypatch.setattr("sim.runtime.watchdog._STOP_TIMEOUT_S", 60.0)  # its interpreter has yet to start
     before = _running_children()
     with start_watchdog("x") as watchdog:
         (child,) = _running_children() - before

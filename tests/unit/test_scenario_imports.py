@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import importlib
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -28,23 +30,25 @@ def _modules_after_importing(module: str) -> list[str]:
     return subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, text=True).stdout.split()
 
 
-@pytest.mark.parametrize("module", ["scenarios.failover.checks.zones", "scenarios.isolation.checks.policy_tests"])
+@pytest.mark.parametrize(
+    "module", ["sim.scenarios.failover.checks.zones", "sim.scenarios.isolation.checks.policy_tests"]
+)
 def test_check_loads_no_scenario_driver_or_runtime(module: str) -> None:
     """So that ``sim judge`` works where no driver is installed."""
     loaded = _modules_after_importing(module)
     group = module.partition(".checks")[0]
     other_scenario_modules = {
-        name for name in loaded if name.startswith("scenarios") and not name.startswith(f"{group}.checks")
+        name for name in loaded if name.startswith("sim.scenarios") and not name.startswith(f"{group}.checks")
     }
-    assert other_scenario_modules == {"scenarios", group}
+    assert other_scenario_modules == {"sim.scenarios", group}
     assert not set(loaded) & set(_DRIVERS_AND_RUNTIME)
 
 
 def test_scenario_loads_no_scenario_table_and_no_other_group() -> None:
     """The tables import every scenario, which takes time."""
-    loaded = _modules_after_importing("scenarios.throughput.redis")
-    assert not [name for name in loaded if name.startswith("scenarios") and name.endswith(".table")]
-    assert not [name for name in loaded if name.startswith("scenarios.") and name.split(".")[1] != "throughput"]
+    loaded = _modules_after_importing("sim.scenarios.throughput.redis")
+    assert not [name for name in loaded if name.startswith("sim.scenarios") and name.endswith(".table")]
+    assert not [name for name in loaded if name.startswith("sim.scenarios.") and name.split(".")[2] != "throughput"]
 
 
 def test_unknown_name_in_the_scenarios_package_is_an_attribute_error() -> None:
@@ -52,3 +56,29 @@ def test_unknown_name_in_the_scenarios_package_is_an_attribute_error() -> None:
     assert scenarios.scenarios_for
     with pytest.raises(AttributeError, match="SCENARIO'"):
         _ = scenarios.SCENARIO
+
+
+def test_old_import_name_gives_the_same_modules() -> None:
+    assert scenarios is importlib.import_module("sim.scenarios")
+    name = "scenarios.failover.checks.zones"
+    assert importlib.import_module(name) is importlib.import_module(f"sim.{name}")
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module("scenarios.nothing")
+
+
+def test_project_with_a_scenarios_package_of_its_own_keeps_it_and_sims(tmp_path: Path) -> None:
+    """Fails when a module of sim imports ``scenarios`` absolutely: the folder's modules use relative imports."""
+    own = tmp_path / "scenarios"
+    own.mkdir()
+    (own / "__init__.py").write_text("", encoding="utf-8")
+    (own / "names.py").write_text('NAME = "shop/mine"\n', encoding="utf-8")
+    (own / "mine.py").write_text(
+        "from scenarios.names import NAME\n"
+        "from sim.scenario import Scenario\n"
+        'SCENARIOS = [Scenario(NAME, "A claim.", "1", (), print, print)]\n',
+        encoding="utf-8",
+    )
+    command = [sys.executable, "-m", "sim", "list", "--scenarios", "scenarios"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    assert {line.split()[0] for line in done.stdout.splitlines()} == {*scenarios.SCENARIOS, "shop/mine"}

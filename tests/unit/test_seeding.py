@@ -24,6 +24,7 @@ from sim.services.newsletters.api import TemplateForm
 from sim.services.products.api import CategoryDraft, ImageUpload, ProductDraft, StockChange
 from sim.services.questions.api import QuestionBody
 from sim.services.websites.api import SiteBody
+from tests.unit.reserved_ports import reserved_port
 
 
 def test_same_seed_gives_the_same_shop_and_another_seed_other_skus() -> None:
@@ -222,8 +223,8 @@ def test_url_without_a_gateway_of_this_shop_is_bad_input() -> None:
     """First another server listens there, then none."""
     with gateway((404, {}, {})) as script, pytest.raises(BadInput, match="not as this shop's gateway"):
         check_gateway(script.url)
-    with pytest.raises(BadInput, match="No gateway answers"):
-        check_gateway(script.url)
+    with reserved_port() as port, pytest.raises(BadInput, match="No gateway answers"):
+        check_gateway(f"http://127.0.0.1:{port}")
 
 
 def test_service_exists_unless_the_gateway_answers_its_ping_with_404() -> None:

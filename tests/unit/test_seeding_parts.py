@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.cli.load import _offered
+from sim.cli.load import _supported
 from sim.errors import BadInput
 from sim.load.journeys import MIX, lacking
 from sim.seeding.generate import generate
@@ -26,10 +26,10 @@ def test_journeys_of_missing_services_are_left_out_of_the_default_mix_only(capsy
     services = SERVICES | {"baskets", "orders", "sav"}
     assert lacking(MIX, services) == {}
     without_newsletters = services - {"newsletters"}
-    assert set(MIX) - set(_offered(MIX, without_newsletters, given=False)) == {"newsletter"}
+    assert set(MIX) - set(_supported(MIX, without_newsletters, given=False)) == {"newsletter"}
     assert "newsletter needs newsletters" in capsys.readouterr().err
     with pytest.raises(BadInput) as refused:
-        _offered({"newsletter": 1.0}, without_newsletters, given=True)
+        _supported({"newsletter": 1.0}, without_newsletters, given=True)
     assert "newsletter needs newsletters" in refused.value.evidence
     with pytest.raises(BadInput):
-        _offered(MIX, {"auth"}, given=False)
+        _supported(MIX, {"auth"}, given=False)

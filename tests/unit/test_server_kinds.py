@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from unittest.mock import create_autospec
 
 import pytest
 
 from scenarios import SCENARIOS
 from sim.cli.shell import client_command
+from sim.errors import RigError
+from sim.plan.model import ServerSpec
 from sim.servers.clients import LiveServers
+from sim.servers.data_parts import RecordedContents, parts_of
 from sim.servers.endpoint import Endpoint
-from sim.servers.kinds import KINDS, Kind, Part
+from sim.servers.kind import Kind, Part
+from sim.servers.kinds import KINDS
 from tests.unit.plan_sample import plan
 
 _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
@@ -49,6 +54,30 @@ def test_every_planned_server_has_the_clients_that_its_kind_names() -> None:
     assert servers.sql_access("auth-service-mysql").name == servers.sql("auth-service-mysql").name
     with pytest.raises(KeyError, match="not a prometheus"):
         servers.prometheus("redis")
+
+
+def test_each_part_with_data_is_restored_to_what_it_recorded_and_the_broker_comes_first() -> None:
+    planned = plan(only=("auth", "redis", "minio"))
+    secrets = dict.fromkeys(planned.secret_names, "secret")
+    servers = LiveServers(planned, _no_address, secrets, lambda *_: (0, ""), lambda *_: iter(()))
+    fresh, set_up = RecordedContents({}, None, None), list[ServerSpec]()
+    parts = parts_of(servers, fresh, set_up.append)
+    broker, *databases, objects, cache = parts
+    assert (broker.name, broker.kind, objects.kind, cache.kind) == ("the broker", "broker", "objects", "cache")
+    assert [part.name for part in databases] == [server.name for server in planned.of_kind("mysql")] != []
+    for part in parts:
+        part.client = create_autospec(type(part.client), instance=True)
+    with pytest.raises(RigError, match="the broker were not recorded"):
+        broker.restore()
+
+    for part in parts:
+        part.record()
+        part.restore()
+    broker.client.restore.assert_called_once_with(broker.client.definitions.return_value)
+    objects.client.restore.assert_called_once_with(objects.client.contents.return_value)
+    for part in databases:
+        part.client.restore.assert_called_once_with(part.server.facts["schema"], part.client.contents.return_value)
+    assert set_up == [objects.server]
 
 
 def _no_address(server: str, port: str) -> Endpoint:

@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.alertmanager.client import receiver_of
-from sim.servers.durations import printed_duration_s
+from sim.servers.durations import parse_duration_s
 from sim.servers.mysql.admin import LocalAdmin, quoted_identifier, quoted_text
-from sim.servers.mysql.client import SocketAdmin
+from sim.servers.mysql.driver import SocketAdmin
 from sim.servers.object_store.s3_error import s3_error_code
 from sim.servers.rabbitmq.names import rabbit_environment, server_name
 
@@ -99,13 +99,13 @@ def test_route_with_an_invalid_matcher_matches_nothing() -> None:
     ("text", "seconds"), [("30d", 2592000), ("4w2d", 2592000), ("120h0m0s", 432000), ("1m30s", 90), ("500ms", 0.5)]
 )
 def test_durations_of_prometheus_and_go_are_converted_to_seconds(text: str, seconds: float) -> None:
-    assert printed_duration_s(text) == seconds
+    assert parse_duration_s(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "30", "d30", "30 d", "30d or 50GiB"])
 def test_invalid_duration_is_a_value_error(text: str) -> None:
     with pytest.raises(ValueError, match="not a duration"):
-        printed_duration_s(text)
+        parse_duration_s(text)
 
 
 def test_s3_error_code_is_read_and_empty_for_other_documents() -> None:

@@ -26,7 +26,7 @@ class _EchoServer(BaseHTTPRequestHandler):
         length = int(self.headers.get("Content-Length") or 0)
         body = self.rfile.read(length).decode()
         if self.path == "/slow":
-            self.release.wait(10.0)
+            self.release.wait(60.0)
         status = int(self.path.rpartition("/")[2]) if self.path.startswith("/status/") else 200
         document = json.dumps(
             {
@@ -48,10 +48,16 @@ class _EchoServer(BaseHTTPRequestHandler):
         """Log nothing."""
 
 
+class _Server(ThreadingHTTPServer):
+    # With the default of 5, the kernel drops connections that come at once, and their clients time out.
+    request_queue_size = 64
+
+
 @pytest.fixture(name="endpoint")
-def _endpoint() -> Iterator[Endpoint]:
+def _endpoint(monkeypatch: pytest.MonkeyPatch) -> Iterator[Endpoint]:
+    monkeypatch.setattr("sim.servers.gateway.client._HEALTH_TIMEOUT_S", 60.0)
     _EchoServer.release.clear()
-    server = ThreadingHTTPServer(("127.0.0.1", 0), _EchoServer)
+    server = _Server(("127.0.0.1", 0), _EchoServer)
     thread = threading.Thread(target=server.serve_forever, daemon=True)
     thread.start()
     try:
@@ -86,9 +92,9 @@ def test_request_sends_token_headers_and_json(endpoint: Endpoint) -> None:
         (201, Outcome.OK),
         (409, Outcome.FAILED),
         (501, Outcome.FAILED),
-        (500, Outcome.UNSURE),
-        (503, Outcome.UNSURE),
-        (504, Outcome.UNSURE),
+        (500, Outcome.INDETERMINATE),
+        (503, Outcome.INDETERMINATE),
+        (504, Outcome.INDETERMINATE),
     ],
 )
 def test_status_4xx_and_501_are_failed_and_other_5xx_are_unsure(
@@ -101,7 +107,7 @@ def test_status_4xx_and_501_are_failed_and_other_5xx_are_unsure(
 def test_timeout_and_refused_connection_are_replies_with_status_0(endpoint: Endpoint) -> None:
     """They are observations, so they raise no exception."""
     slow = _client(endpoint).request("GET", "/slow", timeout_s=0.2)
-    assert (slow.status, slow.answered, slow.outcome) == (0, False, Outcome.UNSURE)
+    assert (slow.status, slow.answered, slow.outcome) == (0, False, Outcome.INDETERMINATE)
     refused = GatewayClient("api-gateway", lambda: Endpoint("127.0.0.1", 1), lambda *_: None).request("GET", "/")
     assert refused.status == 0
     assert refused.message

@@ -16,6 +16,14 @@ from sim.servers.mysql.readiness import is_handshake
 from sim.servers.rabbitmq.readiness import grown_probe
 from sim.servers.redis.readiness import is_loaded
 from tests.unit.plan_sample import plan
+from tests.unit.reserved_ports import reserved_port
+
+
+@pytest.fixture(autouse=True)
+def _patient_probes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Probes wait for a server that answers, however late the machine runs its thread."""
+    monkeypatch.setattr(readiness, "_GREETING_TIMEOUT_S", 60.0)
+    monkeypatch.setattr(readiness, "HTTP_TIMEOUT_S", 60.0)
 
 
 @contextmanager
@@ -55,15 +63,15 @@ def _mysql_greeting(endpoint: Endpoint, hello: bytes = b"") -> str | None:
 
 
 def test_closed_port_is_reported_as_connection_refused() -> None:
-    with _server(b"") as endpoint:
-        pass
-    assert _mysql_greeting(endpoint) == "connection refused"
+    with reserved_port() as port:
+        assert _mysql_greeting(Endpoint("127.0.0.1", port)) == "connection refused"
 
 
-def test_port_that_accepts_but_sends_no_greeting_is_not_ready() -> None:
+def test_port_that_accepts_but_sends_no_greeting_is_not_ready(monkeypatch: pytest.MonkeyPatch) -> None:
     """A container's published port accepts connections before its server listens."""
     with _server(b"") as endpoint:
         assert _mysql_greeting(endpoint) == "closed without a greeting"
+    monkeypatch.setattr(readiness, "_GREETING_TIMEOUT_S", 0.2)
     with _server(None) as endpoint:
         assert _mysql_greeting(endpoint) == "no greeting yet"
 

@@ -1,4 +1,4 @@
-"""A throughput scenario collects enough samples for a verdict, even if its rate becomes stable as late as allowed."""
+"""A throughput scenario collects enough samples for a verdict, even if a stall spoils half of its measurement."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from sim.verdict import Status
 
 
 @pytest.mark.parametrize("scenario", [BROKER, MYSQL, OBJECT_STORE, REDIS], ids=lambda each: each.name)
-def test_seven_seconds_at_a_stable_rate_without_errors_are_enough_for_a_pass(scenario: Scenario) -> None:
-    steady = round(STABLE_SAMPLES * scenario.parameters["rate_per_s"])
+def test_half_of_the_measurement_without_errors_is_enough_for_a_pass(scenario: Scenario) -> None:
+    steady_s = scenario.parameters["measured_s"] // 2
+    assert steady_s >= STABLE_SAMPLES
+    steady = round(steady_s * scenario.parameters["rate_per_s"])
     assert compare_share(0, steady, 0.01).status is Status.PASS

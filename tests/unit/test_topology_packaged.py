@@ -13,7 +13,6 @@ from sim.topology.names import (
     broker_node_names,
     database_server_names,
     main_namespace,
-    owner_of_database,
     prometheus_names,
     server_names,
     service_fqdn,
@@ -70,7 +69,7 @@ def test_eleven_databases_named_after_their_owner(topology: Topology) -> None:
     found = {n: (d.deployment, d.schema_name, d.user, d.secret) for n, d in topology.databases.items()}
     assert found == {n: (f"{n}-service-mysql", f"{n}_db", f"{n}_user", f"{n}-mysql-secret") for n in OWNERS}
     assert {n for n, s in topology.services.items() if s.database is None} == {"payments", "messages-broker"}
-    assert all(owner_of_database(topology, name) == name for name in OWNERS)
+    assert all(topology.services[name].database == name for name in OWNERS)
 
 
 def test_mysql_has_the_documented_image_flags_resources_and_probes(topology: Topology) -> None:
@@ -170,9 +169,9 @@ def test_monitoring_has_the_documented_replicas_retention_and_alert_routes(topol
 
 
 def test_each_documented_alert_has_a_rule(topology: Topology) -> None:
-    """Section 9 gives five alerts, which use all three severities. The sixth is about certificates."""
+    """Section 9 gives five alerts, which use all three severities. Two more are about certificates."""
     rules = {rule.name: rule for rule in topology.monitoring.prometheus.rules}
-    assert len(rules) == 6
+    assert len(rules) == 7
     assert "> 80" in rules["HighMemoryUsage"].expr
     assert "increase(kube_pod_container_status_restarts_total" in rules["CrashLoop"].expr
     assert "mysql_up == 0" in rules["DatabaseConnectionFailure"].expr
@@ -255,11 +254,6 @@ def test_server_names_are_unique_and_those_that_their_operators_give(topology: T
     assert {"api-gateway-2", "orders-service-0"} <= set(production)
     fqdn = service_fqdn(topology.broker.name, topology.broker.namespace, topology.cluster_domain)
     assert fqdn == "rabbitmq-cluster.e-commerce-messaging.svc.cluster.local"
-
-
-def test_owner_of_an_unknown_database_is_a_key_error(topology: Topology) -> None:
-    with pytest.raises(KeyError, match="no service owns the database 'payments'"):
-        owner_of_database(topology, "payments")
 
 
 def test_topology_is_immutable(topology: Topology) -> None:

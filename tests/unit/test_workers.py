@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
@@ -28,14 +28,14 @@ from sim.topology.load import topology_text
 from sim.verdict import Status
 from sim.workers.coordinator import Coordinator
 from sim.workers.messages import Assignment, RunScenario
-from sim.workers.worker import Worker, mend, workers
+from sim.workers.worker import Worker, drop_partial_line, workers
 from tests.unit import worker_scenarios
 from tests.unit.plan_sample import packaged
 from tests.unit.worker_scenarios import FOLDER, TABLE
 
 _WORKER = worker_scenarios.__name__
 _CLOCK = ScaledClock(1000.0)
-_TIMEOUT_S = 20.0
+_TIMEOUT_S = 60.0
 
 
 class SilentProgress:
@@ -54,6 +54,8 @@ class WorkerRun:
     messages: list[str] = field(default_factory=list)
     workers: tuple[Worker, ...] = ()
     record: Record | None = None
+    unstartable: int = 0
+    """The number of a stack that cannot start."""
 
     @property
     def directory(self) -> Path:
@@ -89,6 +91,8 @@ class WorkerRun:
 
     def assignment(self, number: int) -> Assignment:
         wanted = StackOptions(kinds=frozenset({"redis"}), name=f"fake-{number}")
+        if number == self.unstartable:
+            wanted = StackOptions(only=("nonsense",), name=wanted.name)
         history = self.directory / f"history-{number}.jsonl"
         return Assignment(number, topology_text(), wanted, {}, 7, "fake", _CLOCK, history)
 
@@ -225,20 +229,20 @@ def test_stack_whose_server_is_down_gets_no_more_scenarios(worker_run: WorkerRun
     ]
 
 
-def _send_signal_when(
-    ready: Callable[[], bool], number: signal.Signals, repeat: Callable[[int], bool]
-) -> threading.Thread:
-    """Send this process the signal when ``ready``, then while ``repeat`` (signals sent → whether to go on) is true."""
+def _send_signal_when(number: signal.Signals, *conditions: Callable[[], bool]) -> threading.Thread:
+    """Send this process the signal once for each condition, as soon as it holds.
+
+    None is sent after the deadline: it could reach another test.
+    """
 
     def work() -> None:
         deadline_s = time.monotonic() + _TIMEOUT_S
-        while not ready() and time.monotonic() < deadline_s:
-            time.sleep(0.005)
-        sent = 0
-        while repeat(sent):
+        for holds in conditions:
+            while not holds():
+                if time.monotonic() > deadline_s:
+                    return
+                time.sleep(0.005)
             os.kill(os.getpid(), number)
-            sent += 1
-            time.sleep(0.2)
 
     thread = threading.Thread(target=work)
     thread.start()
@@ -251,7 +255,7 @@ def test_interrupted_run_ends_its_scenarios_and_workers_and_writes_the_record(
 ) -> None:
     """Running scenarios undo their faults. Only those that had finished keep their verdict; the others are UNKNOWN."""
     waiting = [worker_run.folder / "waits-one", worker_run.folder / "waits-two"]
-    thread = _send_signal_when(lambda: all(p.exists() for p in waiting), number, lambda sent: sent < 1)
+    thread = _send_signal_when(number, lambda: all(p.exists() for p in waiting))
     began_s = time.monotonic()
     with pytest.raises(KeyboardInterrupt):
         worker_run.run("pings/0", "waits/one", "waits/two", "pings/1", "alone/measures")
@@ -267,11 +271,15 @@ def test_interrupted_run_ends_its_scenarios_and_workers_and_writes_the_record(
 def test_third_interrupt_ends_a_scenario_that_ignores_interrupts(worker_run: WorkerRun) -> None:
     """The report is still written."""
     running = worker_run.folder / "waits-defies"
-    thread = _send_signal_when(running.exists, signal.SIGINT, lambda sent: sent < 3)
+
+    def ignored() -> int:
+        return len(list(worker_run.folder.glob("defied-*")))
+
+    thread = _send_signal_when(signal.SIGINT, running.exists, lambda: ignored() == 1, lambda: ignored() == 2)
     with pytest.raises(KeyboardInterrupt):
         worker_run.run("waits/defies", "pings/0")
     thread.join()
-    assert len(list(worker_run.folder.glob("defied-*"))) == 2
+    assert ignored() == 2
     assert worker_run.result("waits/defies").verdict is Status.UNKNOWN
     assert all(worker.process.poll() is not None for worker in worker_run.workers)
 
@@ -308,13 +316,28 @@ def test_incomplete_last_line_of_a_history_is_removed(tmp_path: Path, found: byt
     """A killed process can leave one."""
     path = tmp_path / "history.jsonl"
     path.write_bytes(found)
-    mend(path)
+    drop_partial_line(path)
     assert path.read_bytes() == kept
 
 
 def test_stack_that_cannot_start_raises_its_error_and_writes_no_file(worker_run: WorkerRun) -> None:
     worker_run.directory.mkdir()
-    invalid = replace(worker_run.assignment(1), wanted=StackOptions(only=("nonsense",), name="fake-1"))
-    with workers(_WORKER, [invalid]) as (worker,), pytest.raises(BadInput, match="nonsense"):
+    worker_run.unstartable = 1
+    with workers(_WORKER, [worker_run.assignment(1)]) as (worker,), pytest.raises(BadInput, match="nonsense"):
         worker.start(SilentProgress())
+    assert not list(worker_run.directory.iterdir())
+
+
+def test_scenario_that_tolerates_load_begins_first_and_is_reported_with_the_others(worker_run: WorkerRun) -> None:
+    worker_run.run("together/one", "together/two", "pings/early")
+    assert worker_run.announced[0] == "[1/3] pings/early (stack 1)"
+    assert worker_run.record is not None
+    assert [r.verdict for r in worker_run.record.scenarios] == [Status.PASS] * 3
+
+
+def test_later_stack_that_cannot_start_ends_the_early_scenario_and_leaves_no_file(worker_run: WorkerRun) -> None:
+    worker_run.unstartable = 2
+    with pytest.raises(BadInput, match="nonsense"):
+        worker_run.run("waits/early", "pings/0")
+    assert worker_run.announced == ["[1/2] waits/early (stack 1)"]
     assert not list(worker_run.directory.iterdir())

@@ -6,6 +6,9 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
+import pytest
+
+from sim.errors import RigError
 from sim.scenario import Scenario
 from sim.verdict import passed
 from sim.workers.distribution import Distribution, StackCondition, in_order
@@ -50,7 +53,7 @@ class Distributor:
     retired: list[tuple[Runner, StackCondition]] = field(default_factory=list)
 
     def distribute(
-        self, scenarios: tuple[Scenario, ...], *runners: Runner
+        self, scenarios: tuple[Scenario, ...], *runners: Runner, start: Callable[[Runner], None] = lambda _: None
     ) -> tuple[tuple[Runner, ...], tuple[Scenario, ...]]:
         distribution: Distribution[Runner] = Distribution(
             7.0,
@@ -58,7 +61,7 @@ class Distributor:
             lambda runner, condition: self.retired.append((runner, condition)),
             self.stopped,
         )
-        return distribution.out(scenarios, runners)
+        return distribution.out(scenarios, runners, start)
 
 
 def test_each_scenario_runs_once_and_starts_in_order() -> None:
@@ -70,15 +73,52 @@ def test_each_scenario_runs_once_and_starts_in_order() -> None:
     assert (stayed, left) == ((one, two), ())
 
 
+def test_only_a_scenario_that_tolerates_load_runs_while_the_next_runner_starts() -> None:
+    """The second runner's start ends only after that scenario."""
+    ran_early = threading.Event()
+
+    def note(_: Scenario) -> StackCondition:
+        ran_early.set()
+        return StackCondition.WHOLE
+
+    distributor, one, two = Distributor(), Runner(note), Runner()
+    while_starting: list[str] = []
+
+    def start(runner: Runner) -> None:
+        if runner is two:
+            assert ran_early.wait(30.0)
+            while_starting.extend(distributor.announced)
+
+    scenarios = (*_scenarios(3), replace(_scenario("group/waits"), tolerates_load=True))
+    distributor.distribute(scenarios, one, two, start=start)
+    assert while_starting == ["group/waits"]
+    assert sorted(one.ran + two.ran) == [s.name for s in scenarios]
+
+
+def test_no_scenario_runs_when_a_runner_cannot_start() -> None:
+    one, two = Runner(), Runner()
+
+    def start(runner: Runner) -> None:
+        if runner is two:
+            raise RigError("It did not start.")
+
+    with pytest.raises(RigError):
+        Distributor().distribute(_scenarios(3), one, two, start=start)
+    assert one.ran == two.ran == []
+
+
 def test_runner_that_finishes_sooner_gets_more_scenarios() -> None:
     """The first runner's first scenario ends only after the second runner has run the other nine."""
-    others_done = threading.Event()
+    first_began, others_done = threading.Event(), threading.Event()
 
     def wait_for_the_others(_: Scenario) -> StackCondition:
-        assert others_done.wait(10.0)
+        first_began.set()
+        assert others_done.wait(30.0)
         return StackCondition.WHOLE
 
     def count(_: Scenario) -> StackCondition:
+        # Either thread may wake first: without this the second could finish all ten.
+        assert first_began.wait(30.0)
         if len(two.ran) == 9:
             others_done.set()
         return StackCondition.WHOLE

@@ -6,6 +6,8 @@ import os
 import signal
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from sim.history import Outcome
@@ -17,7 +19,7 @@ from sim.workers.process import main
 FOLDER = "LANES_TEST_FOLDER"
 """The environment variable that names the folder in which these scenarios create files."""
 
-_TIMEOUT_S = 30.0
+_TIMEOUT_S = 90.0
 
 
 def _file(name: str) -> Path:
@@ -91,15 +93,12 @@ def _wait_for_interrupt(context: ScenarioContext) -> None:
 
 
 def _ignore_interrupts(context: ScenarioContext) -> None:
-    """Run on after an interrupt, and create a file for each."""
+    """Run on after an interrupt, and create a file for each. The next may come as soon as a file exists."""
     context.record("broke", "redis", Outcome.OK)
-    _file(context.scenario.replace("/", "-")).touch()
-    deadline_s = time.monotonic() + _TIMEOUT_S
-    while time.monotonic() < deadline_s:
-        try:
-            time.sleep(0.01)
-        except KeyboardInterrupt:
-            _file(f"defied-{time.monotonic_ns()}").touch()
+    for name in (context.scenario.replace("/", "-"), "defied-1", "defied-2", "defied-3"):
+        with suppress(KeyboardInterrupt):
+            _file(name).touch()
+            _wait_until_exists(_file("never"))
 
 
 def _kill_redis_and_raise(context: ScenarioContext) -> None:
@@ -144,6 +143,8 @@ TABLE: Mapping[str, Scenario] = {
         _scenario("leaks/secrets", _record_secrets),
         _scenario("waits/one", _wait_for_interrupt),
         _scenario("waits/two", _wait_for_interrupt),
+        replace(_scenario("waits/early", _wait_for_interrupt), tolerates_load=True),
+        replace(_scenario("pings/early", _ping), tolerates_load=True),
         _scenario("waits/defies", _ignore_interrupts),
         _scenario("rig/wrecks", _kill_redis_and_raise),
         _scenario("rig/stumbles", _raise),

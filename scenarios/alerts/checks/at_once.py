@@ -15,7 +15,7 @@ MOST_PERCENT = 80.0
 
 
 def judge_each(judges: Mapping[str, Callable[[Evidence], Verdict]]) -> Callable[[Evidence], Verdict]:
-    """``judges``: alert → its check, if the topology has it. The worst status decides; numbers are the slowest's."""
+    """``judges``: alert → its check, if the topology has it. The worst status decides; each number is the maximum."""
 
     def judge(evidence: Evidence) -> Verdict:
         known = {rule.name for rule in evidence.topology.monitoring.prometheus.rules}

@@ -2,7 +2,8 @@
 
 Operation ``active-alerts``, one for each Prometheus: the alerts that it evaluates (``evaluated``), how many targets it
 has not scraped yet (``unseen``), the alerts that are pending or fire (``active``) and those that no scenario triggers
-(``untested``); ``disturbed``: whether something was broken shortly before.
+(``untested``); ``disturbed``: whether something was broken shortly before. With ``watched_s``, ``active`` also has
+the alerts that fired within that time.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from sim.verdict import Verdict
 
 
 def judge_calm(evidence: Evidence) -> Verdict:
-    """FAIL when an alert fires though nothing was broken. After a fault it may rightly fire, which shows nothing."""
+    """FAIL when an alert fires though nothing was broken. After a recent fault a firing alert is only noted."""
     findings = Findings()
     asked = only(evidence.observations, ops.ACTIVE_ALERTS)
     seen = {o.target: o.detail["value"] for o in asked if o.outcome is Outcome.OK}
@@ -36,7 +37,9 @@ def judge_calm(evidence: Evidence) -> Verdict:
     if not silent:
         findings.inconclusive.append("no alert was seen at rest")
     findings.numbers["silent"] = float(len(silent))
-    return findings.verdict(lambda _: f"{len(silent)} of {len(rules)} alerts are evaluated and do not fire")
+    watched_s = min((value.get("watched_s", 0) for value in seen.values()), default=0)
+    period = f", nor did they in {watched_s / 60:g} minutes" if watched_s else ""
+    return findings.verdict(lambda _: f"{len(silent)} of {len(rules)} alerts are evaluated and do not fire{period}")
 
 
 def _check(name: str, value: Mapping[str, Any], rules: Sequence[str], findings: Findings) -> None:

@@ -104,7 +104,11 @@ class Contract:
 
     def _health(self) -> Fact:
         return Fact(
-            ops.HEALTH, SECTION, self._on_pods({"": 200, "live": 200, "ready": 200}), _health_problem, "it is well"
+            ops.HEALTH,
+            SECTION,
+            self._on_pods({"": 200, "live": 200, "ready": 200}),
+            _health_problem,
+            "the health endpoints answer 200",
         )
 
     def _metrics(self) -> Fact:
@@ -113,11 +117,13 @@ class Contract:
             SECTION,
             self._on_pods(dict(signals_of(self.key))),
             _metrics_problem,
-            "the golden signals are told",
+            "the golden signals are exported",
         )
 
     def _ping(self) -> Fact:
-        return Fact(ops.PING, SECTION, self._on_deployment(self._deployment), _ping_problem, "it answers its callers")
+        return Fact(
+            ops.PING, SECTION, self._on_deployment(self._deployment), _ping_problem, "it answers through the gateway"
+        )
 
     def _queue(self) -> Fact:
         def documented(evidence: Evidence) -> Mapping[str, Any]:
@@ -128,7 +134,9 @@ class Contract:
                 "dead_letter_queue": "quorum",
             }
 
-        return Fact(ops.QUEUE, "6", self._on_deployment(documented), _settings_problem, "its queue is as agreed")
+        return Fact(
+            ops.QUEUE, "6", self._on_deployment(documented), _settings_problem, "its queue matches the contract"
+        )
 
     def _consumers(self) -> Fact:
         return Fact(
@@ -140,8 +148,8 @@ class Contract:
             ops.BROKER_USER,
             "10",
             self._on_deployment(_AS_AGREED),
-            _rights_problem,
-            "its user may do what it must and no more",
+            _permissions_problem,
+            "its user has no tags and no unrestricted permission",
         )
 
     def _database_of(self, evidence: Evidence) -> Mapping[str, str]:
@@ -152,7 +160,9 @@ class Contract:
         return {database.deployment: database.user}
 
     def _database(self) -> Fact:
-        return Fact(ops.DATABASE_SESSION, "5", self._database_of, _session_problem, "it is at its own database")
+        return Fact(
+            ops.DATABASE_SESSION, "5", self._database_of, _session_problem, "it is connected to its own database"
+        )
 
     def _poison(self) -> Fact:
         return Fact(
@@ -160,14 +170,14 @@ class Contract:
             "6",
             self._on_deployment(_AS_AGREED),
             _poison_problem,
-            "what nobody understands is a dead letter, and harms nobody",
+            "malformed messages are dead-lettered and do no harm",
         )
 
     def _drain(self) -> Fact:
         def first_pod(evidence: Evidence) -> Mapping[str, Any]:
             return dict([next(iter(self._on_pods(0)(evidence).items()))])
 
-        return Fact(ops.DRAIN, SECTION, first_pod, _drain_problem, "it ends by itself when asked to")
+        return Fact(ops.DRAIN, SECTION, first_pod, _drain_problem, "it exits cleanly on SIGTERM")
 
 
 def _health_problem(observed: Any, documented: Any) -> str:
@@ -184,19 +194,23 @@ def _metrics_problem(observed: Any, documented: Any) -> str:
     if missing:
         return f"its metrics lack {', '.join(missing)}"
     traffic = documented[TRAFFIC]
-    return "" if ERRORS_LABEL in observed[traffic] else f"{traffic} does not tell errors by the label {ERRORS_LABEL}"
+    return (
+        ""
+        if ERRORS_LABEL in observed[traffic]
+        else f"{traffic} lacks the label {ERRORS_LABEL}, which distinguishes errors"
+    )
 
 
 def _ping_problem(observed: Any, documented: Any) -> str:
     if observed["status"] != 200:
         return f"/ping answered {observed['status']} through the gateway"
     said = observed["service"]
-    return "" if said == documented else f"{shown(said)} answered for it"
+    return "" if said == documented else f"/ping was answered by {shown(said)}"
 
 
 def _settings_problem(observed: Any, documented: Any) -> str:
     wrong = [
-        f"{name} is {shown(observed.get(name))}, agreed {shown(value)}"
+        f"{name} is {shown(observed.get(name))}, the contract says {shown(value)}"
         for name, value in documented.items()
         if observed.get(name) != value
     ]
@@ -205,14 +219,14 @@ def _settings_problem(observed: Any, documented: Any) -> str:
 
 def _consumers_problem(observed: Any, documented: Any) -> str:
     if not observed:
-        return "nobody consumes its queue"
+        return "its queue has no consumer"
     others = sorted(set(observed) - {documented})
     return f"{', '.join(others)} consume its queue" if others else ""
 
 
-def _rights_problem(observed: Any, _documented: Any) -> str:
+def _permissions_problem(observed: Any, _documented: Any) -> str:
     if observed["tags"]:
-        return f"its user is {', '.join(observed['tags'])}"
+        return f"its user is tagged {', '.join(observed['tags'])}"
     everything = [name for name in ("configure", "write", "read") if observed[name].strip("^$") in {".*", ".+"}]
     return f"its user may {', '.join(everything)} everything" if everything else ""
 
@@ -236,5 +250,5 @@ def _poison_problem(observed: Any, _documented: Any) -> str:
 
 def _drain_problem(observed: Any, _documented: Any) -> str:
     if observed["exit_code"] != 0:
-        return f"it ended with {observed['exit_code']} {observed['took_s']:.1f} s after SIGTERM"
+        return f"it exited with code {observed['exit_code']} {observed['took_s']:.1f} s after SIGTERM"
     return ""

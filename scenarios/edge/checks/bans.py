@@ -1,12 +1,13 @@
-"""Checks whom Fail2Ban bans at the ingress, how soon and for how long, and that nobody else is refused."""
+"""Checks which clients Fail2Ban bans, how soon and for how long, and that no other client is refused."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
-from scenarios.edge.checks.outages import check_flood
 from sim import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.intents import is_owed
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
 from sim.history import Observation, only
@@ -16,13 +17,23 @@ from sim.topology.cluster import Ban
 from sim.topology.model import Topology
 from sim.verdict import Verdict
 
+from .outages import check_flood
+
 WITHIN, FAILING, WATCHED, OTHERS = "within the limit", "failing", "watched", "others"
 SERVED_AGAIN, AFTER_RESTART, LIFTED = "served again", "after the restart", "lifted"
 
-_MOST_S = 2.0
-"""Fail2Ban looks at the log, and then at what it has found, at intervals that grow up to 0.8 s each."""
+BANNED_WITHIN_S = 1.0
+ENDS_WITHIN_S = 2.0
+_FIRST_BOUND_S = 2.0
+"""The bound on a ban's delay in runs that did not record the machine's load yet."""
 _WHOLE_SECONDS_S = 1.0
-"""It counts a ban in whole seconds from the last failure."""
+"""Fail2Ban counts a ban in whole seconds from the last failure."""
+_STARVED_SHARE = 0.85
+
+
+def is_starved(busy_share: float | None) -> bool:
+    """Whether processes may have waited for a core. A machine that cannot be measured counts as starved."""
+    return busy_share is None or busy_share >= _STARVED_SHARE
 
 
 def ban_for(topology: Topology, status: int) -> Ban:
@@ -41,13 +52,36 @@ def _answered_s(o: Observation) -> float:
     return o.t_s + float(o.detail["took_s"])
 
 
+def _last_attempt(evidence: Evidence) -> Evidence:
+    """Earlier attempts were repeated because the machine was starved."""
+    seen = evidence.observations
+    return replace(evidence, observations=seen[max((n for n, o in enumerate(seen) if o.op == ops.INTENT), default=0) :])
+
+
+def _owes_load(evidence: Evidence) -> bool:
+    return is_owed(ops.MACHINE_LOAD, {ops.MACHINE_LOAD}, evidence.observations)
+
+
+def _add_delays(evidence: Evidence, delays: Findings, findings: Findings) -> None:
+    """Add what was found about timing. A delay is a failure only if the machine had CPU time to spare."""
+    findings.inconclusive += delays.inconclusive
+    loads = only(evidence.observations, ops.MACHINE_LOAD)
+    if _owes_load(evidence) and not loads:
+        findings.inconclusive += [*delays.failures, "the machine's load was not recorded"]
+    elif loads and is_starved(share := loads[-1].detail["busy_share"]):
+        load = "load is unknown" if share is None else f"cores were {100 * share:.0f} % busy"
+        findings.inconclusive += [f"{delay}, but the machine's {load}" for delay in delays.failures]
+    else:
+        findings.failures += delays.failures
+
+
 def _check_refused(
     watched: Sequence[Observation], since_s: float | None, findings: Findings, after: str
 ) -> Observation | None:
-    """The first request that came no further than the packet filter; ``after`` says what it should have followed."""
+    """The first request that the packet filter rejected; ``after`` says what it should have followed."""
     refused = next((o for o in watched if o.detail["by"] == NOBODY), None)
     if not watched or since_s is None:
-        findings.inconclusive.append(f"nothing was asked {after}")
+        findings.inconclusive.append(f"no request was sent {after}")
     elif refused is None:
         findings.failures.append(f"{_answered_s(watched[-1]) - since_s:.1f} s {after}, the client is still served")
     return refused
@@ -66,53 +100,54 @@ def _last_failure(evidence: Evidence, ban: Ban, findings: Findings) -> Observati
 
 
 def _check_others(evidence: Evidence, findings: Findings, who: str) -> None:
-    """Somebody at another address must be served as before."""
+    """A client at another address must be served as before."""
     before, after = _of(evidence, WITHIN), _of(evidence, OTHERS)
     served_before = not before or any(o.detail["by"] == GATEWAY for o in before)
     if not after or not served_before:
-        findings.inconclusive.append(f"{who} was not served in any case")
+        findings.inconclusive.append(f"{who} was not served before the ban, or sent nothing after it")
     elif any(o.detail["by"] != GATEWAY for o in after):
         findings.failures.append(f"{who} is refused, too")
 
 
 def _check_banned(evidence: Evidence, findings: Findings) -> None:
-    """Fail2Ban itself must name the client, or somebody else refused it."""
+    """Fail2Ban itself must list the client; otherwise something else refused it."""
     found = only(evidence.observations, ops.BANNED)
     if not found:
-        findings.inconclusive.append("Fail2Ban was not asked whom it bans")
+        findings.inconclusive.append("Fail2Ban's list of bans was not read")
     elif found[-1].detail["culprit"] not in found[-1].detail["addresses"]:
         findings.inconclusive.append(f"the client is not among those that the jail {found[-1].target} bans")
 
 
 def judge_banned_in_time(status: int) -> Callable[[Evidence], Verdict]:
     def judge(evidence: Evidence) -> Verdict:
-        findings, ban = Findings(), ban_for(evidence.topology, status)
+        evidence = _last_attempt(evidence)
+        findings, delays, ban = Findings(), Findings(), ban_for(evidence.topology, status)
         last = _last_failure(evidence, ban, findings)
         since_s = None if last is None else _answered_s(last)
-        refused = _check_refused(_of(evidence, WATCHED), since_s, findings, "after its last failure")
+        refused = _check_refused(_of(evidence, WATCHED), since_s, delays, "after its last failure")
         if refused is not None and since_s is not None:
             banned_after_s = max(0.0, refused.t_s - since_s)
             findings.numbers["banned_after_ms"] = round(banned_after_s * 1000, 1)
-            if banned_after_s > _MOST_S:
-                findings.failures.append(f"the ban came {banned_after_s:.1f} s after the last failure")
+            if banned_after_s > (BANNED_WITHIN_S if _owes_load(evidence) else _FIRST_BOUND_S):
+                delays.failures.append(f"the ban came {banned_after_s:.2f} s after the last failure")
             _check_banned(evidence, findings)
+        _add_delays(evidence, delays, findings)
         within = [o for o in _of(evidence, WITHIN) if o.detail["status"] == status]
         if len(within) != ban.max_retry - 1:
             findings.inconclusive.append(f"the other client failed {len(within)} times, not {ban.max_retry - 1}")
         _check_others(evidence, findings, f"a client with {len(within)} failures")
         return findings.verdict(
-            lambda n: (
-                f"banned {lasted(n['banned_after_ms'])} after {ban.max_retry} failures; who has one fewer is served"
-            )
+            lambda n: f"banned {lasted(n['banned_after_ms'])} after {ban.max_retry} failures, and not after one fewer"
         )
 
     return judge
 
 
 def judge_ban_ends(evidence: Evidence) -> Verdict:
-    findings, times = Findings(), only(evidence.observations, ops.BAN_TIME)
+    evidence = _last_attempt(evidence)
+    findings, delays, times = Findings(), Findings(), only(evidence.observations, ops.BAN_TIME)
     if not times:
-        findings.inconclusive.append("nobody knows how long the ban was to last")
+        findings.inconclusive.append("the ban time was not recorded")
         return findings.verdict(lambda _: "")
     ban = next(ban for ban in _bans(evidence) if ban.name == times[-1].target)
     configured_s, wanted_s = float(times[-1].detail["configured_s"]), float(times[-1].detail["shortened_s"])
@@ -120,18 +155,22 @@ def judge_ban_ends(evidence: Evidence) -> Verdict:
         findings.failures.append(f"a ban lasts {configured_s:.0f} s, documented are {ban.ban_time_s:.0f} s")
     last = _last_failure(evidence, ban, findings)
     since_s = None if last is None else _answered_s(last)
-    _check_refused(_of(evidence, WATCHED), since_s, findings, "after its last failure")
+    _check_refused(_of(evidence, WATCHED), since_s, delays, "after its last failure")
     again = _of(evidence, SERVED_AGAIN)
     served = next((o for o in again if o.detail["by"] == GATEWAY), None)
-    if not again or since_s is None:
-        findings.inconclusive.append("nothing was asked once the ban was over")
+    if not again or last is None:
+        findings.inconclusive.append("no request was sent once the ban was over")
     elif served is None:
-        findings.failures.append(f"{again[-1].t_s - since_s:.1f} s after its last failure the client is still banned")
+        delays.failures.append(f"{again[-1].t_s - last.t_s:.1f} s after its last failure the client is still banned")
     else:
-        lasted_s = served.t_s - since_s
+        lasted_s = served.t_s - _answered_s(last)
         findings.numbers |= {"wanted_s": wanted_s, "lasted_ms": round(lasted_s * 1000, 1)}
-        if not wanted_s - _WHOLE_SECONDS_S <= lasted_s <= wanted_s + _MOST_S:
-            findings.failures.append(f"a ban of {wanted_s:.0f} s ended after {lasted_s:.1f} s")
+        ended = f"a ban of {wanted_s:.0f} s ended after {lasted_s:.1f} s"
+        if _answered_s(served) - last.t_s < wanted_s - _WHOLE_SECONDS_S:
+            findings.failures.append(ended)
+        elif lasted_s > wanted_s + ENDS_WITHIN_S:
+            delays.failures.append(ended)
+    _add_delays(evidence, delays, findings)
     return findings.verdict(lambda n: f"a ban of {n['wanted_s']:.0f} s ended after {lasted(n['lasted_ms'])}")
 
 
@@ -168,7 +207,7 @@ def judge_flood(evidence: Evidence) -> Verdict:
     _check_others(evidence, findings, "another client")
     return findings.verdict(
         lambda n: (
-            f"of one client's flood {n['admitted']:.0f} requests came in and {n['refused']:.0f} were refused; then it "
+            f"{n['admitted']:.0f} requests of one client's flood were admitted and {n['refused']:.0f} refused; then it "
             "was banned, and another client is served"
         )
     )

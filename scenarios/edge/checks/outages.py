@@ -28,7 +28,7 @@ def _of(evidence: Evidence, phase: str) -> tuple[Observation, ...]:
 
 
 def _check_control(visits: Sequence[Observation], findings: Findings) -> None:
-    """Before the fault the gateway must have answered, or nothing that follows says anything."""
+    """Before the fault the gateway must have answered, or the rest proves nothing."""
     if not visits or visits[0].detail["by"] != GATEWAY:
         findings.inconclusive.append("the gateway did not answer through the ingress before the fault")
 
@@ -42,7 +42,7 @@ def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
     hung = [o for o in during if o.detail["by"] == NOBODY]
     found = {bool(o.detail["wanted"]): o for o in only(evidence.observations, ops.BACKENDS)}
     if not during:
-        findings.inconclusive.append("nothing was asked while the pod failed its health check")
+        findings.inconclusive.append("no request was sent while the pod failed its health check")
     if hung:
         findings.failures.append(f"{len(hung)} of {len(during)} requests went to the pod that fails its health check")
     if False in found:
@@ -54,7 +54,7 @@ def judge_unhealthy_gateway(evidence: Evidence) -> Verdict:
     elif after and after[-1].detail["by"] != GATEWAY:
         findings.failures.append(f"once the pod is healthy again, {after[-1].detail['by']} answers")
     elif not after:
-        findings.inconclusive.append("nothing was asked once the pod was healthy again")
+        findings.inconclusive.append("no request was sent once the pod was healthy again")
     return findings.verdict(
         lambda n: f"no request went to the pod from {lasted(n['noticed_after_ms'])} after it froze until it was healthy"
     )
@@ -74,7 +74,7 @@ def judge_circuit_breaker(evidence: Evidence) -> Verdict:
     elif not opened:
         findings.inconclusive.append(f"only {failed} requests found a dead gateway, too few to open a circuit breaker")
     if not after:
-        findings.inconclusive.append("nothing was asked once the gateway was back")
+        findings.inconclusive.append("no request was sent once the gateway was back")
         return findings.verdict(lambda _: "")
     refused_s = max((o.t_s for o in after if o.detail["by"] != GATEWAY), default=after[0].t_s)
     waited_s = refused_s - after[0].t_s
@@ -96,19 +96,19 @@ def judge_circuit_breaker(evidence: Evidence) -> Verdict:
 
 
 def check_flood(evidence: Evidence, findings: Findings) -> None:
-    """The bucket may give what it held and what ran in meanwhile, and one more for what was under way."""
+    """A token bucket admits its burst, the tokens added meanwhile, and one request in flight."""
     floods = only(evidence.observations, ops.FLOOD)
     ingress = evidence.topology.ingress
     limit = ingress.rate_limit if ingress else None
     if not floods or limit is None:
-        findings.inconclusive.append("no client asked for too much" if limit else "the topology has no rate limit here")
+        findings.inconclusive.append("no flood was sent" if limit else "the topology has no rate limit here")
         return
     flood = floods[-1].detail
     most = limit.burst + limit.requests_per_s * flood["lasted_s"] + 1
     admitted = flood["sent"] - flood["refused"] - flood["silent"]
     if admitted > most:
         findings.failures.append(
-            f"{admitted} requests of one client came in within {flood['lasted_s']:.1f} s, at most {most:.0f} may"
+            f"{admitted} requests of one client were admitted within {flood['lasted_s']:.1f} s, at most {most:.0f} may"
         )
     elif not flood["refused"]:
         findings.inconclusive.append(
@@ -127,24 +127,24 @@ def judge_rate_limit(evidence: Evidence) -> Verdict:
         findings.inconclusive.append("the other client was never answered")
     return findings.verdict(
         lambda n: (
-            f"of one client's flood {n['admitted']:.0f} requests came in and {n['refused']:.0f} were refused; another "
-            "client noticed nothing"
+            f"{n['admitted']:.0f} requests of one client's flood were admitted and {n['refused']:.0f} refused; another "
+            "client was not affected"
         )
     )
 
 
 def judge_killed(evidence: Evidence) -> Verdict:
-    """Closed from the last answer before the kill took effect to the first one after it."""
+    """The outage lasts from the last answer before the kill took effect to the first one after it."""
     findings = Findings()
     found = outages(evidence.observations, findings)
     visits = only(evidence.observations, ops.INGRESS_REQUEST)
     _check_control(_of(evidence, BEFORE), findings)
     if any(o.outcome is Outcome.OK for o in _of(evidence, DURING)):
-        findings.inconclusive.append("somebody answered while the ingress controller was dead")
+        findings.inconclusive.append("a request was answered while the ingress controller was dead")
     served = [o for o in visits if o.detail["by"] == GATEWAY]
     back = [o.t_s + o.detail["took_s"] for o in served if found and o.t_s >= found[0].effect_s]
     if not _of(evidence, AFTER):
-        findings.inconclusive.append("nothing was asked once the ingress controller ran again")
+        findings.inconclusive.append("no request was sent once the ingress controller ran again")
     elif found and visits[-1].detail["by"] != GATEWAY:
         findings.failures.append(f"the ingress controller runs again, and {visits[-1].detail['by']} answers")
     elif found and back:

@@ -1,4 +1,4 @@
-"""Checks how requests come in: by certificate, redirect, route, client address, access log, and by no other way."""
+"""Checks routing at the ingress: certificate, redirect, routes, client addresses, access log, and network policies."""
 
 from __future__ import annotations
 
@@ -26,7 +26,9 @@ _DAY_S = 86400.0
 
 def phases(evidence: Evidence, op: str, *wanted: str) -> tuple[dict[str, Observation], Findings]:
     """The last observation of each phase that was answered; those missing are inconclusive."""
-    found = {str(o.detail.get("phase")): o for o in only(evidence.observations, op) if o.outcome is not Outcome.UNSURE}
+    found = {
+        str(o.detail.get("phase")): o for o in only(evidence.observations, op) if o.outcome is not Outcome.INDETERMINATE
+    }
     silent = {str(o.detail.get("phase")): o.detail.get("message", "") for o in only(evidence.observations, op)}
     missing = [phase for phase in wanted if phase not in found]
     return found, Findings(inconclusive=[f"{phase}: no answer {silent.get(phase, '')}".rstrip() for phase in missing])
@@ -47,9 +49,11 @@ def judge_certificate(evidence: Evidence) -> Verdict:
             findings.failures.append(f"the certificate is for {', '.join(shown['names'])}, {shown['valid_for_s']} s on")
         findings.numbers["valid_for_days"] = round(shown["valid_for_s"] / _DAY_S, 1)
     if OUTSIDER in seen and not seen[OUTSIDER].detail["refused_by"]:
-        findings.inconclusive.append("a client that knows no authority took the certificate, too: it checks nothing")
+        findings.inconclusive.append(
+            "a client that trusts no authority accepted the certificate, too: it checks nothing"
+        )
     return findings.verdict(
-        lambda n: f"{host} shows a certificate of its own, valid for {n['valid_for_days']:.0f} days more"
+        lambda n: f"{host} presents its own certificate, valid for {n['valid_for_days']:.0f} days more"
     )
 
 
@@ -63,7 +67,7 @@ def judge_redirect(evidence: Evidence) -> Verdict:
             findings.failures.append(f"redirected to {o.detail.get('location')}, not to {wanted}")
     if SECURE in seen and seen[SECURE].detail["by"] != GATEWAY:
         findings.inconclusive.append(f"with TLS {seen[SECURE].detail['by']} answered, too")
-    return findings.verdict(lambda _: "a request without TLS is sent to the same address with it")
+    return findings.verdict(lambda _: "a request without TLS is redirected to the same URL with HTTPS")
 
 
 def judge_unknown_host(evidence: Evidence) -> Verdict:
@@ -101,11 +105,11 @@ def judge_client_address(evidence: Evidence) -> Verdict:
             findings.inconclusive.append(f"{phase}: the gateway's log names no client for this request")
         elif taken != {client}:
             findings.failures.append(f"{phase}: the gateway took {client} for {', '.join(sorted(taken))}")
-    return findings.verdict(lambda _: "the gateway knew both clients, also the one that claimed to be another")
+    return findings.verdict(lambda _: "the gateway saw the real address of both clients, one of which forged another")
 
 
 def judge_access_log(evidence: Evidence) -> Verdict:
-    """Each answered request stands there once, with its status and client."""
+    """Each answered request is logged once, with its status and client."""
     sent = only(evidence.observations, ops.INGRESS_REQUEST)
     logs = only(evidence.observations, ops.ACCESS_LOG)
     findings = Findings()
@@ -116,14 +120,14 @@ def judge_access_log(evidence: Evidence) -> Verdict:
     expected = Counter(_line(o.target, o.detail["status"], o.detail["client"]) for o in answered)
     if logs:
         findings.failures += [f"not in the log: {_shown(line)}" for line in (expected - lines).elements()]
-        # Requests without an answer may stand there, too.
+        # Requests without an answer may be logged, too.
         silent = {o.target for o in sent} - {o.target for o in answered}
         more = [line for line in (lines - expected).elements() if line[0] not in silent]
-        findings.failures += [f"in the log, but never sent so: {_shown(line)}" for line in more]
+        findings.failures += [f"in the log, but never sent: {_shown(line)}" for line in more]
     if sent and len(answered) < len(sent) / 2:
         findings.inconclusive.append(f"only {len(answered)} of {len(sent)} requests were answered")
     findings.numbers["requests"] = float(len(answered))
-    return findings.verdict(lambda n: f"all {n['requests']:.0f} requests stand in the log once, with status and client")
+    return findings.verdict(lambda n: f"all {n['requests']:.0f} requests were logged once, with status and client")
 
 
 def _line(path: Any, status: Any, client: Any) -> tuple[str, int, str]:
@@ -136,7 +140,7 @@ def _shown(line: tuple[str, int, str]) -> str:
 
 
 def judge_no_other_way(evidence: Evidence) -> Verdict:
-    """The real ingress controller comes through, all others only once the policies are lifted."""
+    """The real ingress controller connects, all others only once the policies are lifted."""
     tried, findings = only(evidence.observations, ops.GATEWAY_CONNECTION), Findings()
     ingress = evidence.topology.ingress
     own = f"{ingress.namespace}/" if ingress else "/"

@@ -13,8 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from scenarios.failover.checks.broker_recovery import check_service, failed_servers, note_new_connections
-from scenarios.failover.checks.message_order import UNORDERED, Shuffle, is_known, shuffles
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.known_contradiction import as_known_contradiction
@@ -26,12 +24,22 @@ from sim.leadership import leader_at, leader_terms
 from sim.scenario import Evidence
 from sim.verdict import Verdict
 
+from .broker_recovery import check_nothing_confirmed, check_resumed, check_service, failed_servers, note_new_connections
+from .message_order import UNORDERED, Shuffle, is_known, shuffles
+
 BEFORE, AFTER = "before", "after"
 
 
 @dataclass(frozen=True, slots=True)
 class Promise:
-    """What one drill must show, besides no loss of acknowledged messages and no message that nobody published."""
+    """What one drill must show, besides no loss of acknowledged messages and no message that was never published.
+
+    ``faults``: how many must take effect. ``elects``: another node becomes leader. ``quiet_ms``: the longest allowed
+    gap between confirms. ``silent``: nothing is confirmed while the faults last. ``ordered``: messages arrive in order.
+    ``control``: which messages the control must lose. ``flagged``: redeliveries carry the redelivered flag.
+    ``consumers``: how many ran. ``by_design``: a note for the report. ``all_down``: every node is stopped, so confirms
+    must resume within a minute once the nodes serve again, however long they take to boot.
+    """
 
     faults: int = 1
     elects: bool = False
@@ -42,6 +50,7 @@ class Promise:
     flagged: bool = False
     consumers: int = 0
     by_design: str = ""
+    all_down: bool = False
 
 
 def judge_broker_drill(promise: Promise) -> Callable[[Evidence], Verdict]:
@@ -52,22 +61,20 @@ def judge_broker_drill(promise: Promise) -> Callable[[Evidence], Verdict]:
         findings = Findings()
         publishes = only(seen, ops.PUBLISH)
         tried = sent(seen)
-        books = message_ledger(seen)
-        findings.numbers.update(books.numbers())
-        _check_ledger(seen, books, findings)
+        tally = message_ledger(seen)
+        findings.numbers.update(tally.numbers())
+        _check_ledger(seen, tally, findings)
         _check_consumers(seen, promise, findings)
         shuffled = shuffles(publishes, only(seen, ops.CONSUME)) if promise.ordered else ()
         if promise.ordered:
             _check_order(shuffled, findings)
         found = outages(seen, findings, wanted=promise.faults)
         if found:
-            check_service(publishes, _rate(seen), found, findings, quiet_ms=promise.quiet_ms, silent=promise.silent)
+            no_majority = promise.silent or promise.all_down
+            check_service(publishes, _rate(seen), found, findings, quiet_ms=promise.quiet_ms, no_majority=no_majority)
             note_new_connections(publishes, only(seen, ops.ARRIVAL), found, findings)
-            findings.numbers["rpo_ms"] = round(rpo_s(books, tried, found[0].struck_s(publishes)) * 1000, 1)
-            if promise.elects:
-                _check_leaders(seen, found[0], findings)
-            if promise.silent:
-                _check_nothing_confirmed(tried, found, findings)
+            findings.numbers["rpo_ms"] = round(rpo_s(tally, tried, found[0].struck_s(publishes)) * 1000, 1)
+            _check_course(seen, promise, found, findings)
         elif not promise.faults:
             _note_longest_gap(publishes, findings)
         _note_elections(seen, findings)
@@ -76,13 +83,23 @@ def judge_broker_drill(promise: Promise) -> Callable[[Evidence], Verdict]:
             _check_control(seen, promise.control, findings)
         if promise.by_design:
             findings.notes.append(promise.by_design)
-        verdict = findings.verdict(lambda numbers: _holds(books, found, promise, numbers))
+        verdict = findings.verdict(lambda numbers: _pass_reason(tally, found, promise, numbers))
         only_order = len(findings.failures) == 1 and not findings.inconclusive and bool(found)
         if only_order and is_known(shuffled, _version(evidence), found[0].from_s):
             return as_known_contradiction(verdict, evidence.topology, UNORDERED)
         return verdict
 
     return judge
+
+
+def _check_course(seen: Sequence[Observation], promise: Promise, found: Sequence[Outage], findings: Findings) -> None:
+    """What only some drills promise about the time during and after their faults."""
+    if promise.elects:
+        _check_leaders(seen, found[0], findings)
+    if promise.all_down:
+        check_resumed(seen, found, findings)
+    if promise.silent:
+        check_nothing_confirmed(sent(seen), found, findings)
 
 
 def _version(evidence: Evidence) -> tuple[int, ...]:
@@ -101,13 +118,13 @@ def message_ledger(seen: Sequence[Observation]) -> Ledger:
     return ledger(sent(seen), only(seen, ops.CONSUME))
 
 
-def _holds(books: Ledger, found: Sequence[Outage], promise: Promise, numbers: Mapping[str, float]) -> str:
-    said = f"{len(books.acknowledged)} of {len(books.attempted)} messages acknowledged, none lost"
+def _pass_reason(tally: Ledger, found: Sequence[Outage], promise: Promise, numbers: Mapping[str, float]) -> str:
+    said = f"{len(tally.acknowledged)} of {len(tally.attempted)} messages acknowledged, none lost"
     if not found:
-        return f"{said}, none doubled, none from nowhere"
+        return f"{said}, none duplicated, none unexpected"
     names = f"{found[0].name} of {failed_servers(found)}"
     if promise.silent:
-        return f"{said}; nothing was confirmed without a majority, and all went on after {names} was healed"
+        return f"{said}; nothing was confirmed without a majority, and confirms resumed after {names} was healed"
     rto_ms = numbers.get("rto_ms", 0.0)
     under = ", under a new leader" if promise.elects else ""
     return f"{said}; service was back {lasted(rto_ms)} after {names}{under}"
@@ -119,29 +136,31 @@ def _rate(seen: Sequence[Observation]) -> float:
     )
 
 
-def _check_ledger(seen: Sequence[Observation], books: Ledger, findings: Findings) -> None:
+def _check_ledger(seen: Sequence[Observation], tally: Ledger, findings: Findings) -> None:
     ends = [o for o in only(seen, ops.LOAD) if o.detail.get("of") == ops.PUBLISH]
     drained = any(o.outcome is Outcome.OK for o in only(seen, ops.DRAIN))
-    published = len(books.attempted) - len(only(seen, ops.ARRIVAL))
+    published = len(tally.attempted) - len(only(seen, ops.ARRIVAL))
     whole = any(o.outcome is Outcome.OK and o.detail.get("attempted") == published for o in ends)
-    if not books.acknowledged:
+    if not tally.acknowledged:
         findings.inconclusive.append("no message was ever acknowledged")
     if not drained:
-        findings.inconclusive.append(
-            "the queue was not drained to its end: what is missing cannot be told from what is late"
-        )
-    elif books.lost:
-        findings.failures.append(f"{len(books.lost)} acknowledged messages lost: {named(books.lost)}")
+        findings.inconclusive.append("the queue was not fully drained, so a missing message may only be late")
+    elif tally.lost:
+        findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
     if not whole:
-        findings.inconclusive.append(f"the publisher did not end well: {_message(ends) or 'nothing tells of its end'}")
-    elif books.unexpected:
-        findings.failures.append(
-            f"{len(books.unexpected)} messages consumed that nobody published: {named(books.unexpected)}"
+        findings.inconclusive.append(
+            f"the publisher did not finish cleanly: {_message(ends) or 'its end was not recorded'}"
         )
-    if books.duplicated:
-        findings.notes.append(f"delivered more than once (at least once is the promise): {named(books.duplicated)}")
-    if books.recovered:
-        findings.notes.append(f"never acknowledged, yet delivered: {named(books.recovered)}")
+    elif tally.unexpected:
+        findings.failures.append(
+            f"{len(tally.unexpected)} messages consumed that were never published: {named(tally.unexpected)}"
+        )
+    if tally.duplicated:
+        findings.notes.append(
+            f"delivered more than once (allowed by at-least-once delivery): {named(tally.duplicated)}"
+        )
+    if tally.recovered:
+        findings.notes.append(f"never acknowledged, yet delivered: {named(tally.recovered)}")
     check_nothing_left(seen, findings)
 
 
@@ -161,9 +180,9 @@ def _check_consumers(seen: Sequence[Observation], promise: Promise, findings: Fi
     ends = only(seen, ops.CONSUMER)
     failed = [o for o in ends if o.outcome is not Outcome.OK]
     if failed:
-        findings.inconclusive.append(f"a consumer did not end well: {_message(failed)}")
+        findings.inconclusive.append(f"a consumer did not finish cleanly: {_message(failed)}")
     elif len(ends) < promise.consumers:
-        findings.inconclusive.append(f"only {len(ends)} of {promise.consumers} consumers were seen to end")
+        findings.inconclusive.append(f"the end of only {len(ends)} of {promise.consumers} consumers was recorded")
     if promise.flagged:
         _check_redelivered_flags(only(seen, ops.FAULT), only(seen, ops.CONSUME), findings)
 
@@ -174,7 +193,7 @@ def _check_order(shuffled: Sequence[Shuffle], findings: Findings) -> None:
     if late:
         findings.failures.append(f"{len(late)} messages overtaken by later ones: {named(late)}")
         findings.notes += [
-            f"mixed up from {shuffle.since_s:.2f} s: {len(shuffle.late)} late{', the last first' * shuffle.backwards}"
+            f"reordered from {shuffle.since_s:.2f} s: {len(shuffle.late)} late{', reversed' * shuffle.backwards}"
             for shuffle in shuffled
         ]
 
@@ -188,9 +207,11 @@ def _check_redelivered_flags(
     silent = tuple(dict.fromkeys(str(o.detail["id"]) for o in again if not o.detail.get("redelivered")))
     findings.numbers["held_by_the_dead"] = float(len(held))
     if silent:
-        findings.failures.append(f"{len(silent)} messages came again without a mark: {named(silent)}")
+        findings.failures.append(
+            f"{len(silent)} messages were redelivered without the redelivered flag: {named(silent)}"
+        )
     if not again:
-        findings.inconclusive.append("nothing that a dead consumer had in hand was seen to come again")
+        findings.inconclusive.append("no message that a killed consumer held was seen to be redelivered")
 
 
 def _note_longest_gap(publishes: Sequence[Observation], findings: Findings) -> None:
@@ -201,46 +222,34 @@ def _note_longest_gap(publishes: Sequence[Observation], findings: Findings) -> N
         findings.numbers["rto_ms"] = findings.numbers["rpo_ms"] = 0.0
 
 
-def _check_nothing_confirmed(publishes: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
-    """Checks that no message was confirmed between the last fault's effect and the first healing."""
-    from_s, to_s = max(o.effect_s for o in found), min(o.to_s for o in found)
-    tried = [o for o in publishes if from_s < o.t_s and float(o.detail["intended_s"]) < to_s]
-    confirmed = [o for o in publishes if o.outcome is Outcome.OK and from_s < o.t_s < to_s]
-    findings.numbers["tried_without_majority"] = float(len(tried))
-    findings.numbers["confirmed_without_majority"] = float(len(confirmed))
-    if not tried:
-        findings.inconclusive.append("nothing was tried while the majority was away")
-    if confirmed:
-        ids = tuple(str(o.detail["id"]) for o in confirmed)
-        findings.failures.append(f"{len(confirmed)} messages confirmed without a majority: {named(ids)}")
-
-
 def _check_leaders(seen: Sequence[Observation], outage: Outage, findings: Findings) -> None:
     """Checks automatic election: another node became leader while the killed one was down."""
     during = [o for o in only(seen, ops.LEADER) if o.outcome is Outcome.OK and outage.from_s <= o.t_s <= outage.to_s]
     found = leader_terms(seen)
-    others = [reign for reign in found if outage.from_s <= reign.since_s <= outage.to_s]
+    others = [leadership for leadership in found if outage.from_s <= leadership.since_s <= outage.to_s]
     before = leader_at(found, outage.from_s)
     if before != outage.target:
-        findings.inconclusive.append(f"{outage.target} was killed, but {before or 'nobody'} was seen to lead")
+        findings.inconclusive.append(f"{outage.target} was killed, but the observed leader was {before or 'none'}")
     if others:
         findings.numbers["new_leader_ms"] = round((others[0].since_s - outage.from_s) * 1000, 1)
     elif not during:
-        findings.inconclusive.append("who led while the killed node was down was not observed")
+        findings.inconclusive.append("the leader was not observed while the killed node was down")
     elif during[-1].t_s - outage.from_s >= RECOVERY_DEADLINE_S - 1.0:
         findings.failures.append(
             f"no new leader within {RECOVERY_DEADLINE_S:g} s: section 6 says election is automatic"
         )
     else:
-        findings.inconclusive.append(f"no new leader was seen, looked for {during[-1].t_s - outage.from_s:.1f} s only")
+        findings.inconclusive.append(
+            f"no new leader was seen, but it was watched for only {during[-1].t_s - outage.from_s:.1f} s"
+        )
 
 
 def _note_elections(seen: Sequence[Observation], findings: Findings) -> None:
     """Lists each leader with its start time and Raft term."""
     found = leader_terms(seen)
-    for reign in found:
-        in_term = f", term {reign.term}" if reign.term else ""
-        findings.notes.append(f"led by {reign.leader} from {reign.since_s:.2f} s{in_term}")
+    for leadership in found:
+        in_term = f", term {leadership.term}" if leadership.term else ""
+        findings.notes.append(f"led by {leadership.leader} from {leadership.since_s:.2f} s{in_term}")
     if found:
         findings.numbers["changes_of_leader"] = float(len(found) - 1)
         findings.numbers["last_term"] = float(found[-1].term)
@@ -250,7 +259,7 @@ def _check_queue(seen: Sequence[Observation], documented_type: str, findings: Fi
     states = {str(o.detail.get("phase")): o for o in only(seen, ops.QUEUE)}
     before, after = states.get(BEFORE), states.get(AFTER)
     if before is None or before.outcome is not Outcome.OK:
-        findings.inconclusive.append("the queue was not seen whole before the fault")
+        findings.inconclusive.append("the queue was not seen with all members online before the fault")
     else:
         kind = before.detail.get("type")
         findings.notes.append(f"a {kind} queue on {', '.join(before.detail.get('online', ()))}")
@@ -266,19 +275,19 @@ def _check_queue(seen: Sequence[Observation], documented_type: str, findings: Fi
 
 def _check_control(seen: Sequence[Observation], lossy: str, findings: Findings) -> None:
     """Checks that the ledger detects loss, with messages that the same fault must lose."""
-    books = ledger(only(seen, ops.CONTROL_PUBLISH), only(seen, ops.CONTROL_CONSUME))
-    findings.numbers["control_acknowledged"] = float(len(books.acknowledged))
-    findings.numbers["control_lost"] = float(len(books.lost))
+    tally = ledger(only(seen, ops.CONTROL_PUBLISH), only(seen, ops.CONTROL_CONSUME))
+    findings.numbers["control_acknowledged"] = float(len(tally.acknowledged))
+    findings.numbers["control_lost"] = float(len(tally.lost))
     drained = any(o.outcome is Outcome.OK for o in only(seen, ops.CONTROL_DRAIN))
-    if not books.acknowledged or not drained:
-        findings.inconclusive.append("the control was not carried through: nothing shows that the ledger can see loss")
-    elif not books.lost:
+    if not tally.acknowledged or not drained:
+        findings.inconclusive.append("the control was not completed: nothing shows that the ledger can detect loss")
+    elif not tally.lost:
         findings.inconclusive.append(
-            "the ledger cannot see loss: the control's messages all survived, and should not have"
+            "the ledger cannot detect loss: all of the control's messages survived, and should not have"
         )
     else:
         findings.notes.append(
-            f"control: of {len(books.acknowledged)} messages {lossy} the ledger saw {len(books.lost)} lost"
+            f"control: of {len(tally.acknowledged)} messages {lossy} the ledger saw {len(tally.lost)} lost"
         )
 
 

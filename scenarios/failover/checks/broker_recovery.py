@@ -6,8 +6,10 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from sim import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.outages import Outage
+from sim.checks.ledger import named
+from sim.checks.outages import HEAL, Outage
 from sim.checks.recovery import (
     RECOVERY_DEADLINE_S,
     STEADY_SHARE,
@@ -19,7 +21,7 @@ from sim.checks.recovery import (
     share_confirmed,
     to_ms,
 )
-from sim.history import Observation, Outcome
+from sim.history import Observation, Outcome, only
 
 _AFTER_SPAN_S = 1.5
 _MOST_VICTIMS = 3
@@ -38,12 +40,12 @@ def check_service(
     findings: Findings,
     *,
     quiet_ms: float = 0.0,
-    silent: bool = False,
+    no_majority: bool = False,
 ) -> None:
     """Measures the outage of the publisher around all faults together.
 
     Its messages were due at ``rate_per_s``, 0 if unknown. ``quiet_ms``: the longest allowed gap between confirms (or
-    five times the usual gap, if longer). ``silent``: no confirms are possible while the faults last.
+    five times the usual gap, if longer). ``no_majority``: no confirms are possible until nodes are back.
     """
     from_s, to_s = found[0].from_s, max(o.to_s for o in found)
     measured = recovery(publishes, from_s, to_s)
@@ -62,9 +64,37 @@ def check_service(
     after_s = first_after_s((o.t_s for o in publishes if o.outcome is Outcome.OK), to_s)
     if after_s is not None:
         findings.numbers["after_heal_ms"] = round(after_s * 1000, 1)
-    if not (silent and math.isfinite(measured.outage_s)):
-        # Without a majority the outage lasts as long as the fault, which says nothing.
+    if not (no_majority and math.isfinite(measured.outage_s)):
+        # Without a majority the outage lasts as long as the fault and the nodes' boot, which measures the machine.
         _check_outage(measured, found, tried_until_s, quiet_ms, findings)
+
+
+def check_nothing_confirmed(publishes: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
+    """Checks that no message was confirmed between the last fault's effect and the first healing."""
+    from_s, to_s = max(o.effect_s for o in found), min(o.to_s for o in found)
+    tried = [o for o in publishes if from_s < o.t_s and float(o.detail["intended_s"]) < to_s]
+    confirmed = [o for o in publishes if o.outcome is Outcome.OK and from_s < o.t_s < to_s]
+    findings.numbers["tried_without_majority"] = float(len(tried))
+    findings.numbers["confirmed_without_majority"] = float(len(confirmed))
+    if not tried:
+        findings.inconclusive.append("nothing was published while the majority was down")
+    if confirmed:
+        ids = tuple(str(o.detail["id"]) for o in confirmed)
+        findings.failures.append(f"{len(confirmed)} messages confirmed without a majority: {named(ids)}")
+
+
+def check_resumed(seen: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
+    """After all nodes were down, the deadline for a confirm counts from when the last of them served again."""
+    healed = [o for o in only(seen, ops.FAULT) if o.detail.get("phase") == HEAL]
+    served_s = max((o.t_s + float(o.detail.get("effect_after_s", 0.0)) for o in healed), default=math.inf)
+    confirms_s = (o.t_s for o in only(seen, ops.PUBLISH) if o.outcome is Outcome.OK)
+    after_s = first_after_s(confirms_s, served_s)
+    if after_s is None:
+        findings.inconclusive.append(f"no confirm was seen after {failed_servers(found)} served again")
+    elif after_s > RECOVERY_DEADLINE_S:
+        findings.failures.append(
+            f"no confirm within {RECOVERY_DEADLINE_S:g} s after all nodes served again: it took {after_s:.0f} s"
+        )
 
 
 def note_new_connections(
@@ -80,18 +110,18 @@ def note_new_connections(
     if held is None or anew is None:
         return
     came = sorted((o for o in arrivals if o.t_s > from_s), key=lambda o: float(o.detail["intended_s"]))
-    blurs_s = [float(o.detail["latency_s"]) for o in came if o.outcome is not Outcome.OK]
+    uncertainties_s = [float(o.detail["latency_s"]) for o in came if o.outcome is not Outcome.OK]
     if came and came[0].outcome is Outcome.OK:
-        blurs_s.append(anew.rto_s)
-    anew = replace(anew, resolution_s=max([anew.resolution_s, *blurs_s]))
+        uncertainties_s.append(anew.rto_s)
+    anew = replace(anew, resolution_s=max([anew.resolution_s, *uncertainties_s]))
     if anew.rto_s + anew.resolution_s >= held.rto_s:
         return
     findings.numbers.update(anew.numbers())
     if math.isfinite(held.rto_s):
         findings.numbers["held_on_ms"] = to_ms(held.rto_s)
         findings.notes.append(
-            f"who connected anew was served after {lasted(to_ms(anew.rto_s))}, the publisher, which gives up a silent"
-            f" connection after some seconds, after {lasted(to_ms(held.rto_s))}"
+            f"a new connection was served after {lasted(to_ms(anew.rto_s))}; the publisher, which takes seconds "
+            f"to give up a silent connection, after {lasted(to_ms(held.rto_s))}"
         )
 
 
@@ -110,7 +140,7 @@ def _check_outage(
         bound_ms = max(quiet_ms, 5 * measured.baseline_s * 1000)
         if measured.outage_s * 1000 > bound_ms:
             findings.failures.append(
-                f"{measured.outage_s * 1000:.0f} ms without a confirm, where {bound_ms:.0f} ms would be noise"
+                f"{measured.outage_s * 1000:.0f} ms without a confirm, more than the {bound_ms:.0f} ms allowed as noise"
             )
 
 
@@ -125,6 +155,6 @@ def _check_steadiness(publishes: Sequence[Observation], from_s: float, findings:
     findings.numbers["steady_before_percent"] = round(100 * before, 1)
     findings.numbers["steady_after_percent"] = round(100 * after, 1)
     if before < STEADY_SHARE:
-        findings.inconclusive.append(f"no steady state before the fault: {before:.0%} of what was tried was confirmed")
+        findings.inconclusive.append(f"no steady state before the fault: {before:.0%} of the publishes were confirmed")
     elif after < STEADY_SHARE:
-        findings.failures.append(f"not steady again at the end: {after:.0%} of what was tried was confirmed")
+        findings.failures.append(f"not steady again at the end: {after:.0%} of the publishes were confirmed")

@@ -13,7 +13,7 @@ from sim.checks.intents import is_owed
 from sim.checks.ledger import named
 from sim.history import Observation, Outcome, only
 
-_SURE = "at-least-once"
+_AT_LEAST_ONCE = "at-least-once"
 
 
 def sent_at_least_once(seen: Sequence[Observation], findings: Findings) -> None:
@@ -21,21 +21,22 @@ def sent_at_least_once(seen: Sequence[Observation], findings: Findings) -> None:
 
     The first version of the drill inspected no queue, so its histories need no such observation.
     """
-    looked = only(seen, ops.DEAD_LETTERING)
-    if not looked and only(seen, ops.PUBLISH) and not is_owed(ops.DEAD_LETTERING, {ops.DEAD_LETTERING}, seen):
+    inspected = only(seen, ops.DEAD_LETTERING)
+    if not inspected and only(seen, ops.PUBLISH) and not is_owed(ops.DEAD_LETTERING, {ops.DEAD_LETTERING}, seen):
         return
-    if not looked:
-        findings.inconclusive.append("how the queues send their dead letters was not observed")
+    if not inspected:
+        findings.inconclusive.append("the queues' dead-letter strategy was not observed")
     findings.inconclusive += [
-        f"how {o.target} sends its dead letters was not observed: {o.detail.get('message', '')}"
-        for o in looked
+        f"the dead-letter strategy of {o.target} was not observed: {o.detail.get('message', '')}"
+        for o in inspected
         if o.outcome is not Outcome.OK
     ]
-    told = [o for o in looked if o.outcome is Outcome.OK]
-    if hasty := tuple(o.target for o in told if o.detail.get("strategy") != _SURE):
+    observed = [o for o in inspected if o.outcome is Outcome.OK]
+    if at_most_once := tuple(o.target for o in observed if o.detail.get("strategy") != _AT_LEAST_ONCE):
         findings.failures.append(
-            f"{named(hasty)}: dead letters are sent at most once, and lost when their queue has no leader just then;"
+            f"{named(at_most_once)}: dead letters are sent at most once, and lost when their queue has no "
+            "leader just then;"
             " set a policy with dead-letter-strategy at-least-once and overflow reject-publish"
         )
-    elif told:
-        findings.notes.append(f"{len(told)} queues send their dead letters at least once")
+    elif observed:
+        findings.notes.append(f"{len(observed)} queues send their dead letters at least once")

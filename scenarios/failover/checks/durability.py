@@ -63,30 +63,30 @@ def judge_durability(promise: DurabilityPromise) -> Callable[[Evidence], Verdict
         seen = [o for o in evidence.observations if not _of_control(o)]
         findings = Findings()
         writes = only(seen, ops.WRITE)
-        there = _inventory(seen, ops.INVENTORY)
+        inventory = _inventory(seen, ops.INVENTORY)
         begun = {str(o.detail["id"]) for o in only(seen, ops.UNFINISHED) if o.outcome is Outcome.OK}
-        books = balance(outcomes_by_id(writes), (entry for entry in there.all if entry not in begun))
-        findings.numbers.update(books.numbers())
+        tally = balance(outcomes_by_id(writes), (entry for entry in inventory.all if entry not in begun))
+        findings.numbers.update(tally.numbers())
         found = outages(seen, findings)
         fault_s = found[0].struck_s(writes) if found else math.inf
-        if not there.seen:
-            findings.inconclusive.append("what is there in the end was not seen")
+        if not inventory.seen:
+            findings.inconclusive.append("the final inventory was not taken")
         else:
-            _check_loss(promise, books, writes, fault_s, findings)
-            if there.broken:
+            _check_loss(promise, tally, writes, fault_s, findings)
+            if inventory.broken:
                 findings.failures.append(
-                    f"{len(there.broken)} {promise.what} are only half there: {named(there.broken)}"
+                    f"{len(inventory.broken)} {promise.what} are incomplete: {named(inventory.broken)}"
                 )
-            _check_unfinished(promise, begun, there, findings)
-        _check_load(seen, books, findings)
+            _check_unfinished(promise, begun, inventory, findings)
+        _check_load(seen, tally, findings)
         if found:
             _check_recovery(seen, writes, found, findings)
         _check_control(promise, seen, findings)
         return findings.verdict(
             lambda numbers: (
-                f"{len(books.acknowledged)} of {len(books.attempted)} {promise.what} acknowledged, {len(books.lost)} "
-                f"lost, none half there; away for {lasted(numbers.get('rto_ms', 0.0))} by {found[0].name} of "
-                f"{found[0].target}, back {lasted(numbers.get('after_heal_ms', 0.0))} after it was started again"
+                f"{len(tally.acknowledged)} of {len(tally.attempted)} {promise.what} acknowledged, {len(tally.lost)} "
+                f"lost, none incomplete; unavailable for {lasted(numbers.get('rto_ms', 0.0))} by {found[0].name} of "
+                f"{found[0].target}, back {lasted(numbers.get('after_heal_ms', 0.0))} after its restart"
             )
         )
 
@@ -120,52 +120,52 @@ def _inventory(seen: Sequence[Observation], op: str) -> _Inventory:
 
 
 def _check_loss(
-    promise: DurabilityPromise, books: Ledger, writes: Sequence[Observation], fault_s: float, findings: Findings
+    promise: DurabilityPromise, tally: Ledger, writes: Sequence[Observation], fault_s: float, findings: Findings
 ) -> None:
-    back_s = rpo_s(books, writes, fault_s) if math.isfinite(fault_s) else 0.0
+    back_s = rpo_s(tally, writes, fault_s) if math.isfinite(fault_s) else 0.0
     findings.numbers["rpo_ms"] = round(back_s * 1000, 1)
-    if not books.acknowledged:
+    if not tally.acknowledged:
         findings.inconclusive.append(f"no {promise.what} were ever acknowledged")
-    if books.lost and not promise.within_s:
-        findings.failures.append(f"{len(books.lost)} acknowledged {promise.what} lost: {named(books.lost)}")
-    elif books.lost and back_s > promise.within_s:
+    if tally.lost and not promise.within_s:
+        findings.failures.append(f"{len(tally.lost)} acknowledged {promise.what} lost: {named(tally.lost)}")
+    elif tally.lost and back_s > promise.within_s:
         findings.failures.append(
             f"{promise.what} acknowledged {back_s:.2f} s before the crash are lost, allowed: {promise.within_s:g} s: "
-            f"{named(books.lost)}"
+            f"{named(tally.lost)}"
         )
-    elif books.lost and not any(o.outcome is Outcome.OK and o.t_s < fault_s - back_s for o in writes):
+    elif tally.lost and not any(o.outcome is Outcome.OK and o.t_s < fault_s - back_s for o in writes):
         findings.inconclusive.append(
-            f"no {promise.what} older than those that are gone show that the loss ends within the bound"
+            f"no {promise.what} are older than the lost ones, so nothing shows that the loss ends within the bound"
         )
-    elif books.lost:
+    elif tally.lost:
         findings.notes.append(
-            f"{len(books.lost)} {promise.what} of the last {back_s:.2f} s lost, {promise.within_s:g} s are allowed"
+            f"{len(tally.lost)} {promise.what} of the last {back_s:.2f} s lost, {promise.within_s:g} s are allowed"
         )
-    if books.unexpected:
+    if tally.unexpected:
         findings.failures.append(
-            f"{len(books.unexpected)} {promise.what} are there that nobody wrote: {named(books.unexpected)}"
+            f"{len(tally.unexpected)} {promise.what} exist that were never written: {named(tally.unexpected)}"
         )
-    refused = tuple(entry for entry in books.recovered if entry not in set(books.indeterminate))
+    refused = tuple(entry for entry in tally.recovered if entry not in set(tally.indeterminate))
     if refused:
-        findings.failures.append(f"{len(refused)} {promise.what} are there that were refused: {named(refused)}")
-    if books.recovered:
-        findings.notes.append(f"never acknowledged, yet there: {named(books.recovered)}")
+        findings.failures.append(f"{len(refused)} {promise.what} exist that were refused: {named(refused)}")
+    if tally.recovered:
+        findings.notes.append(f"never acknowledged, yet stored: {named(tally.recovered)}")
 
 
-def _check_unfinished(promise: DurabilityPromise, begun: set[str], there: _Inventory, findings: Findings) -> None:
+def _check_unfinished(promise: DurabilityPromise, begun: set[str], inventory: _Inventory, findings: Findings) -> None:
     findings.numbers["unfinished"] = float(len(begun))
-    shown = tuple(entry for entry in there.all if entry in begun)
+    shown = tuple(entry for entry in inventory.all if entry in begun)
     if shown:
-        findings.failures.append(f"{len(shown)} {promise.what} are there that were never finished: {named(shown)}")
+        findings.failures.append(f"{len(shown)} {promise.what} exist that were never finished: {named(shown)}")
     if promise.unfinished and not begun:
-        findings.inconclusive.append("nothing was under way when the server died")
+        findings.inconclusive.append("no write was in progress when the server was killed")
 
 
-def _check_load(seen: Sequence[Observation], books: Ledger, findings: Findings) -> None:
+def _check_load(seen: Sequence[Observation], tally: Ledger, findings: Findings) -> None:
     ends = [o for o in only(seen, ops.LOAD) if o.detail.get("of") == ops.WRITE]
-    if not any(o.outcome is Outcome.OK and o.detail.get("attempted") == len(books.attempted) for o in ends):
-        said = next((str(o.detail["message"]) for o in ends if o.detail.get("message")), "nothing tells of their end")
-        findings.inconclusive.append(f"the writers did not end well: {said}")
+    if not any(o.outcome is Outcome.OK and o.detail.get("attempted") == len(tally.attempted) for o in ends):
+        said = next((str(o.detail["message"]) for o in ends if o.detail.get("message")), "their end was not recorded")
+        findings.inconclusive.append(f"the writers did not finish cleanly: {said}")
 
 
 def _check_recovery(
@@ -198,16 +198,16 @@ def _check_recovery(
 
 
 def _check_control(promise: DurabilityPromise, seen: Sequence[Observation], findings: Findings) -> None:
-    there = _inventory(seen, ops.CONTROL_INVENTORY)
-    books = balance(outcomes_by_id(only(seen, ops.CONTROL_WRITE)), there.all)
-    findings.numbers["control_acknowledged"] = float(len(books.acknowledged))
-    findings.numbers["control_lost"] = float(len(books.lost))
-    if not there.seen or not books.acknowledged:
-        findings.inconclusive.append("the control was not carried through: nothing shows that the ledger can see loss")
-    elif not books.lost:
-        findings.inconclusive.append(f"the ledger cannot see loss: {promise.control}, and everything was there")
+    inventory = _inventory(seen, ops.CONTROL_INVENTORY)
+    tally = balance(outcomes_by_id(only(seen, ops.CONTROL_WRITE)), inventory.all)
+    findings.numbers["control_acknowledged"] = float(len(tally.acknowledged))
+    findings.numbers["control_lost"] = float(len(tally.lost))
+    if not inventory.seen or not tally.acknowledged:
+        findings.inconclusive.append("the control was not completed: nothing shows that the ledger can detect loss")
+    elif not tally.lost:
+        findings.inconclusive.append(f"the ledger cannot detect loss: {promise.control}, and nothing was missing")
     else:
-        how = " (this host loses nothing then: the rig cut the end off what was found)" if there.simulated else ""
+        how = " (simulated: this host lost nothing, so the rig truncated the inventory)" if inventory.simulated else ""
         findings.notes.append(
-            f"control: {promise.control}, and the ledger saw {len(books.lost)} of {len(books.acknowledged)} lost{how}"
+            f"control: {promise.control}, and the ledger saw {len(tally.lost)} of {len(tally.acknowledged)} lost{how}"
         )

@@ -9,8 +9,6 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 
-from scenarios.failover.checks.broker_drills import check_nothing_left, message_ledger, sent
-from scenarios.failover.checks.durability import EVERYSEC_LOSS_S
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.ledger import balance, named, outcomes_by_id
@@ -21,13 +19,16 @@ from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Fidelity, Verdict
 
+from .broker_drills import check_nothing_left, message_ledger, sent
+from .durability import EVERYSEC_LOSS_S
+
 KEPT: Mapping[str, str] = {ops.ROW: "mysql", ops.ENTRY: "redis", ops.OBJECT: "object-store"}
 """What is written → the kind of server that stores it."""
 _PLURAL = {ops.ROW: "rows", ops.ENTRY: "entries", ops.OBJECT: "objects"}
 
 _LONGEST_PAUSE_S = 120.0
 """Longer than any single fault and its recovery prevent checkouts."""
-_MOST_TOLD = 20
+_MOST_NOTES = 20
 _MOST_MISSED = 0.05
 
 
@@ -37,12 +38,12 @@ def judge_game_day(evidence: Evidence) -> Verdict:
     findings = Findings()
     found = outages(seen, findings, may_miss=True)
     _check_missed_faults(seen, findings)
-    del findings.notes[_MOST_TOLD:]
+    del findings.notes[_MOST_NOTES:]
     lost = _check_messages(seen, findings)
     for kept, kind in KEPT.items():
         image = evidence.images.get(kind)
-        standing_in = image is not None and image.fidelity is Fidelity.STAND_IN
-        lost += _check_stored(seen, kept, found, findings, standing_in=standing_in)
+        is_stand_in = image is not None and image.fidelity is Fidelity.STAND_IN
+        lost += _check_stored(seen, kept, found, findings, is_stand_in=is_stand_in)
     lost += _check_orders(seen, findings)
     _check_completed(seen, found, findings)
     _note_recovery(seen, found, findings)
@@ -69,56 +70,56 @@ def _check_missed_faults(seen: Sequence[Observation], findings: Findings) -> Non
     missed = sum(worked.count(False) for worked in tried.values())
     findings.numbers["faults_missed"] = float(missed)
     findings.inconclusive += [
-        f"no {name} of {len(worked)} was seen to work" for name, worked in tried.items() if not any(worked)
+        f"no {name} of {len(worked)} had an observed effect" for name, worked in tried.items() if not any(worked)
     ]
     if missed > _MOST_MISSED * sum(map(len, tried.values())):
-        findings.inconclusive.append(f"{missed} faults were not seen to work: too many for a day of them")
+        findings.inconclusive.append(f"{missed} faults had no observed effect: too many for a game day")
 
 
 def _check_messages(seen: Sequence[Observation], findings: Findings) -> int:
-    books = message_ledger(seen)
-    findings.numbers["messages"] = float(len(books.acknowledged))
-    if not books.acknowledged:
+    tally = message_ledger(seen)
+    findings.numbers["messages"] = float(len(tally.acknowledged))
+    if not tally.acknowledged:
         findings.inconclusive.append("no message was ever acknowledged")
     if not any(o.outcome is Outcome.OK for o in only(seen, ops.DRAIN)):
-        findings.inconclusive.append("the queue was not drained to its end")
+        findings.inconclusive.append("the queue was not fully drained")
         return 0
-    _check_load(seen, ops.PUBLISH, len(books.attempted) - len(only(seen, ops.ARRIVAL)), findings)
+    _check_load(seen, ops.PUBLISH, len(tally.attempted) - len(only(seen, ops.ARRIVAL)), findings)
     readers = only(seen, ops.CONSUMER)
     if not readers or any(o.outcome is not Outcome.OK for o in readers):
-        findings.inconclusive.append("not every consumer ended well")
+        findings.inconclusive.append("not every consumer finished cleanly")
     check_nothing_left(seen, findings)
-    if books.lost:
-        findings.failures.append(f"{len(books.lost)} acknowledged messages lost: {named(books.lost)}")
-    if books.unexpected:
-        findings.failures.append(f"{len(books.unexpected)} messages that nobody published: {named(books.unexpected)}")
-    return len(books.lost)
+    if tally.lost:
+        findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
+    if tally.unexpected:
+        findings.failures.append(
+            f"{len(tally.unexpected)} messages that were never published: {named(tally.unexpected)}"
+        )
+    return len(tally.lost)
 
 
 def _check_stored(
-    seen: Sequence[Observation], kept: str, found: Sequence[Outage], findings: Findings, *, standing_in: bool
+    seen: Sequence[Observation], kept: str, found: Sequence[Outage], findings: Findings, *, is_stand_in: bool
 ) -> int:
     """Checks one kind of data. A loss on a stand-in says nothing about the documented product, so it is only noted."""
     writes = only(seen, kept)
     last = next((o for o in reversed(only(seen, ops.inventory_of(kept))) if o.outcome is Outcome.OK), None)
     if last is None or not writes:
-        findings.inconclusive.append(f"what became of each {kept} was not seen")
+        findings.inconclusive.append(f"the writes or the final inventory of {kept} were not observed")
         return 0
-    books = balance(outcomes_by_id(writes), [*last.detail["whole"], *last.detail["broken"]])
-    findings.numbers[_PLURAL[kept]] = float(len(books.acknowledged))
-    _check_load(seen, kept, len(books.attempted), findings)
-    gone = books.lost
+    tally = balance(outcomes_by_id(writes), [*last.detail["whole"], *last.detail["broken"]])
+    findings.numbers[_PLURAL[kept]] = float(len(tally.acknowledged))
+    _check_load(seen, kept, len(tally.attempted), findings)
+    gone = tally.lost
     if kept == ops.ENTRY:
         gone = _beyond_bound(gone, writes, found)
     sentences = [f"{len(gone)} acknowledged {_PLURAL[kept]} lost: {named(gone)}"] if gone else []
     if last.detail["broken"]:
-        sentences.append(
-            f"{len(last.detail['broken'])} {_PLURAL[kept]} are only half there: {named(last.detail['broken'])}"
-        )
-    if books.unexpected:
-        sentences.append(f"{len(books.unexpected)} {_PLURAL[kept]} that nobody wrote: {named(books.unexpected)}")
-    (findings.notes if standing_in else findings.failures).extend(sentences)
-    return 0 if standing_in else len(gone)
+        sentences.append(f"{len(last.detail['broken'])} {_PLURAL[kept]} are incomplete: {named(last.detail['broken'])}")
+    if tally.unexpected:
+        sentences.append(f"{len(tally.unexpected)} {_PLURAL[kept]} that were never written: {named(tally.unexpected)}")
+    (findings.notes if is_stand_in else findings.failures).extend(sentences)
+    return 0 if is_stand_in else len(gone)
 
 
 def _beyond_bound(lost: tuple[str, ...], writes: Sequence[Observation], found: Sequence[Outage]) -> tuple[str, ...]:
@@ -132,7 +133,7 @@ def _beyond_bound(lost: tuple[str, ...], writes: Sequence[Observation], found: S
 def _check_load(seen: Sequence[Observation], op: str, attempted: int, findings: Findings) -> None:
     ends = [o for o in only(seen, ops.LOAD) if o.detail.get("of") == op]
     if not any(o.outcome is Outcome.OK and o.detail.get("attempted") == attempted for o in ends):
-        findings.inconclusive.append(f"the load of {op} did not end well")
+        findings.inconclusive.append(f"the load of {op} did not finish cleanly")
 
 
 def _check_orders(seen: Sequence[Observation], findings: Findings) -> int:
@@ -147,7 +148,7 @@ def _check_orders(seen: Sequence[Observation], findings: Findings) -> int:
     if not found.accepted:
         findings.inconclusive.append("no checkout was accepted")
     elif ended_s and ended_s[-1] - bought_s[-1] > _LONGEST_PAUSE_S:
-        findings.inconclusive.append(f"nobody bought anything in the last {ended_s[-1] - bought_s[-1]:.0f} s")
+        findings.inconclusive.append(f"no checkout was accepted in the last {ended_s[-1] - bought_s[-1]:.0f} s")
     return sum(order not in found.states for order in found.accepted)
 
 
@@ -155,7 +156,7 @@ def _check_completed(seen: Sequence[Observation], found: Sequence[Outage], findi
     ends = [o for o in only(seen, ops.GAME) if o.outcome is Outcome.OK]
     findings.numbers["minutes"] = float(ends[-1].detail["played"]) if ends else 0.0
     if not ends:
-        findings.inconclusive.append("the game was not played to its end")
+        findings.inconclusive.append("the game day did not run to its end")
     kinds = {outage.name for outage in found}
     findings.numbers["kinds_of_fault"] = float(len(kinds))
 

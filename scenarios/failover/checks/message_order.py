@@ -16,7 +16,7 @@ UNORDERED = "C29"
 """The id of the document's contradiction that its RabbitMQ version resends lost deliveries in another order."""
 
 _SORTED_ENTRIES = 32
-_MENDED = (4, 2)
+_FIXED_IN = (4, 2)
 """Fixed in a later release of 4.2 and in 4.3, so the order is required from 4.2 on."""
 
 
@@ -47,7 +47,7 @@ def shuffles(publishes: Iterable[Observation], consumes: Iterable[Observation]) 
             continue
         met.add(message)
         lines.setdefault((o.actor, int(link)), []).append(o)
-    return tuple(shuffle for line in lines.values() for shuffle in _mixed_up(line, due_s))
+    return tuple(shuffle for line in lines.values() for shuffle in _reorderings_in(line, due_s))
 
 
 def is_known(found: Sequence[Shuffle], version: tuple[int, ...], fault_s: float) -> bool:
@@ -59,10 +59,10 @@ def is_known(found: Sequence[Shuffle], version: tuple[int, ...], fault_s: float)
     cannot be told from any other reordering and therefore counts as a failure.
     """
     fetched = all(s.since_s >= fault_s and s.backwards and len(s.late) < _SORTED_ENTRIES for s in found)
-    return bool(found) and bool(version) and version < _MENDED and fetched
+    return bool(found) and bool(version) and version < _FIXED_IN and fetched
 
 
-def _mixed_up(line: Sequence[Observation], due_s: Mapping[str, float]) -> Iterator[Shuffle]:
+def _reorderings_in(line: Sequence[Observation], due_s: Mapping[str, float]) -> Iterator[Shuffle]:
     """Splits where all earlier messages were due before all later ones; parts that cannot be split are reordered."""
     placed = [(o, due_s[str(o.detail["id"])]) for o in line if str(o.detail["id"]) in due_s]
     latest_s = list(accumulate((due for _, due in placed), max))

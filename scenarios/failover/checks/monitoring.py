@@ -27,13 +27,13 @@ def judge_missed_alerts(evidence: Evidence) -> Verdict:
     before, during = alerts.get(BEFORE), alerts.get(DURING)
     if before is None or sorted(before.detail.get("channels", ())) != documented:
         findings.inconclusive.append(
-            "the alert fired before the fault did not arrive, so that nothing can be said of one after"
+            "the control alert, fired before the fault, did not arrive, so one during the fault proves nothing"
         )
     if during is None:
-        findings.inconclusive.append("no alert was fired while the replicas were dead")
+        findings.inconclusive.append("no alert was fired while the replicas were down")
     elif not all(o.effect_s <= during.t_s <= o.to_s for o in found):
-        findings.inconclusive.append("the alert was not fired while both replicas were dead")
-    elif during.outcome is Outcome.UNSURE:
+        findings.inconclusive.append("the alert was not fired while both replicas were down")
+    elif during.outcome is Outcome.INDETERMINATE:
         findings.inconclusive.append(f"the sink could not be asked: {during.detail.get('message', '')}")
     else:
         missed = [channel for channel in documented if channel not in during.detail.get("channels", ())]
@@ -46,14 +46,14 @@ def judge_missed_alerts(evidence: Evidence) -> Verdict:
         rules = [int(watched[phase].detail["rules"]) for phase in (BEFORE, DURING)]
         findings.numbers["rules_watched"] = float(rules[1])
         if not rules[0]:
-            findings.inconclusive.append("no rule was watched before the fault")
+            findings.inconclusive.append("no rule was healthy before the fault")
         elif rules[1] < rules[0]:
-            findings.failures.append(f"the surviving Prometheus watches {rules[1]} rules, {rules[0]} before")
+            findings.failures.append(f"the surviving Prometheus evaluates {rules[1]} rules, {rules[0]} before")
         if not watched[DURING].detail.get("alertmanagers"):
-            findings.failures.append("the surviving Prometheus knows no Alertmanager to tell")
+            findings.failures.append("the surviving Prometheus has no Alertmanager to send alerts to")
     return findings.verdict(
         lambda n: (
             f"the alert arrived by {' and '.join(documented)} after {lasted(n['arrived_after_ms'])}, with one "
-            f"Prometheus and one Alertmanager dead; {n['rules_watched']:.0f} rules were watched on"
+            f"Prometheus and one Alertmanager down; {n['rules_watched']:.0f} rules were still evaluated"
         )
     )

@@ -2,10 +2,10 @@
 
 Operations: ``reconciled`` (per node, whether its log mentions auto-heal since the fault), ``membership`` (per node,
 after the healing: the ``running`` members and ``partitions`` it reports), ``replica`` (per node, the last ``entry`` of
-the queue's log, and the one ``needed`` to have caught up), ``split`` (per node, twice during a partition, the ``term``
-and last ``committed`` entry of its log), ``rolled`` (a server restarted in a rolling restart), ``metadata`` (where
-RabbitMQ keeps its metadata), ``declared`` (a queue declared on an isolated node), ``net-tick`` (after how many seconds
-of silence a node considers its peer down).
+the queue's log, and the one ``needed`` to have caught up), ``split`` (per node, during a partition, the ``term`` and
+last ``committed`` entry of its log; the last two count), ``rolled`` (a server restarted in a rolling restart),
+``metadata`` (where RabbitMQ keeps its metadata), ``declared`` (a queue declared on an isolated node), ``net-tick``
+(after how many seconds of silence a node considers its peer down).
 """
 
 from __future__ import annotations
@@ -60,21 +60,19 @@ def auto_healed(*, wanted: bool) -> Check:
     """Checks that auto-heal restarted the losing nodes, or had no reason to, and that no node reports a partition."""
 
     def check(seen: Sequence[Observation], findings: Findings) -> None:
-        told = only(seen, ops.RECONCILED)
-        acted = [o.target for o in told if o.detail.get("acted")]
+        reconciled = only(seen, ops.RECONCILED)
+        acted = [o.target for o in reconciled if o.detail.get("acted")]
         ticks_s = {int(o.detail["tick_s"]) for o in only(seen, ops.NET_TICK)}
         if wanted and not ticks_s:
-            findings.inconclusive.append("how long the net tick was is not on record")
+            findings.inconclusive.append("the net tick time was not recorded")
         elif wanted:
             findings.notes.append(f"the net tick was {min(ticks_s)} s for the drill, {max(ticks_s)} s after it")
         asked = {o.target for o in only(seen, ops.MEMBERSHIP) if o.outcome is Outcome.OK}
         findings.numbers["nodes_auto_healed"] = float(len(acted))
-        if not told or not asked:
-            findings.inconclusive.append("nobody looked whether the nodes reconciled")
+        if not reconciled or not asked:
+            findings.inconclusive.append("whether the nodes reconciled was not observed")
         elif wanted and not acted and KHEPRI in stores(seen):
-            findings.notes.append(
-                "the broker keeps its metadata in Khepri, where nodes find together without auto-heal"
-            )
+            findings.notes.append("the broker keeps its metadata in Khepri, where nodes rejoin without auto-heal")
         elif wanted and not acted:
             findings.failures.append("a partition longer than the net tick ended and no node auto-healed (section 6)")
         elif not wanted and acted:
@@ -98,14 +96,16 @@ def stores(seen: Sequence[Observation]) -> frozenset[str]:
 def cluster_is_complete(seen: Sequence[Observation], findings: Findings) -> None:
     """Checks that every node was asked afterwards and reports all members as running."""
     if not only(seen, ops.MEMBERSHIP):
-        findings.inconclusive.append("no node was asked who runs")
+        findings.inconclusive.append("no node was asked for the running members")
     check_membership(seen, findings)
 
 
 def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
     for o in only(seen, ops.MEMBERSHIP):
         if o.outcome is not Outcome.OK:
-            findings.inconclusive.append(f"{o.target} did not say who runs: {o.detail.get('message', '')}")
+            findings.inconclusive.append(
+                f"{o.target} did not report the running members: {o.detail.get('message', '')}"
+            )
         elif o.detail.get("partitions"):
             findings.failures.append(f"{o.target} still sees a partition from {', '.join(o.detail['partitions'])}")
         elif len(o.detail.get("running", ())) < int(o.detail.get("members", 0)):
@@ -124,7 +124,7 @@ def confirmed_before_heal(seen: Sequence[Observation], findings: Findings) -> No
             findings.failures.append(f"the majority confirmed nothing in {lasted_s:.0f} s while a minority was cut off")
         elif not confirmed:
             findings.inconclusive.append(
-                f"the majority confirmed nothing yet when the cut ended after {lasted_s:.1f} s"
+                f"the majority had confirmed nothing yet when the partition ended after {lasted_s:.1f} s"
             )
         else:
             findings.notes.append(
@@ -142,11 +142,11 @@ def partition_took_effect(seen: Sequence[Observation], findings: Findings) -> No
             # A node reports term 0 if it has not published the queue's metrics since the queue was created.
             if o.outcome is Outcome.OK and o.detail.get("term"):
                 logs.setdefault(o.target, []).append(o)
-        twice = {node: found for node, found in logs.items() if len(found) > 1}
+        twice = {node: found[-2:] for node, found in logs.items() if len(found) > 1}
         unseen = [str(o.detail.get("message", "")) for o in during if o.outcome is not Outcome.OK]
         if not twice or len(twice) < len({o.target for o in during}):
             findings.inconclusive.append(
-                f"how far the logs went during the cut was not seen: {(unseen or ['nobody looked'])[0]}"
+                f"the log positions during the partition were not observed: {(unseen or ['not queried'])[0]}"
             )
             continue
         grew = {node: found[-1].detail["committed"] - found[0].detail["committed"] for node, found in twice.items()}
@@ -155,13 +155,13 @@ def partition_took_effect(seen: Sequence[Observation], findings: Findings) -> No
         findings.numbers["logs_that_stood_still"] = float(len(still))
         findings.numbers["terms_begun_in_split"] = float(max(later - first for first, later in terms.values()))
         if not still:
-            findings.inconclusive.append("every member's log went on through the cut: the queue never felt it")
+            findings.inconclusive.append("every member's log grew during the partition, so it did not affect the queue")
             continue
         lasted_s = min(found[-1].t_s - found[0].t_s for found in twice.values())
         others = ", ".join(f"{node} by {entries}" for node, entries in sorted(grew.items()) if entries)
         findings.notes.append(
-            f"for {lasted_s:.1f} s of the cut the log of {', '.join(still)} stood still; "
-            + (f"there went on {others}" if others else "none went on")
+            f"for {lasted_s:.1f} s of the partition the log of {', '.join(still)} did not grow; "
+            + (f"that of {others} did" if others else "no other did")
         )
 
 
@@ -173,17 +173,17 @@ def led_by_majority(seen: Sequence[Observation], findings: Findings) -> None:
         before = leader_at(found, outage.from_s)
         alone = outage.target.split(",")[0]
         if before != alone:
-            findings.inconclusive.append(f"{alone} was hit, but {before or 'nobody'} was seen to lead")
+            findings.inconclusive.append(f"{alone} was the target, but the observed leader was {before or 'none'}")
             continue
-        others = [reign for reign in found if reign.since_s > outage.from_s]
+        others = [leadership for leadership in found if leadership.since_s > outage.from_s]
         if others:
             findings.numbers["new_leader_ms"] = round((others[0].since_s - outage.from_s) * 1000, 1)
         elif not any(outage.effect_s < o.t_s < outage.to_s for o in samples):
-            findings.inconclusive.append(f"who led while {alone} was away was not observed")
+            findings.inconclusive.append(f"the leader was not observed while {alone} was unreachable")
         elif any(o.t_s > outage.to_s for o in samples):
-            findings.failures.append(f"{alone} led all along, away from the majority of its queue")
+            findings.failures.append(f"{alone} stayed leader while it was separated from the majority of its queue")
         else:
-            findings.inconclusive.append("who led after that was not observed")
+            findings.inconclusive.append("the leader was not observed after the fault")
 
 
 def publisher_was_affected(seen: Sequence[Observation], findings: Findings) -> None:
@@ -192,13 +192,13 @@ def publisher_was_affected(seen: Sequence[Observation], findings: Findings) -> N
         due = [
             o for o in only(seen, ops.PUBLISH) if outage.from_s - LATE_S <= float(o.detail["intended_s"]) < outage.to_s
         ]
-        felt = [o for o in due if o.outcome is not Outcome.OK or o.t_s - float(o.detail["intended_s"]) > LATE_S]
-        unsure = sum(o.outcome is Outcome.UNSURE for o in felt)
-        findings.numbers["felt_by_publisher"] = float(len(felt))
-        if not felt:
-            findings.inconclusive.append("the publisher's own node was cut off, and it noticed nothing")
+        affected = [o for o in due if o.outcome is not Outcome.OK or o.t_s - float(o.detail["intended_s"]) > LATE_S]
+        unsure = sum(o.outcome is Outcome.INDETERMINATE for o in affected)
+        findings.numbers["felt_by_publisher"] = float(len(affected))
+        if not affected:
+            findings.inconclusive.append("the publisher's own node was cut off, but no publish was affected")
         else:
-            findings.notes.append(f"of {len(felt)} messages held up on the minority's side {unsure} got no answer")
+            findings.notes.append(f"of {len(affected)} messages held up on the minority's side {unsure} got no answer")
 
 
 def elections_bounded(most: int) -> Check:
@@ -208,7 +208,7 @@ def elections_bounded(most: int) -> Check:
         found = leader_terms(seen)
         changes = len(found) - 1
         if not found:
-            findings.inconclusive.append("who led was not observed")
+            findings.inconclusive.append("the leader was not observed")
         elif changes > most:
             findings.failures.append(f"the leader changed {changes} times where at most {most} were allowed")
 
@@ -221,19 +221,17 @@ def no_election_after_rejoin(seen: Sequence[Observation], findings: Findings) ->
     leaders = leader_terms(seen)
     looked = only(seen, ops.REPLICA)
     replicas = [o for o in looked if o.outcome is Outcome.OK]
-    findings.inconclusive += [
-        f"how far the log of {o.target} goes was not observed" for o in looked if o not in replicas
-    ]
+    findings.inconclusive += [f"the log position of {o.target} was not observed" for o in looked if o not in replicas]
     for outage in found:
-        led = [reign.leader for reign in leaders if reign.since_s > outage.effect_s]
+        led = [leadership.leader for leadership in leaders if leadership.since_s > outage.effect_s]
         if before := leader_at(leaders, outage.effect_s):
             led.insert(0, before)
         if not any(o.op in OPS and o.outcome is Outcome.OK and o.t_s >= outage.effect_s for o in seen):
-            findings.inconclusive.append("who led when the node came back was not observed")
+            findings.inconclusive.append("the leader was not observed when the node came back")
         elif len(led) > 1:
-            findings.failures.append(f"the lead changed when {outage.target} came back: {', '.join(led)}")
+            findings.failures.append(f"the leader changed when {outage.target} came back: {', '.join(led)}")
     if not replicas:
-        findings.inconclusive.append("how far each replica's log goes was not observed")
+        findings.inconclusive.append("the replicas' log positions were not observed")
         return
     findings.numbers["log_entries"] = float(max(o.detail["entry"] for o in replicas))
     findings.failures += [
@@ -250,7 +248,7 @@ def restarted_one_by_one(servers: int) -> Check:
         rolled = [o for o in only(seen, ops.ROLLED) if o.outcome is Outcome.OK]
         findings.numbers["rolled"] = float(len(rolled))
         if len({o.target for o in rolled}) < servers:
-            findings.inconclusive.append(f"only {len(rolled)} of {servers} servers went round")
+            findings.inconclusive.append(f"only {len(rolled)} of {servers} servers were restarted")
         else:
             slowest = max(float(o.detail.get("down_s", 0.0)) for o in rolled)
             findings.numbers["slowest_restart_s"] = round(slowest, 1)

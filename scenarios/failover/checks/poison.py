@@ -1,4 +1,4 @@
-"""Checks that a message nobody can process is retried up to the limit, then dead-lettered, and that no other is lost.
+"""Checks that a poison message is retried up to the limit, then dead-lettered, and that no other message is lost.
 
 Operations: ``publish`` with an ``id``; ``delivery`` for each delivery to the consumer, with what the consumer ``did``
 (``processed``, ``crashed``, ``nacked``); ``dead`` for each message found in the dead-letter queue; ``drain`` (OK when
@@ -40,28 +40,28 @@ def judge_poison(did: str, limit: int) -> Callable[[Evidence], Verdict]:
         deliveries = only(seen, ops.DELIVERY)
         dead = Counter(str(o.detail["id"]) for o in only(seen, ops.DEAD))
         processed = [o for o in deliveries if o.detail.get("did") == PROCESSED]
-        books = ledger(only(seen, ops.PUBLISH), [*processed, *only(seen, ops.DEAD)])
-        findings.numbers.update(books.numbers())
+        tally = ledger(only(seen, ops.PUBLISH), [*processed, *only(seen, ops.DEAD)])
+        findings.numbers.update(tally.numbers())
         findings.numbers["rpo_ms"] = 0.0
-        poison = tuple(m for m in books.acknowledged if is_poison(m))
+        poison = tuple(m for m in tally.acknowledged if is_poison(m))
         _check_evidence(seen, poison, findings)
         tries = Counter(str(o.detail["id"]) for o in deliveries if o.detail.get("did") == did)
-        endless = did == NACKED and _nacked_for_ever(seen, findings)
+        endless = did == NACKED and _nack_never_counts(seen, findings)
         for message in () if endless else poison:
             if tries[message] != limit + 1:
                 findings.failures.append(f"{message} was tried {tries[message]} times, the limit allows {limit + 1}")
             if dead[message] != 1:
-                findings.failures.append(f"{message} is {dead[message]} times among the dead letters")
-        if drained(seen) and books.lost:
-            findings.failures.insert(0, f"{len(books.lost)} acknowledged messages lost: {named(books.lost)}")
+                findings.failures.append(f"{message} is in the dead-letter queue {dead[message]} times")
+        if drained(seen) and tally.lost:
+            findings.failures.insert(0, f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
         if aside := tuple(message for message in dead if not is_poison(message)):
-            findings.failures.append(f"{len(aside)} good messages were set aside: {named(aside)}")
+            findings.failures.append(f"{len(aside)} good messages were dead-lettered: {named(aside)}")
         findings.numbers["tries_each"] = float(max(tries.values(), default=0))
         findings.numbers["dead_letters"] = float(sum(dead.values()))
         _note_longest_wait(processed, findings)
-        good = len(books.acknowledged) - len(poison)
+        good = len(tally.acknowledged) - len(poison)
         return findings.verdict(
-            lambda _: f"{len(poison)} messages set aside after {limit + 1} tries each, {good} others processed"
+            lambda _: f"{len(poison)} messages dead-lettered after {limit + 1} tries each, {good} others processed"
         )
 
     return judge
@@ -74,21 +74,21 @@ def drained(seen: Sequence[Observation]) -> bool:
 
 def _check_evidence(seen: Sequence[Observation], poison: Sequence[str], findings: Findings) -> None:
     if not poison:
-        findings.inconclusive.append("no poisonous message was acknowledged")
+        findings.inconclusive.append("no poison message was acknowledged")
     if not only(seen, ops.DELIVERY):
         findings.inconclusive.append("nothing was delivered")
     if not drained(seen):
-        findings.inconclusive.append(
-            "the queues were not drained to their end: what is missing cannot be told from what is late"
-        )
+        findings.inconclusive.append("the queues were not fully drained, so a missing message may only be late")
 
 
-def _nacked_for_ever(seen: Sequence[Observation], findings: Findings) -> bool:
+def _nack_never_counts(seen: Sequence[Observation], findings: Findings) -> bool:
     said = next((str(o.detail.get("value", "")) for o in only(seen, ops.VERSION) if o.outcome is Outcome.OK), "")
     parts = tuple(int(part) for part in said.split(".")[:2] if part.isdigit())
     if parts < _NACKS_NO_LONGER_COUNT:
         return False
-    findings.inconclusive.append(f"RabbitMQ {said} does not count a nack towards the limit: its loop has no end to see")
+    findings.inconclusive.append(
+        f"RabbitMQ {said} does not count a nack towards the delivery limit, so the loop never ends"
+    )
     return True
 
 

@@ -24,21 +24,21 @@ def check_restored(judge: Callable[[Evidence], Verdict]) -> Callable[[Evidence],
         seen = {o.target: o for o in only(evidence.observations, ops.REST)}
         took_s = sum(float(o.detail.get("took_s", 0.0)) for o in seen.values())
         verdict = replace(verdict, numbers={**verdict.numbers, "rest_ms": round(took_s * 1000, 1)})
-        restless = [
-            f"{what} did not come to rest: {o.detail.get('message', '')}"
+        unsettled = [
+            f"{what} did not settle after the drill: {o.detail.get('message', '')}"
             for what, o in seen.items()
             if o.outcome is Outcome.FAILED
         ]
         unseen = [
-            f"whether the {what} came to rest was not seen"
+            f"whether the {what} settled after the drill was not observed"
             for what in (SERVERS, CLUSTER, QUEUES)
-            if what not in seen or seen[what].outcome is Outcome.UNSURE
+            if what not in seen or seen[what].outcome is Outcome.INDETERMINATE
         ]
-        lines = (*restless, *unseen, *verdict.evidence)
-        if restless and verdict.status is Status.PASS:
-            return replace(verdict, status=Status.FAIL, reason=restless[0], evidence=lines)
+        lines = (*unsettled, *unseen, *verdict.evidence)
+        if unsettled and verdict.status is Status.PASS:
+            return replace(verdict, status=Status.FAIL, reason=unsettled[0], evidence=lines)
         if unseen and verdict.status is Status.PASS:
             return replace(verdict, status=Status.UNKNOWN, reason=unseen[0], evidence=lines)
-        return replace(verdict, evidence=lines) if restless or unseen else verdict
+        return replace(verdict, evidence=lines) if unsettled or unseen else verdict
 
     return judged

@@ -20,37 +20,37 @@ def judge_unroutable(evidence: Evidence) -> Verdict:
     """FAIL when an unroutable message was not returned, or a routable one was; UNKNOWN when one kind was not sent."""
     seen = evidence.observations
     findings = Findings()
-    good, nowhere = only(seen, ops.PUBLISH), only(seen, ops.PUBLISH_NOWHERE)
-    books = ledger(good, only(seen, ops.CONSUME))
-    findings.numbers.update({**books.numbers(), "rto_ms": 0.0, "rpo_ms": 0.0})
-    findings.numbers["unroutable"] = float(len(nowhere))
-    taken = tuple(str(o.detail["id"]) for o in nowhere if o.outcome is Outcome.OK)
-    unclear = [o for o in nowhere if o.outcome is Outcome.UNSURE]
-    refused = tuple(str(o.detail["id"]) for o in good if o.outcome is Outcome.FAILED)
-    told = [o for o in nowhere if _RETURNED in str(o.detail.get("message", ""))]
-    findings.numbers["returned"] = float(len(told))
-    if taken:
+    routable, unroutable = only(seen, ops.PUBLISH), only(seen, ops.PUBLISH_NOWHERE)
+    tally = ledger(routable, only(seen, ops.CONSUME))
+    findings.numbers.update({**tally.numbers(), "rto_ms": 0.0, "rpo_ms": 0.0})
+    findings.numbers["unroutable"] = float(len(unroutable))
+    confirmed = tuple(str(o.detail["id"]) for o in unroutable if o.outcome is Outcome.OK)
+    unclear = [o for o in unroutable if o.outcome is Outcome.INDETERMINATE]
+    refused = tuple(str(o.detail["id"]) for o in routable if o.outcome is Outcome.FAILED)
+    returned = [o for o in unroutable if _RETURNED in str(o.detail.get("message", ""))]
+    findings.numbers["returned"] = float(len(returned))
+    if confirmed:
         findings.failures.append(
-            f"{len(taken)} messages that lead nowhere were confirmed and not returned: {named(taken)}"
+            f"{len(confirmed)} unroutable messages were confirmed and not returned: {named(confirmed)}"
         )
     if refused:
-        findings.failures.append(f"{len(refused)} messages with a way were refused: {named(refused)}")
+        findings.failures.append(f"{len(refused)} routable messages were refused: {named(refused)}")
     ends = {str(o.detail.get("of")) for o in only(seen, ops.LOAD) if o.outcome is Outcome.OK}
     findings.inconclusive += [
-        f"the load of {op} did not end well" for op in (ops.PUBLISH, ops.PUBLISH_NOWHERE) if op not in ends
+        f"the load of {op} did not finish cleanly" for op in (ops.PUBLISH, ops.PUBLISH_NOWHERE) if op not in ends
     ]
-    if not nowhere or not books.acknowledged:
-        findings.inconclusive.append("not both kinds of message were sent")
+    if not unroutable or not tally.acknowledged:
+        findings.inconclusive.append("routable and unroutable messages were not both sent")
     if unclear:
-        findings.inconclusive.append(f"{len(unclear)} messages that lead nowhere got no answer")
+        findings.inconclusive.append(f"{len(unclear)} unroutable messages got no answer")
     if any(o.outcome is Outcome.OK for o in only(seen, ops.DRAIN)):
-        if books.lost:
-            findings.failures.append(f"{len(books.lost)} acknowledged messages lost: {named(books.lost)}")
+        if tally.lost:
+            findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
     else:
-        findings.inconclusive.append("the queue was not drained to its end")
+        findings.inconclusive.append("the queue was not fully drained")
     findings.notes.append(
-        f"a ledger that reads confirms alone would have called {len(told)} acknowledged and then lost"
+        f"a ledger based on confirms alone would have counted {len(returned)} as acknowledged and then lost"
     )
     return findings.verdict(
-        lambda _: f"{len(told)} of {len(nowhere)} messages that lead nowhere returned, all {len(good)} others kept"
+        lambda _: f"{len(returned)} of {len(unroutable)} unroutable messages returned, all {len(routable)} others kept"
     )

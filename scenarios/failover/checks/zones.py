@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from scenarios.failover.checks.partitions import Check
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.topology.cluster import DisruptionBudget
+
+from .partitions import Check
 
 
 def check_blast_radius(seen: Sequence[Observation], findings: Findings) -> None:
@@ -22,9 +23,9 @@ def check_blast_radius(seen: Sequence[Observation], findings: Findings) -> None:
     findings.numbers["stood_outside"] = float(sum(o.outcome is Outcome.OK for o in standing))
     findings.numbers["returned"] = float(sum(o.outcome is Outcome.OK for o in returned))
     if not standing:
-        findings.inconclusive.append("no server outside the zone was asked while it was lost")
+        findings.inconclusive.append("no server outside the zone was probed while it was lost")
     if not returned:
-        findings.inconclusive.append("no server of the zone was asked when it was back")
+        findings.inconclusive.append("no server of the zone was probed when it was back")
     findings.failures += [
         f"{o.target}, of another zone, did not serve while the zone was lost"
         for o in standing
@@ -40,11 +41,11 @@ def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
         evictions = only(seen, ops.EVICTION)
         serving = only(seen, ops.KEPT_SERVING)
         if not evictions:
-            findings.inconclusive.append("no pod was asked to leave")
+            findings.inconclusive.append("no eviction was requested")
         if not any(o.detail.get("app") in budgets for o in evictions):
             findings.inconclusive.append("no pod with a disruption budget was on the drained node")
         if not serving:
-            findings.inconclusive.append("nobody asked the budgeted application while the node was drained")
+            findings.inconclusive.append("the application with the budget was not probed while the node was drained")
         findings.numbers["evicted"] = float(sum(o.outcome is Outcome.OK for o in evictions))
         findings.numbers["refused"] = float(sum(o.outcome is not Outcome.OK for o in evictions))
         for o in evictions:
@@ -53,17 +54,15 @@ def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
             if o.outcome is not Outcome.OK:
                 what = "" if ready else ", though it is not ready"
                 findings.notes.append(
-                    f"C18: {o.target} cannot leave{what}: {o.detail['available']} available, the budget wants "
+                    f"C18: {o.target} cannot be evicted{what}: {o.detail['available']} available, the budget requires "
                     f"{o.detail['least']} after it; this node is never fully drained"
                 )
                 if allowed:
                     findings.inconclusive.append(
-                        f"{o.target} was kept although its budget lets it go: the drain was none"
+                        f"{o.target} was not evicted although its budget allows it: the rig's drain was faulty"
                     )
             elif not allowed:
-                findings.inconclusive.append(
-                    f"{o.target} was evicted against its budget: the drain was not what it claims"
-                )
+                findings.inconclusive.append(f"{o.target} was evicted against its budget: the rig's drain was faulty")
         silent = [o for o in serving if o.outcome is not Outcome.OK]
         findings.failures += [f"{o.target} did not serve while the node was drained" for o in silent]
 

@@ -13,6 +13,7 @@ from enum import StrEnum
 from typing import TypeVar
 
 from sim import operations as ops
+from sim.checks.findings import first_and_count
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.topology.model import Topology
@@ -25,7 +26,7 @@ class Access(StrEnum):
     LET_IN = "let in"
     REFUSED = "refused"
     SILENT = "no answer"
-    UNCLEAR = "no answer that tells"
+    UNCLEAR = "an inconclusive answer"
 
 
 _WEIGHT = {Access.LET_IN: 3, Access.SILENT: 2, Access.UNCLEAR: 1, Access.REFUSED: 0}
@@ -108,7 +109,7 @@ class AccessCheck:
     added: frozenset[str] = frozenset()
 
     def __call__(self, evidence: Evidence) -> Verdict:
-        expected = _remembered(self.expected, evidence)
+        expected = _cached(self.expected, evidence)
         observed = observed_table(evidence.observations, self.codes)
         if self.added:
             expected = self._owed(expected, observed, evidence.observations)
@@ -142,9 +143,7 @@ class AccessCheck:
 _TABLES: dict[Callable[[Evidence], object], tuple[Topology, str, Mapping[Question, Access]]] = {}
 
 
-def _remembered(
-    expected: Callable[[Evidence], Mapping[Question, Access]], evidence: Evidence
-) -> Mapping[Question, Access]:
+def _cached(expected: Callable[[Evidence], Mapping[Question, Access]], evidence: Evidence) -> Mapping[Question, Access]:
     """Caches the expected table per document, because mutation tests ask for it hundreds of times."""
     known = _TABLES.get(expected)
     if known is None or known[0] is not evidence.topology or known[1] != evidence.environment:
@@ -162,14 +161,14 @@ def compare(
     more_breaches: Iterable[str] = (),
 ) -> Verdict:
     """PASS when every question has its documented answer and the control showed that the probe detects both answers."""
-    told = {Access.LET_IN, Access.REFUSED}
+    conclusive = {Access.LET_IN, Access.REFUSED}
     breaches = [
         f"{question}: documented {access}, {observed[question]}"
         for question, access in expected.items()
-        if question in observed and observed[question] is not access and observed[question] in told
+        if question in observed and observed[question] is not access and observed[question] in conclusive
     ]
     breaches += more_breaches
-    doubts = [f"{question}: {access}" for question, access in observed.items() if access not in told]
+    doubts = [f"{question}: {access}" for question, access in observed.items() if access not in conclusive]
     doubts += [f"{question}: not probed" for question in expected if question not in observed]
     undocumented = [f"{question}: not in the document" for question in observed if question not in expected]
     control_problems = tuple(control_problems)
@@ -182,11 +181,11 @@ def compare(
     if not expected:
         return unknown("the document gives nothing to compare with", *lines)
     if control_problems:
-        return unknown(f"the probe cannot see: {control_problems[0]}", *lines, numbers=numbers)
+        return unknown(f"the control failed: {control_problems[0]}", *lines, numbers=numbers)
     if breaches:
-        return failed(summed(breaches), *lines, numbers=numbers)
+        return failed(first_and_count(breaches), *lines, numbers=numbers)
     if doubts or undocumented:
-        return unknown(summed([*doubts, *undocumented]), *lines, numbers=numbers)
+        return unknown(first_and_count([*doubts, *undocumented]), *lines, numbers=numbers)
     return passed(holds, *control, numbers=numbers)
 
 
@@ -222,7 +221,7 @@ def controlled(judge: Callable[[Evidence], Verdict], codes: ResponseCodes) -> Ca
         verdict = judge(evidence)
         if control_problems:
             return unknown(
-                f"the probe cannot see: {control_problems[0]}",
+                f"the control failed: {control_problems[0]}",
                 *control_problems,
                 *verdict.evidence,
                 numbers=verdict.numbers,
@@ -231,8 +230,3 @@ def controlled(judge: Callable[[Evidence], Verdict], codes: ResponseCodes) -> Ca
         return Verdict(verdict.status, verdict.reason, lines, verdict.numbers, verdict.beyond_fidelity)
 
     return decide
-
-
-def summed(lines: list[str]) -> str:
-    more = len(lines) - 1
-    return f"{lines[0]}, and {more} more" if more else lines[0]

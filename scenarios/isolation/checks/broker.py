@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from scenarios.isolation.checks.access import Access, Question
-from scenarios.isolation.checks.name_patterns import alternatives
 from sim.checks import tables
 from sim.checks.facts import exactly
 from sim.checks.ledger import named
@@ -17,6 +15,9 @@ from sim.servers.rabbitmq.plan import ADMIN_USER, APPLICATION_USER
 from sim.services.contract.queues import dead_letter_queue, events_queue, requests_queue
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
+
+from .access import Access, Question
+from .name_patterns import alternatives
 
 GUEST = "guest"
 LOG_IN = "log in"
@@ -32,7 +33,7 @@ def patterns(user: BrokerUser) -> Patterns:
     return Patterns(user.configure, user.write, user.read)
 
 
-def deeds(topology: Topology, user: BrokerUser) -> tuple[BrokerAttempt, ...]:
+def operations(topology: Topology, user: BrokerUser) -> tuple[BrokerAttempt, ...]:
     """Everything to try as ``user``: all queues and exchanges of the contract, except what would disturb their owner.
 
     Allowed operations are tried only where they do no harm: the user's own queues are consumed for a moment, nothing
@@ -41,13 +42,15 @@ def deeds(topology: Topology, user: BrokerUser) -> tuple[BrokerAttempt, ...]:
     """
     allowed = patterns(user)
     every = (*_on_queues(topology), *_on_exchanges(topology))
-    return tuple(deed for deed in every if not deed.allowed_by(allowed) or _harmless(topology, user, deed))
+    return tuple(
+        operation for operation in every if not operation.allowed_by(allowed) or _harmless(topology, user, operation)
+    )
 
 
-def _harmless(topology: Topology, user: BrokerUser, deed: BrokerAttempt) -> bool:
-    if deed.action == "consume":
+def _harmless(topology: Topology, user: BrokerUser, operation: BrokerAttempt) -> bool:
+    if operation.action == "consume":
         return user.name != topology.services[COORDINATOR].name
-    return deed.action in {"publish", "unbind"}
+    return operation.action in {"publish", "unbind"}
 
 
 def _on_queues(topology: Topology) -> Iterator[BrokerAttempt]:
@@ -74,22 +77,22 @@ def queues(topology: Topology) -> tuple[str, ...]:
     return (*named, unclaimed_queue(topology.broker))
 
 
-def asked(deed: BrokerAttempt) -> tuple[str, str]:
+def asked(operation: BrokerAttempt) -> tuple[str, str]:
     """An operation as (action, resource), in words."""
-    action = f"unbind from {deed.exchange}" if deed.action == "unbind" else deed.action
-    return action, deed.resource or "the default exchange"
+    action = f"unbind from {operation.exchange}" if operation.action == "unbind" else operation.action
+    return action, operation.resource or "the default exchange"
 
 
 def expected_resources(evidence: Evidence) -> Mapping[Question, Access]:
     topology = evidence.topology
     return {
-        Question(user.name, *asked(deed), topology.broker.name): _let(deed, patterns(user))
+        Question(user.name, *asked(operation), topology.broker.name): _access_for(operation, patterns(user))
         for user in broker_users(topology)
-        for deed in deeds(topology, user)
+        for operation in operations(topology, user)
     }
 
 
-def stray_deeds(stray: str, new: str, exchange: str) -> tuple[tuple[BrokerAttempt, str], ...]:
+def stray_operations(stray: str, new: str, exchange: str) -> tuple[tuple[BrokerAttempt, str], ...]:
     """Operations on queues that are not in the contract, each with the kind of queue that it stands for."""
     return (
         (BrokerAttempt("declare-queue", new), NEW),
@@ -103,9 +106,9 @@ def stray_deeds(stray: str, new: str, exchange: str) -> tuple[tuple[BrokerAttemp
 def expected_strays(evidence: Evidence) -> Mapping[Question, Access]:
     name = evidence.topology.broker.name
     return {
-        Question(user.name, deed.action, kind, name): Access.REFUSED
+        Question(user.name, operation.action, kind, name): Access.REFUSED
         for user in broker_users(evidence.topology)
-        for deed, kind in stray_deeds(STRAY, NEW, "")
+        for operation, kind in stray_operations(STRAY, NEW, "")
     }
 
 
@@ -154,12 +157,12 @@ def users_problem(observed: Any, documented: Any) -> str:
     lines = [exactly("users")(sorted(found), sorted(wanted)), exactly("rights elsewhere")(observed["elsewhere"], [])]
     for name in sorted(found.keys() & wanted.keys()):
         lines.append(exactly(f"tags of {name}")(found[name]["tags"], wanted[name]["tags"]))
-        lines += _otherwise(name, found[name]["patterns"], wanted[name]["patterns"])
+        lines += _pattern_differences(name, found[name]["patterns"], wanted[name]["patterns"])
     return "; ".join(line for line in lines if line)
 
 
-def _otherwise(name: str, found: Sequence[str], wanted: Sequence[str]) -> Iterator[str]:
-    """By what the patterns mean: their spelling may change from one version to the next."""
+def _pattern_differences(name: str, found: Sequence[str], wanted: Sequence[str]) -> Iterator[str]:
+    """Compare patterns by the names they match, because their spelling may change from one version to the next."""
     if len(found) != len(_RIGHTS):
         yield f"{name} has {len(found)} patterns, planned {len(_RIGHTS)}"
         return
@@ -170,8 +173,8 @@ def _otherwise(name: str, found: Sequence[str], wanted: Sequence[str]) -> Iterat
         if beyond := tuple(sorted(allowed - due)):
             yield f"{name} may {right} {named(beyond)}, which is not planned"
         if missing := tuple(sorted(due - allowed)):
-            yield f"{name} may not {right} {named(missing)}, as planned"
+            yield f"{name} may not {right} {named(missing)}, which is planned"
 
 
-def _let(deed: BrokerAttempt, allowed: Patterns) -> Access:
-    return Access.LET_IN if deed.allowed_by(allowed) else Access.REFUSED
+def _access_for(operation: BrokerAttempt, allowed: Patterns) -> Access:
+    return Access.LET_IN if operation.allowed_by(allowed) else Access.REFUSED

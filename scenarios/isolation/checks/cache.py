@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from scenarios.isolation.checks.access import Access, Question
 from sim.checks.facts import Inconclusive, exactly
 from sim.plan.access import cache_commands, cache_users
 from sim.scenario import Evidence
 from sim.servers.redis.permission_probes import ADDED_ON_ALL, ON_ALL, ON_KEYS, CacheAttempt
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
+
+from .access import Access, Question
 
 DEFAULT = "default"
 _EVERY_VERSION = (99,)  # higher than any Redis version, so that no command is left out

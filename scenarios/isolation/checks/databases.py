@@ -10,12 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from scenarios.isolation.checks.access import SQL, Access, compare, control_lines, find_control_problems, worse
 from sim import operations as ops
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.topology.model import Topology
 from sim.verdict import Verdict
+
+from .access import SQL, Access, compare, control_lines, find_control_problems, worse
 
 ROOT = "root"
 ANONYMOUS = "anonymous"
@@ -56,8 +57,8 @@ def expected_access(topology: Topology) -> Mapping[Edge, Access]:
                 table[Edge(own.user, foreign.deployment, own.schema_name)] = Access.REFUSED
                 table[Edge(own.user, foreign.deployment, foreign.schema_name)] = Access.REFUSED
     for database in databases:
-        for nobody in (ROOT, ANONYMOUS):
-            table[Edge(nobody, database.deployment, "")] = Access.REFUSED
+        for user in (ROOT, ANONYMOUS):
+            table[Edge(user, database.deployment, "")] = Access.REFUSED
     return table
 
 
@@ -80,8 +81,8 @@ def judge_access(evidence: Evidence) -> Verdict:
         control_problems=find_control_problems(evidence.observations, SQL),
         more_breaches=_without_own_schema(evidence.observations, expected),
         control=control_lines(evidence.observations),
-        holds=f"all {len(expected)} logins answered as documented: each service's user opens its own database only, "
-        "root and accounts without a name none",
+        holds=f"all {len(expected)} logins answered as documented: each service's user can open only its own database, "
+        "root and anonymous accounts none",
     )
 
 

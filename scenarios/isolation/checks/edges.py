@@ -9,17 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from scenarios.isolation.checks.edge_observations import (
-    CLOSED,
-    OPEN,
-    SILENT,
-    Found,
-    edges_seen,
-    pods_seen,
-    should_be_enforced,
-)
-from scenarios.isolation.checks.edge_selections import places
 from sim import operations as ops
+from sim.checks.findings import first_and_count
 from sim.history import Observation, only
 from sim.plan.policies import documented_policies, one_way
 from sim.policy.objects import Cluster, Direction, NetworkPolicy, Protocol
@@ -32,6 +23,17 @@ from sim.topology.model import Topology
 from sim.topology.names import server_names
 from sim.verdict import Verdict, failed, passed, unknown
 
+from .edge_observations import (
+    CLOSED,
+    OPEN,
+    SILENT,
+    Found,
+    edges_seen,
+    pods_seen,
+    should_be_enforced,
+)
+from .edge_selections import places
+
 Selection = Callable[[Cluster, Topology], Sequence[Edge]]
 """Selects the edges of one claim from those of all pods."""
 
@@ -43,13 +45,12 @@ SHOWN = 12
 class Claim:
     """Which edges to check, and under which policies.
 
-    ``wall`` None: the policies as the platform runs them; else only those of one direction, with the other direction
-    open.
+    ``only_direction`` None: the policies as the platform runs them; else only those of one direction, with the
+    other direction open.
     """
 
     edges: Selection
-    wall: Direction | None = None
-    words: str = ""
+    only_direction: Direction | None = None
 
 
 @dataclass(slots=True)
@@ -58,19 +59,34 @@ class Findings:
 
     breaches: list[str] = field(default_factory=list)
     doubts: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
     allowed: int = 0
     denied: int = 0
 
+    def verdict(
+        self, holds: str, control_problems: Sequence[str], numbers: Mapping[str, float], *notes: str
+    ) -> Verdict:
+        """UNKNOWN if the control failed, else FAIL for a breach, UNKNOWN for a doubt, or PASS with ``holds``."""
+        lines = (*self.breaches[:SHOWN], *self.doubts[:SHOWN], *notes, *self.notes)
+        numbers = {**numbers, "breaches": float(len(self.breaches))}
+        if control_problems:
+            return unknown(*control_problems, *lines, numbers=numbers)
+        if self.breaches:
+            return failed(first_and_count(self.breaches), *lines, numbers=numbers)
+        if self.doubts:
+            return unknown(first_and_count(self.doubts), *lines, numbers=numbers)
+        return passed(holds, *lines, numbers=numbers)
+
 
 def policies_of(
-    topology: Topology, environment: str, images: Mapping[str, ResolvedImage], wall: Direction | None = None
+    topology: Topology, environment: str, images: Mapping[str, ResolvedImage], only_direction: Direction | None = None
 ) -> tuple[NetworkPolicy, ...]:
     """The document's policies for an environment, or only one direction of them."""
     store, port = images.get("object-store"), topology.object_store.api_port
     metrics_port = metrics_endpoint(store, port)[0] if store is not None else port
     name = next(known for known in topology.environments if known == environment)
     policies = documented_policies(topology, name, metrics_port)
-    return policies if wall is None else one_way(policies, wall)
+    return policies if only_direction is None else one_way(policies, only_direction)
 
 
 def expected_edges(cluster: Cluster, edges: Iterable[Edge]) -> Mapping[Edge, ConnectionResult]:
@@ -86,9 +102,11 @@ def judge_edges(claim: Claim, evidence: Evidence) -> Verdict:
     """PASS when every edge was probed, matches the policies, and the control worked."""
     seen = pods_seen(evidence.observations)
     if seen is None:
-        return unknown("no pod was seen, so no edge was probed")
+        return unknown("no pods were recorded, so no edge was probed")
     pods, policed = seen
-    cluster = pods.with_policies(policies_of(evidence.topology, evidence.environment, evidence.images, claim.wall))
+    cluster = pods.with_policies(
+        policies_of(evidence.topology, evidence.environment, evidence.images, claim.only_direction)
+    )
     expected = expected_edges(cluster, claim.edges(pods, evidence.topology))
     observed = edges_seen(evidence.observations)
     findings = compare(expected, observed, declared_ports(pods))
@@ -102,30 +120,22 @@ def judge_edges(claim: Claim, evidence: Evidence) -> Verdict:
         "edges_probed": float(sum(edge in observed for edge in expected)),
         "edges_allowed": float(findings.allowed),
         "edges_denied": float(findings.denied),
-        "breaches": float(len(findings.breaches)),
         **_speed(evidence.observations),
     }
-    lines = [*findings.breaches[:SHOWN], *findings.doubts[:SHOWN], *control_lines(evidence.observations)]
-    control_problems = [*unpoliced(policed, cluster, enforced=enforced), *control_unseen(evidence.observations)]
-    if control_problems:
-        return unknown(control_problems[0], *control_problems[1:], *lines, numbers=numbers)
-    if findings.breaches:
-        return failed(summed(findings.breaches), *lines, numbers=numbers)
     if not (findings.allowed and findings.denied):
-        findings.doubts.insert(0, "the claim speaks of no edge that is allowed, or of none that is denied")
-    if findings.doubts:
-        return unknown(summed(findings.doubts), *lines, numbers=numbers)
-    return passed(
-        f"all {len(expected)} edges are as the policies say: {findings.allowed} open, {findings.denied} closed",
-        *lines,
-        numbers=numbers,
+        findings.doubts.insert(0, "the claim covers no allowed edge, or no denied one")
+    return findings.verdict(
+        f"all {len(expected)} edges match the policies: {findings.allowed} allowed, {findings.denied} denied",
+        [*why_not_enforced(policed, cluster, enforced=enforced), *find_control_problems(evidence.observations)],
+        numbers,
+        *control_lines(evidence.observations),
     )
 
 
-def judge_asked(wall: Direction, evidence: Evidence) -> Verdict:
+def judge_asked(only_direction: Direction, evidence: Evidence) -> Verdict:
     """As :func:`judge_edges` with one direction's policies, for the edges that were probed."""
     asked = tuple(edge for edge in edges_seen(evidence.observations) if edge.source != NODE)
-    return judge_edges(Claim(lambda _cluster, _topology: asked, wall), evidence)
+    return judge_edges(Claim(lambda _cluster, _topology: asked, only_direction), evidence)
 
 
 def compare(
@@ -154,13 +164,13 @@ def _expect_open(
     node = observed.get(replace(edge, source=NODE))
     if reach == Reach.DROPPED.value:
         if edge.source == NODE:
-            findings.doubts.append(f"{edge}: {reach}, so nothing is known of that port")
+            findings.doubts.append(f"{edge}: {reach}, so the state of that port is unknown")
         elif node in _ANSWERED:
-            findings.breaches.append(f"{edge}: allowed by the policies, but {reach}; the node had an answer: {node}")
+            findings.breaches.append(f"{edge}: allowed by the policies, but {reach}; from the node: {node}")
         else:
             findings.doubts.append(f"{edge}: {reach}, and from the node {node or 'not probed'}: blocked or down")
     elif reach == SILENT and edge.protocol is Protocol.UDP:
-        findings.breaches.append(f"{edge}: arrived, but the reply to it did not come back")
+        findings.breaches.append(f"{edge}: the datagram arrived, but its reply did not")
     elif reach != Reach.CONNECTED.value and (edge.target, edge.protocol, edge.port) in declared:
         findings.doubts.append(f"{edge}: reached, but the server is down ({reach})")
 
@@ -184,7 +194,7 @@ def _absent(cluster: Cluster, topology: Topology, environment: str) -> list[str]
     present = {pod.name for pod in cluster.pods}
     present |= {server.name for server in topology.servers.values() if not server.port}  # sidecars: no pod of their own
     return [
-        f"{server}: documented, but no pod of this stack"
+        f"{server}: documented, but this stack has no such pod"
         for server in server_names(topology, name)
         if server not in present
     ]
@@ -201,7 +211,7 @@ def lost_policies(policed: frozenset[str], cluster: Cluster, among: Collection[s
     ]
 
 
-def unpoliced(policed: frozenset[str], cluster: Cluster, *, enforced: bool | None) -> list[str]:
+def why_not_enforced(policed: frozenset[str], cluster: Cluster, *, enforced: bool | None) -> list[str]:
     """Why this stack cannot show anything about policies; empty when they should be in force.
 
     ``enforced`` None: an older history, where the rig had applied the policies itself, so that a pod without any is the
@@ -211,18 +221,20 @@ def unpoliced(policed: frozenset[str], cluster: Cluster, *, enforced: bool | Non
         return ["no network policy is enforced on this stack (--no-policies), so none was tried"]
     lost = [pod.full_name for pod in places(cluster) if pod.full_name not in policed]
     if enforced is None and lost:
-        return [f"no policy is in force in {', '.join(lost[:SHOWN])}, which the rig should have seen to"]
+        return [f"no policy is in force in {', '.join(lost[:SHOWN])}, though the rig should have applied them"]
     return []
 
 
-def control_unseen(observations: Iterable[Observation]) -> list[str]:
+def find_control_problems(observations: Iterable[Observation]) -> list[str]:
     """Why the control does not prove that the probes work; empty when it does."""
     seen = {str(o.detail.get("phase", "")): str(o.detail.get("reach", "")) for o in only(observations, ops.CANARY)}
     found = []
     if seen.get(CLOSED) != Reach.DROPPED.value:
-        found.append(f"the probe cannot see a closed edge: the canary was {seen.get(CLOSED, 'not tried')} when closed")
+        found.append(
+            f"the probe cannot detect a closed edge: the canary was {seen.get(CLOSED, 'not tried')} when closed"
+        )
     if seen.get(OPEN) != Reach.CONNECTED.value:
-        found.append(f"the probe cannot see an open edge: the canary was {seen.get(OPEN, 'not tried')} when open")
+        found.append(f"the probe cannot detect an open edge: the canary was {seen.get(OPEN, 'not tried')} when open")
     return found
 
 
@@ -239,8 +251,3 @@ def _speed(observations: Iterable[Observation]) -> dict[str, float]:
         return {}
     edges, spent_s = float(pace[-1].detail["edges"]), float(pace[-1].detail["spent_s"])
     return {"edges_per_s": round(edges / spent_s, 1) if spent_s else 0.0, "probing_s": spent_s}
-
-
-def summed(lines: list[str]) -> str:
-    more = len(lines) - 1
-    return f"{lines[0]}, and {more} more" if more else lines[0]

@@ -44,23 +44,25 @@ class Mutations:
 
     def __call__(self, evidence: Evidence) -> Verdict:
         seen = by_mutant(evidence.observations)
-        unfit = [line for phase in (BEFORE, AFTER) for line in self._unfit(evidence, phase, seen.get(phase, {}))]
+        control_problems = [
+            line for phase in (BEFORE, AFTER) for line in self._control_problems(evidence, phase, seen.get(phase, {}))
+        ]
         controls = {
             check: [o for o in observations if o.op in _CARRIED] for check, observations in seen.get(BEFORE, {}).items()
         }
-        fates: dict[str, MutantStatus] = {}
+        statuses: dict[str, MutantStatus] = {}
         operators: dict[str, str] = {}
         noticed: dict[str, str] = {}
-        for life in only(evidence.observations, ops.MUTANT):
-            name = str(life.detail.get("name", ""))
-            operators[name] = str(life.detail.get("operator", ""))
-            fates[name], noticed[name] = self._fate(evidence, life, seen.get(name, {}), controls)
+        for mutant_record in only(evidence.observations, ops.MUTANT):
+            name = str(mutant_record.detail.get("name", ""))
+            operators[name] = str(mutant_record.detail.get("operator", ""))
+            statuses[name], noticed[name] = self._status(evidence, mutant_record, seen.get(name, {}), controls)
         equivalent = [
             str(name) for o in only(evidence.observations, ops.EQUIVALENT) for name in o.detail.get("names", ())
         ]
-        return _verdict(fates, operators, noticed, unfit, equivalent)
+        return _verdict(statuses, operators, noticed, control_problems, equivalent)
 
-    def _unfit(self, evidence: Evidence, phase: str, seen: Mapping[str, list[Observation]]) -> list[str]:
+    def _control_problems(self, evidence: Evidence, phase: str, seen: Mapping[str, list[Observation]]) -> list[str]:
         """Why the run without a mutant cannot serve as a control."""
         lines = []
         for check, judge in self.checks.items():
@@ -71,16 +73,16 @@ class Mutations:
                 lines.append(f"{check} {phase}: {verdict.status}: {verdict.reason}")
         return lines
 
-    def _fate(
+    def _status(
         self,
         evidence: Evidence,
-        life: Observation,
+        mutant_record: Observation,
         seen: Mapping[str, list[Observation]],
         controls: Mapping[str, list[Observation]],
     ) -> tuple[MutantStatus, str]:
-        """The mutant's result, with the check that detected it or the reason why the result is open."""
-        if life.outcome is not Outcome.OK:
-            return MutantStatus.OPEN, str(life.detail.get("message", ""))
+        """The mutant's status, with the check that detected it or the reason why the result is inconclusive."""
+        if mutant_record.outcome is not Outcome.OK:
+            return MutantStatus.OPEN, str(mutant_record.detail.get("message", ""))
         verdicts = {
             check: self.checks[check](replace(evidence, observations=(*controls.get(check, ()), *observations)))
             for check, observations in seen.items()
@@ -89,9 +91,9 @@ class Mutations:
         for check, verdict in verdicts.items():
             if verdict.status is Status.FAIL:
                 return MutantStatus.KILLED, f"{check}: {verdict.reason}"
-        silent = [o for observations in seen.values() for o in observations if o.outcome is Outcome.UNSURE]
+        silent = [o for observations in seen.values() for o in observations if o.outcome is Outcome.INDETERMINATE]
         if silent or not verdicts:
-            return MutantStatus.OPEN, f"no answer from {silent[0].target}" if silent else "no check was put again"
+            return MutantStatus.OPEN, f"no answer from {silent[0].target}" if silent else "no check was run again"
         return MutantStatus.SURVIVED, ", ".join(verdicts)
 
 
@@ -106,13 +108,13 @@ def by_mutant(observations: Iterable[Observation]) -> Mapping[str, dict[str, lis
 
 
 def _verdict(
-    fates: Mapping[str, MutantStatus],
+    statuses: Mapping[str, MutantStatus],
     operators: Mapping[str, str],
     noticed: Mapping[str, str],
-    unfit: list[str],
+    control_problems: list[str],
     equivalent: list[str],
 ) -> Verdict:
-    total, tally = len(fates), Counter(fates.values())
+    total, tally = len(statuses), Counter(statuses.values())
     score = 100.0 * tally[MutantStatus.KILLED] / total if total else 0.0
     numbers = {
         "mutants": float(total),
@@ -122,22 +124,24 @@ def _verdict(
         **({"equivalent": float(len(equivalent))} if equivalent else {}),
     }
     survivors = [
-        f"{name}: put again {noticed[name]}, all was well" for name in fates if fates[name] is MutantStatus.SURVIVED
+        f"{name}: {noticed[name]} ran again and did not fail"
+        for name in statuses
+        if statuses[name] is MutantStatus.SURVIVED
     ]
-    doubts = [f"{name}: not shown: {noticed[name]}" for name in fates if fates[name] is MutantStatus.OPEN]
-    lines = (*unfit, *survivors, *doubts)
-    if not fates:
+    doubts = [f"{name}: inconclusive: {noticed[name]}" for name in statuses if statuses[name] is MutantStatus.OPEN]
+    lines = (*control_problems, *survivors, *doubts)
+    if not statuses:
         return unknown("no mutant was tried", *lines, numbers=numbers)
-    if unfit:
-        return unknown(f"the control does not hold: {unfit[0]}", *lines, numbers=numbers)
+    if control_problems:
+        return unknown(f"the control failed: {control_problems[0]}", *lines, numbers=numbers)
     if survivors:
-        return failed(f"{len(survivors)} of {total} mutants were not noticed: {survivors[0]}", *lines, numbers=numbers)
+        return failed(f"{len(survivors)} of {total} mutants were not detected: {survivors[0]}", *lines, numbers=numbers)
     if doubts:
-        return unknown(f"{len(doubts)} of {total} mutants were not shown: {doubts[0]}", *lines, numbers=numbers)
+        return unknown(f"{len(doubts)} of {total} mutants were inconclusive: {doubts[0]}", *lines, numbers=numbers)
     kinds = Counter(operators.values())
     return passed(
-        f"all {total} mutants were noticed: score 100 %",
-        *(f"{kind}: {count} of {count} noticed" for kind, count in sorted(kinds.items())),
-        *(f"not counted, for nothing would change: {name}" for name in equivalent),
+        f"all {total} mutants were detected: score 100 %",
+        *(f"{kind}: {count} of {count} detected" for kind, count in sorted(kinds.items())),
+        *(f"equivalent mutant, not counted: {name}" for name in equivalent),
         numbers=numbers,
     )

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from scenarios.isolation.checks.access import Access, Question
 from sim.checks import tables
 from sim.checks.facts import exactly
 from sim.scenario import Evidence
-from sim.servers.mysql.permission_probes import ALL, DEEDS, Grant
+from sim.servers.mysql.permission_probes import ALL, PERMISSION_PROBES, Grant
 from sim.servers.mysql.plan import EXPORTER_USER
 from sim.topology.model import Database
+
+from .access import Access, Question
 
 SEE, LOG_IN = "see", "log in"
 ANOTHERS, ANY_OTHER = "another's schema", "any other schema"
@@ -21,7 +22,7 @@ ROOT_PASSWORDS = ("its own password", "no password", "another server's password"
 """Passwords that root tries. The first is correct, so a refusal must be due to the client's address."""
 
 # Accounts that the server creates for itself; all are restricted to the local socket.
-_SERVERS_OWN = frozenset(
+_BUILT_IN_ACCOUNTS = frozenset(
     f"{name}@localhost" for name in ("root", "mysql.infoschema", "mysql.session", "mysql.sys", "mariadb.sys", "mysql")
 )
 
@@ -34,12 +35,12 @@ def documented_grants(database: Database) -> Mapping[str, tuple[Grant, ...]]:
     }
 
 
-def expected_deeds(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_statements(evidence: Evidence) -> Mapping[Question, Access]:
     return {
-        Question(user, deed.name, "", name): _let(deed.allowed_by(grants, database.schema_name))
+        Question(user, operation.name, "", name): _access_for(operation.allowed_by(grants, database.schema_name))
         for name, database in tables.databases(evidence).items()
         for user, grants in documented_grants(database).items()
-        for deed in DEEDS
+        for operation in PERMISSION_PROBES
     }
 
 
@@ -74,7 +75,7 @@ def expected_accounts(evidence: Evidence) -> Mapping[str, Any]:
 def accounts_problem(observed: Any, documented: Any) -> str:
     """Every account must be documented or created by the server for its own use."""
     found = [f"{account['user']}@{account['host']}" for account in observed]
-    return exactly("accounts")([account for account in found if account not in _SERVERS_OWN], documented)
+    return exactly("accounts")([account for account in found if account not in _BUILT_IN_ACCOUNTS], documented)
 
 
 def expected_grants(evidence: Evidence) -> Mapping[str, Any]:
@@ -91,7 +92,7 @@ def expected_grants(evidence: Evidence) -> Mapping[str, Any]:
 def grants_problem(observed: Any, documented: Any) -> str:
     """Compares the grants of every account except the server's own."""
     lines = []
-    for account in sorted({*observed, *documented} - _SERVERS_OWN):
+    for account in sorted({*observed, *documented} - _BUILT_IN_ACCOUNTS):
         held = [_bare(grant) for grant in observed.get(account, ())]
         line = exactly(f"grants of {account}")(held, documented.get(account, ()))
         lines += [line] if line else []
@@ -103,5 +104,5 @@ def _bare(grant: str) -> str:
     return grant.removeprefix("GRANT ").translate(str.maketrans("", "", "`'\\")).partition(" IDENTIFIED BY")[0]
 
 
-def _let(allowed: bool) -> Access:
+def _access_for(allowed: bool) -> Access:
     return Access.LET_IN if allowed else Access.REFUSED

@@ -13,7 +13,7 @@ _MOST = 10_000
 """The largest number of alternatives to expand; the rig's own patterns have about a hundred."""
 
 
-class _BeyondUsError(Exception):
+class _UnsupportedPatternError(Exception):
     """The pattern uses more than names, groups, ``|`` and ``?``."""
 
 
@@ -28,7 +28,7 @@ def alternatives(pattern: str) -> frozenset[str]:
     rest = iter([*tokens, ""])
     try:
         found, end = _either(rest)
-    except (_BeyondUsError, RecursionError):
+    except (_UnsupportedPatternError, RecursionError):
         return frozenset({pattern})
     return found if end == "" else frozenset({pattern})
 
@@ -57,21 +57,21 @@ def _sequence(rest: Iterator[str]) -> tuple[frozenset[str], str]:
         if part == "(":
             last, end = _either(rest)
             if end != ")":
-                raise _BeyondUsError
+                raise _UnsupportedPatternError
         else:
             last = frozenset({_plain(part)})
         repeatable = part not in _NEVER_OPTIONAL
-    raise _BeyondUsError
+    raise _UnsupportedPatternError
 
 
 def _joined(left: frozenset[str], right: frozenset[str]) -> frozenset[str]:
     if len(left) * len(right) > _MOST:
-        raise _BeyondUsError
+        raise _UnsupportedPatternError
     return frozenset(a + b for a in left for b in right)
 
 
 def _plain(part: str) -> str:
     if part in {"*", "+", "?", "{", "}", "[", "]"}:
-        raise _BeyondUsError
+        raise _UnsupportedPatternError
     escaped = part[1:]
     return escaped if len(part) == 2 and not escaped.isalnum() and escaped not in _SPECIAL | {"\\"} else part

@@ -5,13 +5,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from scenarios.isolation.checks.access import Access, Question
 from sim.checks.facts import exactly
 from sim.plan.access import bucket_users
 from sim.scenario import Evidence
-from sim.servers.object_store.permission_probes import DEEDS, OBJECTS, READ, WRITE_ACL, WRITE_POLICY, StoreAttempt
+from sim.servers.object_store.permission_probes import (
+    OBJECTS,
+    PERMISSION_PROBES,
+    READ,
+    WRITE_ACL,
+    WRITE_POLICY,
+    StoreAttempt,
+)
 from sim.servers.object_store.policies import allowances, public_read
 from sim.topology.model import Bucket, Topology
+
+from .access import Access, Question
 
 NOBODY = "nobody"
 READ_URL, WRITE_URL = "read by URL", "write by URL"
@@ -34,36 +42,36 @@ def expected_anonymous(evidence: Evidence) -> Mapping[Question, Access]:
     """Anonymous clients may read an object of a public bucket by its name, and nothing else."""
     store = evidence.topology.object_store
     return {
-        Question(NOBODY, deed.name, bucket.name, store.name): (
-            Access.LET_IN if deed is READ and bucket.policy == "public-read" else Access.REFUSED
+        Question(NOBODY, operation.name, bucket.name, store.name): (
+            Access.LET_IN if operation is READ and bucket.policy == "public-read" else Access.REFUSED
         )
         for bucket in store.buckets
-        for deed in DEEDS
+        for operation in PERMISSION_PROBES
     }
 
 
-def deeds_of(bucket: Bucket, own: str) -> tuple[StoreAttempt, ...]:
+def operations_on(bucket: Bucket, own: str) -> tuple[StoreAttempt, ...]:
     """What to try with a key: everything on other buckets; on its own, only what is clearly allowed or forbidden.
 
     Whether a key may read its own bucket's policy or tags is harmless, and stores differ there.
     """
-    return DEEDS if bucket.name != own else (*OBJECTS, WRITE_POLICY, WRITE_ACL)
+    return PERMISSION_PROBES if bucket.name != own else (*OBJECTS, WRITE_POLICY, WRITE_ACL)
 
 
 def expected_keys(evidence: Evidence) -> Mapping[Question, Access]:
     store = evidence.topology.object_store
     return {
-        Question(user.name, deed.name, bucket.name, store.name): _with_key(bucket, user.bucket, deed)
+        Question(user.name, operation.name, bucket.name, store.name): _with_key(bucket, user.bucket, operation)
         for user in bucket_users(evidence.topology)
         for bucket in store.buckets
-        for deed in deeds_of(bucket, user.bucket)
+        for operation in operations_on(bucket, user.bucket)
     }
 
 
-def _with_key(bucket: Bucket, own: str, deed: StoreAttempt) -> Access:
+def _with_key(bucket: Bucket, own: str, operation: StoreAttempt) -> Access:
     if bucket.name == own:
-        return Access.LET_IN if deed in OBJECTS else Access.REFUSED
-    return Access.LET_IN if deed is READ and bucket.policy == "public-read" else Access.REFUSED
+        return Access.LET_IN if operation in OBJECTS else Access.REFUSED
+    return Access.LET_IN if operation is READ and bucket.policy == "public-read" else Access.REFUSED
 
 
 def readable_by_url_alone(topology: Topology, bucket: str) -> bool:
@@ -97,4 +105,4 @@ def as_rows(document: Mapping[str, Any]) -> list[str]:
 
 
 def policies_problem(observed: Any, documented: Any) -> str:
-    return exactly("its policy's allowances")(observed, documented)
+    return exactly("its policy's permissions")(observed, documented)

@@ -26,7 +26,7 @@ _PORTS = (
     PodPort(80, Protocol.UDP, "serve-80-udp"),
     PodPort(81, Protocol.UDP, "serve-81-udp"),
 )
-_DRAWN_UP_IN = ipaddress.IPv4Network("192.0.2.0/24")
+_MANIFEST_RANGE = ipaddress.IPv4Network("192.0.2.0/24")
 """Manifests use addresses in this documentation range (RFC 5737); the test network's own range replaces it."""
 
 TEST_PODS: tuple[Pod, ...] = tuple(
@@ -113,9 +113,9 @@ def _moved_peer(peer: Peer, network: ipaddress.IPv4Network) -> Peer:
 
 def _moved_network(cidr: str, network: ipaddress.IPv4Network) -> str:
     given = ipaddress.IPv4Network(cidr)
-    if not given.subnet_of(_DRAWN_UP_IN):
+    if not given.subnet_of(_MANIFEST_RANGE):
         return cidr
-    offset = int(given.network_address) - int(_DRAWN_UP_IN.network_address)
+    offset = int(given.network_address) - int(_MANIFEST_RANGE.network_address)
     return f"{network.network_address + offset}/{given.prefixlen}"
 
 

@@ -3,27 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
 
-from scenarios.isolation.checks.edge_observations import Found, edges_seen, pods_seen
-from scenarios.isolation.checks.edge_selections import node_edges
-from scenarios.isolation.checks.edges import (
-    compare,
-    control_lines,
-    control_unseen,
-    declared_ports,
-    expected_edges,
-    summed,
-)
-from scenarios.isolation.checks.policy_test_case import (
-    FIRST,
-    FLOW,
-    LOOPBACK,
-    Case,
-    case_edges,
-    named_edge,
-    step_cluster,
-)
 from sim import operations as ops
 from sim.history import Observation, only
 from sim.plan.cluster import DNS_POD
@@ -32,20 +12,30 @@ from sim.policy.objects import Cluster, Protocol
 from sim.policy.verdict import ConnectionResult, oracle_of
 from sim.probing.model import Edge, Reach
 from sim.scenario import Evidence
-from sim.verdict import Verdict, failed, passed, unknown
+from sim.verdict import Verdict, unknown
+
+from .edge_observations import Found, edges_seen, pods_seen
+from .edge_selections import node_edges
+from .edges import (
+    Findings,
+    compare,
+    control_lines,
+    declared_ports,
+    expected_edges,
+    find_control_problems,
+)
+from .policy_test_case import (
+    FIRST,
+    FLOW,
+    LOOPBACK,
+    Case,
+    case_edges,
+    named_edge,
+    step_cluster,
+)
 
 CHANGE_BOUND_S = 5.0
 """How long a change of policies or labels may take until it is in force everywhere."""
-_SHOWN = 12
-
-
-@dataclass(slots=True)
-class _Findings:
-    breaches: list[str] = field(default_factory=list)
-    doubts: list[str] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
-    edges: int = 0
-    denied: int = 0
 
 
 def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
@@ -53,9 +43,9 @@ def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
     observations = evidence.observations
     seen = pods_seen(observations)
     if seen is None:
-        return unknown("no room was seen, so nothing was tried in it")
+        return unknown("no test pods were recorded, so nothing was probed")
     base, _ = seen
-    findings = _Findings()
+    findings = Findings()
     for number, step in enumerate(case.steps):
         cluster = step_cluster(base, step)
         expected = expected_edges(cluster, [*node_edges(case_edges(case)), *case_edges(case)])
@@ -64,32 +54,16 @@ def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
             return unknown(f"the rig's oracle is wrong: {wrong[0]}", *wrong[1:])
         _judge_step(findings, case, number, cluster=cluster, expected=expected, observations=observations)
     _judge_refused(findings, case, observations)
+    edges = findings.allowed + findings.denied
     numbers = {
-        "edges": float(findings.edges),
+        "edges": float(edges),
         "edges_denied": float(findings.denied),
-        "breaches": float(len(findings.breaches)),
         "slowest_change_s": max((float(o.detail["spent_s"]) for o in only(observations, ops.ENFORCED)), default=0.0),
     }
-    lines = (
-        *findings.breaches[:_SHOWN],
-        *findings.doubts[:_SHOWN],
-        *control_lines(observations),
-        *findings.notes,
-        *([case.note] if case.note else []),
-    )
-    control_problems = control_unseen(observations)
-    if control_problems:
-        return unknown(control_problems[0], *lines, numbers=numbers)
-    if findings.breaches:
-        return failed(summed(findings.breaches), *lines, numbers=numbers)
-    if findings.doubts:
-        return unknown(summed(findings.doubts), *lines, numbers=numbers)
-    closed = findings.denied
-    return passed(
-        f"{findings.edges} edges in {len(case.steps)} steps, {closed} of them closed, are as the policies say",
-        *lines,
-        numbers=numbers,
-    )
+    if case.note:
+        findings.notes.append(case.note)
+    holds = f"{edges} edges in {len(case.steps)} steps, {findings.denied} of them denied, match the policies"
+    return findings.verdict(holds, find_control_problems(observations), numbers, *control_lines(observations))
 
 
 def _contradictions(
@@ -99,11 +73,11 @@ def _contradictions(
         for text in texts:
             decision = expected[named_edge(text)]
             if decision.allowed is not allowed:
-                yield f"{text} is {'open' if allowed else 'closed'} by its source; {decision.why}"
+                yield f"{text} is {'open' if allowed else 'closed'} according to the case's source; {decision.why}"
 
 
 def _judge_step(
-    findings: _Findings,
+    findings: Findings,
     case: Case,
     number: int,
     *,
@@ -116,22 +90,26 @@ def _judge_step(
     table = compare(expected, edges_seen(own), declared_ports(cluster))
     earlier = _answered_before(observations, number)
     for edge in _node_lost(expected, edges_seen(own), earlier):
-        table.breaches.append(f"{edge}: dropped, though the node reached that port before and always may")
-    findings.edges += len(expected)
+        table.breaches.append(f"{edge}: dropped, though the node reached that port before and is always allowed")
+    findings.allowed += table.allowed
     findings.denied += table.denied
     findings.breaches += [step + breach for breach in table.breaches]
     findings.doubts += [step + doubt for doubt in table.doubts]
     spent = [float(o.detail["spent_s"]) for o in only(own, ops.ENFORCED)]
     if not spent:
-        findings.doubts.append(f"{step}nothing was put in force")
+        findings.doubts.append(f"{step}no policies were applied")
     elif max(spent) > CHANGE_BOUND_S:
-        findings.breaches.append(f"{step}in force after {max(spent):.1f} s, later than {CHANGE_BOUND_S:g} s")
+        # The rig applies the policies, so a delay says nothing about the platform.
+        findings.doubts.append(
+            f"{step}the rig took {max(spent):.1f} s to apply the policies, more than {CHANGE_BOUND_S:g} s: "
+            "the machine may be overloaded"
+        )
     if "first packets" in case.extras:
         _judge_first(findings, step, expected, own)
     if "flow" in case.extras:
         _judge_flow(findings, step, case.established, expected[FLOW], own)
     if "loopback" in case.extras:
-        _judge_itself(findings, step, cluster, own)
+        _judge_loopback(findings, step, cluster, own)
     if "names" in case.extras:
         _judge_names(findings, step, cluster, own)
 
@@ -155,7 +133,7 @@ def _node_lost(expected: Mapping[Edge, ConnectionResult], observed: Found, earli
 
 
 def _judge_first(
-    findings: _Findings, step: str, expected: Mapping[Edge, ConnectionResult], own: tuple[Observation, ...]
+    findings: Findings, step: str, expected: Mapping[Edge, ConnectionResult], own: tuple[Observation, ...]
 ) -> None:
     """Checks the first connections of a container, both at its start and at its restart."""
     for attempt in (1, 2):
@@ -174,25 +152,25 @@ def _judge_first(
 
 
 def _judge_flow(
-    findings: _Findings, step: str, established: Established, decision: ConnectionResult, own: tuple[Observation, ...]
+    findings: Findings, step: str, established: Established, decision: ConnectionResult, own: tuple[Observation, ...]
 ) -> None:
     asked = only(own, ops.FLOW)
     if not asked:
-        findings.doubts.append(f"{step}the connection was not asked for")
+        findings.doubts.append(f"{step}the established connection was not probed")
     for observation in asked:
         reach = str(observation.detail["reach"])
         survives = decision.allowed or established is Established.SURVIVES
         wanted = Reach.CONNECTED if survives else Reach.DROPPED
         if reach == wanted:
-            findings.notes.append(f"{step}the connection made before {'goes on' if survives else 'is cut'}")
+            findings.notes.append(f"{step}the established connection {'goes on' if survives else 'is cut'}")
         elif reach in {Reach.CONNECTED, Reach.DROPPED, Reach.REFUSED}:
             declared = established.value
-            findings.breaches.append(f"{step}{FLOW}, made before: {reach}, declared {declared} ({wanted})")
+            findings.breaches.append(f"{step}{FLOW}, established earlier: {reach}, declared {declared} ({wanted})")
         else:
-            findings.doubts.append(f"{step}{FLOW}, made before: {reach}")
+            findings.doubts.append(f"{step}{FLOW}, established earlier: {reach}")
 
 
-def _judge_itself(findings: _Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
+def _judge_loopback(findings: Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
     """Checks each pod's loopback. Its own address is only noted: network plugins differ there."""
     seen = {o.actor: o for o in only(own, ops.ITSELF)}
     for pod in cluster.pods:
@@ -206,17 +184,19 @@ def _judge_itself(findings: _Findings, step: str, cluster: Cluster, own: tuple[O
             findings.doubts.append(f"{step}{pod.full_name} → {LOOPBACK}: {reach}")
     own_reach = sorted({str(o.detail["own"]) for o in seen.values()})
     if own_reach:
-        findings.notes.append(f"{step}a pod to itself by its own address: {', '.join(own_reach)} (told, not judged)")
+        findings.notes.append(
+            f"{step}a pod to itself by its own address: {', '.join(own_reach)} (reported, not judged)"
+        )
 
 
-def _judge_names(findings: _Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
+def _judge_names(findings: Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
     oracle = oracle_of(cluster)
     seen = {(o.actor, str(o.detail["protocol"])): str(o.detail["reach"]) for o in only(own, ops.NAME)}
     for pod in (FIRST, FLOW.source):
         for protocol in (Protocol.UDP, Protocol.TCP):
             allowed = oracle.decide(pod, DNS_POD.full_name, protocol, 53).allowed
             reach = seen.get((pod, protocol.value), "not asked")
-            words = f"{step}{pod} asks for a name by {protocol}: {reach}"
+            words = f"{step}{pod}: DNS query over {protocol}: {reach}"
             if reach == (Reach.CONNECTED if allowed else Reach.DROPPED):
                 continue
             if reach in {Reach.CONNECTED, Reach.DROPPED, Reach.REFUSED, Reach.NAME_NOT_FOUND}:
@@ -225,17 +205,17 @@ def _judge_names(findings: _Findings, step: str, cluster: Cluster, own: tuple[Ob
                 findings.doubts.append(words)
 
 
-def _judge_refused(findings: _Findings, case: Case, observations: tuple[Observation, ...]) -> None:
+def _judge_refused(findings: Findings, case: Case, observations: tuple[Observation, ...]) -> None:
     if case.refused is None:
         return
     path, named = case.refused
     seen = only(observations, ops.REFUSED_MANIFESTS)
     if not seen:
-        findings.doubts.append(f"{path.name}: nobody tried to read it")
+        findings.doubts.append(f"{path.name}: loading it was not tried")
         return
     message = str(seen[-1].detail["message"])
     if named not in message:
-        findings.breaches.append(f"{path.name}: should be refused for {named}; {message or 'it was taken'}")
+        findings.breaches.append(f"{path.name}: should be refused for {named}; {message or 'it was accepted'}")
     else:
         findings.notes.append(f"{path.name} is refused: {named}")
 

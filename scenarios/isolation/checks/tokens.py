@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from scenarios.isolation.checks.access import Access, Question, ResponseCodes
 from sim.scenario import Evidence
 from sim.services.contract.access import ROLES
 from sim.services.contract.route import INTERNAL, PUBLIC, SIGNED_IN, Route
 from sim.services.gateway.published import own_routes
 from sim.topology.model import Topology
+
+from .access import Access, Question, ResponseCodes
 
 NOBODY = "nobody"
 FORGERIES = ("forged", "promoted", "unsigned", "expired", "elsewhere", "imposter")

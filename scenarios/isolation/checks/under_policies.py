@@ -4,20 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from scenarios.isolation.checks.edge_observations import edges_seen, pods_seen, should_be_enforced
-from scenarios.isolation.checks.edge_selections import places, service_edges
-from scenarios.isolation.checks.edges import (
-    Findings,
-    compare,
-    control_lines,
-    control_unseen,
-    declared_ports,
-    expected_edges,
-    lost_policies,
-    policies_of,
-    summed,
-    unpoliced,
-)
 from sim import operations as ops
 from sim.history import Observation, only
 from sim.plan.cluster import DNS_POD
@@ -25,7 +11,21 @@ from sim.policy.objects import Cluster, NetworkPolicy, Protocol
 from sim.policy.verdict import oracle_of
 from sim.probing.model import NODE, Edge, Reach
 from sim.scenario import Evidence
-from sim.verdict import Verdict, failed, passed, unknown
+from sim.verdict import Verdict, unknown
+
+from .edge_observations import edges_seen, pods_seen, should_be_enforced
+from .edge_selections import places, service_edges
+from .edges import (
+    Findings,
+    compare,
+    control_lines,
+    declared_ports,
+    expected_edges,
+    find_control_problems,
+    lost_policies,
+    policies_of,
+    why_not_enforced,
+)
 
 DOCUMENTED, WITHOUT_DNS = "documented", "without a rule for names"
 DNS_PORT = 53
@@ -33,7 +33,6 @@ DNS_PORT = 53
 BEFORE, DOWN, AFTER = "before", "down", "after"
 
 _ANSWERED = frozenset({Reach.CONNECTED.value, Reach.NAME_NOT_FOUND.value, Reach.REFUSED.value})
-_SHOWN = 12
 
 
 def without_dns(policies: Iterable[NetworkPolicy]) -> tuple[NetworkPolicy, ...]:
@@ -49,7 +48,7 @@ def judge_names(evidence: Evidence) -> Verdict:
     """PASS when DNS works as the policies allow, and fails for the restricted pods once the DNS rule is removed."""
     seen = pods_seen(evidence.observations)
     if seen is None:
-        return unknown("no pod was seen, so none asked for a name")
+        return unknown("no pods were recorded, so no DNS query was sent")
     pods, policed = seen
     documented = policies_of(evidence.topology, evidence.environment, evidence.images)
     findings = Findings()
@@ -58,22 +57,10 @@ def judge_names(evidence: Evidence) -> Verdict:
     enforced = should_be_enforced(evidence.observations)
     if enforced:
         findings.breaches += lost_policies(policed, pods.with_policies(documented), {p.full_name for p in pods.pods})
-    numbers = {
-        "questions": float(findings.allowed + findings.denied),
-        "denied": float(findings.denied),
-        "breaches": float(len(findings.breaches)),
-    }
-    lines = (*findings.breaches[:_SHOWN], *findings.doubts[:_SHOWN])
-    lost = unpoliced(policed, pods, enforced=enforced)
-    if lost:
-        return unknown(lost[0], *lines, numbers=numbers)
-    if findings.breaches:
-        return failed(summed(findings.breaches), *lines, numbers=numbers)
-    if findings.doubts:
-        return unknown(summed(findings.doubts), *lines, numbers=numbers)
-    return passed(
-        f"{findings.allowed} questions for a name were let through and {findings.denied} were not, by UDP and TCP",
-        numbers=numbers,
+    return findings.verdict(
+        f"{findings.allowed} DNS queries were allowed and {findings.denied} denied, over UDP and TCP",
+        why_not_enforced(policed, pods, enforced=enforced),
+        {"questions": float(findings.allowed + findings.denied), "denied": float(findings.denied)},
     )
 
 
@@ -87,13 +74,13 @@ def _judge_phase_of_names(
             findings.allowed += allowed
             findings.denied += not allowed
             reach = answers.get((pod.full_name, protocol.value), "not asked")
-            words = f"{pod.full_name} asks for a name by {protocol}, {phase}: {reach}"
+            words = f"{pod.full_name}: DNS query over {protocol}, {phase}: {reach}"
             if reach == (Reach.CONNECTED if allowed else Reach.DROPPED):
                 continue
             if reach in _ANSWERED and not allowed:
-                findings.breaches.append(f"{words}, though no policy lets it")
+                findings.breaches.append(f"{words}, though no policy allows it")
             elif reach == Reach.DROPPED:
-                findings.breaches.append(f"{words}, though a policy lets it")
+                findings.breaches.append(f"{words}, though a policy allows it")
             else:
                 findings.doubts.append(words)
 
@@ -112,7 +99,7 @@ def judge_restart(evidence: Evidence) -> Verdict:
     seen = pods_seen(observations)
     victims = {o.target for o in only(observations, ops.STARTED) if o.detail.get("victim")}
     if seen is None or len(victims) != 1:
-        return unknown("no server was chosen to die")
+        return unknown("no server to kill was recorded")
     pods, policed = seen
     (victim,) = victims
     cluster = pods.with_policies(policies_of(evidence.topology, evidence.environment, evidence.images))
@@ -124,23 +111,11 @@ def judge_restart(evidence: Evidence) -> Verdict:
         findings.breaches += lost_policies(policed, cluster, {p.full_name for p in pods.pods if p.name == victim})
     _judge_starts(findings, victim, observations)
     _judge_node(findings, pods, observations)
-    numbers = {
-        "edges_allowed": float(findings.allowed),
-        "edges_denied": float(findings.denied),
-        "breaches": float(len(findings.breaches)),
-    }
-    lines = (*findings.breaches[:_SHOWN], *findings.doubts[:_SHOWN], *control_lines(observations))
-    control_problems = [*unpoliced(policed, pods, enforced=enforced), *control_unseen(observations)]
-    if control_problems:
-        return unknown(control_problems[0], *lines, numbers=numbers)
-    if findings.breaches:
-        return failed(summed(findings.breaches), *lines, numbers=numbers)
-    if findings.doubts:
-        return unknown(summed(findings.doubts), *lines, numbers=numbers)
-    return passed(
-        f"{victim} kept its walls while it died and came back, and the node reached every server throughout",
-        *lines,
-        numbers=numbers,
+    return findings.verdict(
+        f"{victim} stayed under its policies through a kill and restart, and the node reached every server throughout",
+        [*why_not_enforced(policed, pods, enforced=enforced), *find_control_problems(observations)],
+        {"edges_allowed": float(findings.allowed), "edges_denied": float(findings.denied)},
+        *control_lines(observations),
     )
 
 
@@ -165,9 +140,9 @@ def _judge_starts(findings: Findings, victim: str, observations: tuple[Observati
         if BEFORE not in at or AFTER not in at:
             findings.doubts.append(f"{server}: not seen both before and after")
         elif server == victim and at[BEFORE] == at[AFTER]:
-            findings.doubts.append(f"{server} was not started anew, so nothing was tried")
+            findings.doubts.append(f"{server} was not restarted, so nothing was tested")
         elif server != victim and at[BEFORE] != at[AFTER]:
-            findings.breaches.append(f"{server} was started anew meanwhile, though nobody touched it")
+            findings.breaches.append(f"{server} restarted meanwhile, though it was not killed")
 
 
 def _judge_node(findings: Findings, pods: Cluster, observations: tuple[Observation, ...]) -> None:
@@ -178,6 +153,6 @@ def _judge_node(findings: Findings, pods: Cluster, observations: tuple[Observati
             edge = Edge(NODE, pod.full_name, port.protocol, port.port)
             reach = observed.get(edge, "not probed")
             if reach == Reach.DROPPED.value:
-                findings.breaches.append(f"{edge}: dropped, though the node always may")
+                findings.breaches.append(f"{edge}: dropped, though the node is always allowed")
             elif reach != Reach.CONNECTED.value:
                 findings.doubts.append(f"{edge}: {reach}")

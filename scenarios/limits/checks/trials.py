@@ -53,26 +53,28 @@ def judge_limits(kinds: Sequence[ServerKind], known: Known | None = None) -> Cal
                 found = tried.get((kind, environment))
                 if found is None:
                     findings.inconclusive.append(
-                        f"{kind} under {environment}'s limits: not tried{_why(evidence, kind)}"
+                        f"{kind} under {environment}'s limits: not tried{_injection_failure(evidence, kind)}"
                     )
                 else:
                     _check(kind, environment, found, findings)
-        verdict = findings.verdict(lambda _: _holds(kinds, environments))
-        if known is None or not _is_all(known, findings, tried):
+        verdict = findings.verdict(lambda _: _pass_reason(kinds, environments))
+        if known is None or not _only_known_failure(known, findings, tried):
             return verdict
         return as_known_contradiction(verdict, evidence.topology, known.contradiction)
 
     return judge
 
 
-def _is_all(known: Known, findings: Findings, tried: Mapping[tuple[str, str], tuple[str, Mapping[str, Any]]]) -> bool:
+def _only_known_failure(
+    known: Known, findings: Findings, tried: Mapping[tuple[str, str], tuple[str, Mapping[str, Any]]]
+) -> bool:
     """Whether the document's known contradiction is the only problem."""
     killed = [detail for (_, environment), (_, detail) in tried.items() if environment == known.environment]
-    foretold = sum(bool(detail.get("oom_killed")) for detail in killed)
-    return not findings.inconclusive and len(findings.failures) == foretold
+    oom_kills = sum(bool(detail.get("oom_killed")) for detail in killed)
+    return not findings.inconclusive and len(findings.failures) == oom_kills
 
 
-def _why(evidence: Evidence, kind: str) -> str:
+def _injection_failure(evidence: Evidence, kind: str) -> str:
     failed = [
         str(o.detail.get("evidence", ""))
         for o in only(evidence.observations, ops.FAULT)
@@ -92,21 +94,21 @@ def _check(kind: str, environment: str, found: tuple[str, Mapping[str, Any]], fi
     if ready_s is not None:
         findings.numbers[f"{key}_ready_s"] = float(ready_s)
     if detail.get("oom_killed"):
-        findings.failures.append(f"{who}: killed for want of memory")
+        findings.failures.append(f"{who}: OOM-killed")
     elif detail.get("state") != "running":
-        findings.failures.append(f"{who}: ended with exit code {detail.get('exit_code')}")
+        findings.failures.append(f"{who}: exited with code {detail.get('exit_code')}")
     elif ready_s is None:
-        findings.failures.append(f"{who}: did not serve in time, held back in {100 * throttled:.0f} % of the periods")
+        findings.failures.append(f"{who}: was not ready in time, throttled in {100 * throttled:.0f} % of the periods")
     elif not asked:
-        findings.inconclusive.append(f"{who}: served, and was asked nothing")
+        findings.inconclusive.append(f"{who}: became ready, but no request was sent")
     elif answered < ANSWERED_SHARE * asked:
-        findings.failures.append(f"{who}: answered {answered} of {asked} requests once it served")
+        findings.failures.append(f"{who}: answered {answered} of {asked} requests once it was ready")
     else:
         held = f", throttled in {100 * throttled:.0f} % of the periods" if throttled >= THROTTLED_SHARE else ""
         memory = int(detail.get("memory_bytes", 0)) // _MIB
-        holding = f", holding {memory} MiB" if memory else ""
+        holding = f", using {memory} MiB" if memory else ""
         findings.notes.append(f"{who}: served after {float(ready_s):.1f} s{holding}{held}")
 
 
-def _holds(kinds: Sequence[str], environments: Sequence[str]) -> str:
+def _pass_reason(kinds: Sequence[str], environments: Sequence[str]) -> str:
     return f"{' and '.join(kinds)}: started and served under the limits of {', '.join(environments)}"

@@ -1,4 +1,4 @@
-"""Checks that a panel was calm before a fault, and turned red while it lasted.
+"""Checks that a panel had no red series before a fault, and turned red while it lasted.
 
 Operation ``panel``, once for each ``phase`` (``before``, ``during``): the names of its ``series``, those shown in
 ``red``, and how long it took until it looked so (``after_s``).

@@ -39,7 +39,7 @@ def judge_boards(evidence: Evidence) -> Verdict:
 def _check(name: str, asked: Observation | None, findings: Findings) -> None:
     if asked is None:
         findings.inconclusive.append(f"{name}: not asked")
-    elif asked.outcome is Outcome.UNSURE:
+    elif asked.outcome is Outcome.INDETERMINATE:
         findings.inconclusive.append(f"{name}: no answer: {asked.detail['message']}")
     elif asked.outcome is Outcome.FAILED:
         findings.failures.append(f"{name}: Prometheus refuses its query: {asked.detail['message']}")

@@ -1,4 +1,4 @@
-"""Judges collected logs: is each line there, in time, whole and once, without secrets, and within its bound."""
+"""Checks collected logs: every line arrives, in time and unsplit, without secrets, and streams stay bounded."""
 
 from __future__ import annotations
 
@@ -13,11 +13,12 @@ from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict, unknown
 
-SOON_S: Final = 2.0
+from .delay import FOUND_WITHIN_S, check_delay
+
 MISSING, COMPLETE = "missing", "complete"
 """Phases: lines that cannot have been collected yet, and those that must have been by now."""
 _SLACK: Final = 1.1
-"""A stream is cut in whole nodes, so it may be a little longer than its bound."""
+"""Redis trims a stream by whole nodes, so it may be a little longer than its bound."""
 
 
 def judge_newest_lines(evidence: Evidence) -> Verdict:
@@ -45,17 +46,16 @@ def judge_search(evidence: Evidence) -> Verdict:
             for entry in one.detail["entries"]
             if not entry["level"]
         ]
-        if one.detail["waited_s"] > SOON_S:
-            findings.failures.append(f"a request's lines were found after {one.detail['waited_s']:g} s")
+        check_delay(one, "a request's lines were", FOUND_WITHIN_S, findings)
     findings.numbers = {"slowest_s": max((float(one.detail["waited_s"]) for one in looked), default=0.0)}
     return _verdict(findings, looked, "no request was looked for", "all lines of a request within {slowest_s:g} s")
 
 
 @dataclass(frozen=True, slots=True)
 class NumberedLines:
-    """The fault must have happened, and every line be there at the end. ``gap``: lines must have been missing between.
+    """The fault must have taken effect, and every line must be collected in the end.
 
-    Otherwise nothing shows that this scenario would notice a line that is not there.
+    ``gap`` is the negative control: lines must be missing during the fault, which shows that a loss would be noticed.
     """
 
     holds: str
@@ -100,7 +100,7 @@ def judge_stack_trace(evidence: Evidence) -> Verdict:
 
 
 def judge_secrets(evidence: Evidence) -> Verdict:
-    """Names alone are in the history, never a value."""
+    """The history has the names of secrets, never their values."""
     looked, findings = _answered(evidence, ops.LOG_SECRETS)
     for one in looked:
         if not one.detail["canary_found"]:
@@ -133,7 +133,7 @@ def judge_size(evidence: Evidence) -> Verdict:
 
 
 def _answered(evidence: Evidence, op: str) -> tuple[list[Observation], Findings]:
-    """The observations that have an answer. A store that gave none proves nothing about the platform."""
+    """The observations with an answer; each one without makes the result UNKNOWN."""
     findings, found = Findings(), only(evidence.observations, op)
     findings.inconclusive += [
         f"the collected logs could not be read: {one.detail.get('message', '')}"

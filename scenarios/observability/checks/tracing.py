@@ -1,4 +1,4 @@
-"""Judges traces by their spans: is each service there, is it one tree, did it arrive in time, who was slowed."""
+"""Checks traces: every service has a span, the spans form one tree, they arrive in time and slow no request."""
 
 from __future__ import annotations
 
@@ -15,12 +15,15 @@ from sim.scenario import Evidence
 from sim.statistics.ratios import paired_ratio
 from sim.verdict import Verdict, unknown
 
-SOON_S: Final = 5.0
+from .delay import check_delay
+
+_FIRST_LIMIT_S: Final = 5.0
+"""The limit of runs whose history records none."""
 ANSWERING, SILENT = "answering", "silent"
 MOST_SLOWER: Final = 1.25
-"""How much longer a request may take, in the middle, while the collector is silent.
+"""The largest allowed ratio of median latencies, with a frozen collector to a working one.
 
-Less would be lost in the noise of a machine that runs everything.
+A smaller difference cannot be told from noise on a machine that also runs the whole stack.
 """
 _FEWEST_PAIRS: Final = 4
 _FAILED: Final = 500
@@ -48,7 +51,7 @@ class WholeTrace:
             f"{name}: no span of it is in the order's trace" for name in expected if name not in there
         ]
         findings.failures += [
-            f"{span['service']}: {span['operation']} hangs on a span that is not in the trace"
+            f"{span['service']}: {span['operation']} has a parent span that is not in the trace"
             for span in _orphans(spans, trace.detail["caller"])
         ]
         findings.numbers = {"spans": float(len(spans)), "services": float(len(there))}
@@ -56,7 +59,7 @@ class WholeTrace:
 
 
 def judge_broken_context(evidence: Evidence) -> Verdict:
-    """The span below the lost one must stand apart, and nothing else."""
+    """The span whose parent was lost must be an orphan, and no other."""
     findings = Findings()
     trace = _trace(evidence, findings)
     if trace is None:
@@ -64,13 +67,13 @@ def judge_broken_context(evidence: Evidence) -> Verdict:
     spans, lost = trace.detail["spans"], trace.detail["lost"]
     apart = _orphans(spans, trace.detail["caller"])
     if not any(span["parent_id"] == lost for span in apart):
-        findings.failures.append("the request whose context was lost does not stand apart in its trace")
+        findings.failures.append("the request whose context was lost is no orphan in its trace")
     findings.failures += [
-        f"{span['service']}: {span['operation']} stands apart, although its context was passed on"
+        f"{span['service']}: {span['operation']} is an orphan, although its context was passed on"
         for span in apart
         if span["parent_id"] != lost
     ]
-    return findings.verdict(lambda _: "the break is seen, and nothing else is taken for one")
+    return findings.verdict(lambda _: "the span with the lost context is an orphan, and no other is")
 
 
 def judge_failure(evidence: Evidence) -> Verdict:
@@ -107,15 +110,15 @@ def judge_delay(evidence: Evidence) -> Verdict:
             findings.inconclusive.append(f"the store did not answer: {trace.detail.get('message', '')}")
         elif not trace.detail["complete"]:
             findings.failures.append(f"{trace.target}: not found after {trace.detail['waited_s']:g} s")
-        elif trace.detail["waited_s"] > SOON_S:
-            findings.failures.append(f"{trace.target}: found after {trace.detail['waited_s']:g} s")
+        else:
+            check_delay(trace, f"{trace.target}:", trace.detail.get("limit_s", _FIRST_LIMIT_S), findings)
     waited_s = [float(trace.detail["waited_s"]) for trace in counted if trace.outcome is Outcome.OK]
     findings.numbers = {"slowest_s": max(waited_s, default=0.0)}
-    return findings.verdict(lambda n: f"{len(counted)} requests, the last of them found after {n['slowest_s']:g} s")
+    return findings.verdict(lambda n: f"{len(counted)} requests, the slowest found after {n['slowest_s']:g} s")
 
 
 def judge_silent_collector(evidence: Evidence) -> Verdict:
-    """Medians in pairs: only a difference beyond the noise counts, and noise that hides one decides nothing."""
+    """Compares paired medians. UNKNOWN when the confidence interval includes the limit."""
     findings = Findings()
     windows: dict[str, dict[int, Mapping[str, Any]]] = {ANSWERING: {}, SILENT: {}}
     for window in only(evidence.observations, ops.LATENCIES):
@@ -136,21 +139,21 @@ def judge_silent_collector(evidence: Evidence) -> Verdict:
     medians = {phase: [statistics.median(found[pair]["taken_s"]) for pair in timed] for phase, found in windows.items()}
     ratio = paired_ratio(medians[ANSWERING], medians[SILENT], random.Random(1))  # noqa: S311 - repeatable
     findings.numbers = {"slower": round(ratio.value, 3), "slower_at_most": round(ratio.upper, 3)}
-    told = f"{ratio.value:.2f} times as long ({ratio.lower:.2f} to {ratio.upper:.2f})"
+    slower = f"{ratio.value:.2f} times as long ({ratio.lower:.2f} to {ratio.upper:.2f})"
     if ratio.lower > MOST_SLOWER:
-        findings.failures.append(f"without an answering collector a request takes {told}")
+        findings.failures.append(f"without an answering collector a request takes {slower}")
     elif ratio.upper > MOST_SLOWER:
-        findings.inconclusive.append(f"the noise hides whether requests slow down: {told}")
-    return findings.verdict(lambda _: f"with a silent collector a request takes {told}")
+        findings.inconclusive.append(f"the noise hides whether requests slow down: {slower}")
+    return findings.verdict(lambda _: f"with a silent collector a request takes {slower}")
 
 
 def _trace(evidence: Evidence, findings: Findings) -> Observation | None:
     """The recorded trace, None when there is nothing to judge."""
     found = next(iter(only(evidence.observations, ops.SPANS)), None)
     if found is None:
-        findings.inconclusive.append("the store of traces was not asked")
+        findings.inconclusive.append("the trace store was not asked")
     elif found.outcome is not Outcome.OK:
-        findings.inconclusive.append(f"the store of traces did not answer: {found.detail.get('message', '')}")
+        findings.inconclusive.append(f"the trace store did not answer: {found.detail.get('message', '')}")
     elif not found.detail["spans"]:
         findings.failures.append("the store has no span of the request")
     else:

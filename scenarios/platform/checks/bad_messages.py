@@ -11,7 +11,7 @@ from sim.scenario import Evidence
 from sim.topology.names import deployment_names, pod_names
 from sim.verdict import Verdict
 
-DEAD, ANSWERED, PASSED_OVER = "to_die", "to_be_answered", "to_be_passed_over"
+DEAD, ANSWERED, IGNORED = "to_die", "to_be_answered", "to_be_passed_over"
 """Expected results by the senders' count: dead letters, replies, and ignored messages (events of other services)."""
 BEFORE, AFTER = "before", "after"
 
@@ -26,47 +26,51 @@ def judge_flood(messages: int) -> Callable[[Evidence], Verdict]:
         doubts = [f"only {sent} of {messages} messages are known to be in a queue"] * (sent < messages)
         drained = only(evidence.observations, ops.DRAINED)
         dead = sum(int(o.detail.get("dead", 0)) for o in drained)
-        doubts += ["nobody looked whether the queues were worked off"] * (not drained)
+        doubts += ["whether the queues were emptied was not observed"] * (not drained)
         for seen in drained:
             left = int(seen.detail.get("messages", -1))
             if seen.outcome is not Outcome.OK or left < 0:
                 doubts.append(f"{seen.target}: not seen: {seen.detail.get('message', 'there is no such queue')}")
             elif left:
-                faults.append(f"{seen.target}: {left} messages were never worked off")
+                faults.append(f"{seen.target}: {left} messages were never consumed")
         replies = only(evidence.observations, ops.REPLIES)
         answered = sum(int(o.detail.get("replies", 0)) for o in replies)
-        doubts += ["nobody counted the answers"] * (not replies or any(o.outcome is not Outcome.OK for o in replies))
-        owed = _owed(evidence)
-        doubts += ["nobody said which messages were owed an answer"] * (not owed[DEAD] or not owed[ANSWERED])
-        if drained and dead < owed[DEAD]:
-            faults.append(f"{owed[DEAD] - dead} of {owed[DEAD]} that nobody can understand are no dead letters: lost")
-        if replies and answered < owed[ANSWERED]:
-            faults.append(f"{owed[ANSWERED] - answered} of {owed[ANSWERED]} requests were never answered")
+        doubts += ["the replies were not counted"] * (not replies or any(o.outcome is not Outcome.OK for o in replies))
+        expected = _expected_counts(evidence)
+        doubts += ["the expected numbers of replies and dead letters were not recorded"] * (
+            not expected[DEAD] or not expected[ANSWERED]
+        )
+        if drained and dead < expected[DEAD]:
+            faults.append(
+                f"{expected[DEAD] - dead} of {expected[DEAD]} malformed messages were lost instead of dead-lettered"
+            )
+        if replies and answered < expected[ANSWERED]:
+            faults.append(f"{expected[ANSWERED] - answered} of {expected[ANSWERED]} requests were never answered")
         restarted, unseen = _restarts(evidence)
         faults += restarted
         doubts += unseen
         well = only(evidence.observations, ops.WELL)
-        doubts += ["nobody looked whether the shop still works"] * (not well)
+        doubts += ["whether the shop still works was not observed"] * (not well)
         faults += [f"{o.target} did not answer any more" for o in well if o.outcome is not Outcome.OK]
         numbers = {
             "sent": float(sent),
             "refused_by_the_broker": float(refused),
             "dead_letters": float(dead),
             "answered": float(answered),
-            "events_of_others": float(owed[PASSED_OVER]),
+            "events_of_others": float(expected[IGNORED]),
         }
         holds = (
             f"{sent} malformed messages: {dead} became dead letters, {answered} were answered, "
-            f"{owed[PASSED_OVER]} were events for others"
+            f"{expected[IGNORED]} were events for other services"
         )
         return verdict_of(faults, doubts, holds, numbers)
 
     return judge
 
 
-def _owed(evidence: Evidence) -> Mapping[str, int]:
+def _expected_counts(evidence: Evidence) -> Mapping[str, int]:
     floods = only(evidence.observations, ops.FLOOD)
-    return {fate: sum(int(o.detail.get(fate, 0)) for o in floods) for fate in (DEAD, ANSWERED, PASSED_OVER)}
+    return {result: sum(int(o.detail.get(result, 0)) for o in floods) for result in (DEAD, ANSWERED, IGNORED)}
 
 
 def _restarts(evidence: Evidence) -> tuple[list[str], list[str]]:

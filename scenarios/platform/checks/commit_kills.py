@@ -33,7 +33,7 @@ def judge_commit_kills(points: int) -> Callable[[Evidence], Verdict]:
         doubts += ["nothing was accepted"] * (not found.accepted)
         holds = (
             f"{len(found.accepted)} checkouts accepted around {len(kills)} kills, {between} of them between commit and "
-            "publication: each has one delivery and one movement of stock"
+            "publication: each has one delivery and one stock movement"
         )
         # A checkout retried after a restart may find its basket empty; its reservation then expires.
         cut_short = found.unsure + sum(found.refused.values())

@@ -7,12 +7,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from sim import operations as ops
+from sim.checks.facts import combine
 from sim.checks.journey import PROBLEM
 from sim.history import Observation, only
 from sim.scenario import Evidence
-from sim.verdict import Status, Verdict, failed, unknown, worst
+from sim.verdict import Status, Verdict, failed, unknown
 
-_TOO_MANY, _NOT_NOW, _TOO_LATE = 429, 503, 504
+_TOO_MANY_REQUESTS, _UNAVAILABLE, _GATEWAY_TIMEOUT = 429, 503, 504
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,17 +23,16 @@ class Refusals:
     journey: Callable[[Evidence], Verdict]
 
     def __call__(self, evidence: Evidence) -> Verdict:
-        verdicts = [self.journey(evidence)]
-        verdicts.append(_met(only(evidence.observations, ops.BURST), (_TOO_MANY,), "a burst"))
-        verdicts.append(_met(only(evidence.observations, ops.DARK), (_TOO_LATE, _NOT_NOW), "a silent service"))
-        status = worst(v.status for v in verdicts)
-        decisive = [v for v in verdicts if v.status is status]
-        reason = "; ".join(v.reason for v in (decisive if status is Status.PASS else decisive[:1]))
-        numbers = {name: number for v in verdicts for name, number in v.numbers.items()}
-        return Verdict(status, reason, tuple(line for v in verdicts for line in v.evidence), numbers)
+        return combine(
+            self.journey(evidence),
+            _check_statuses(only(evidence.observations, ops.BURST), (_TOO_MANY_REQUESTS,), "a burst"),
+            _check_statuses(
+                only(evidence.observations, ops.DARK), (_GATEWAY_TIMEOUT, _UNAVAILABLE), "a silent service"
+            ),
+        )
 
 
-def _met(answers: tuple[Observation, ...], wanted: tuple[int, ...], what: str) -> Verdict:
+def _check_statuses(answers: tuple[Observation, ...], wanted: tuple[int, ...], what: str) -> Verdict:
     """Each of the statuses must occur, as a problem document with a Retry-After header (504 needs none)."""
     seen = Counter(int(o.detail.get("status", 0)) for o in answers)
     label = what.rpartition(" ")[2]
@@ -43,14 +43,17 @@ def _met(answers: tuple[Observation, ...], wanted: tuple[int, ...], what: str) -
     if missing:
         return failed(f"{what} was never answered {' or '.join(map(str, missing))}", f"{dict(seen)}", numbers=numbers)
     bad = [
-        f"{what}: {o.detail['status']} is {o.detail.get('content_type') or 'nothing'} without a form or a time"
+        f"{what}: {o.detail['status']} is {o.detail.get('content_type') or 'nothing'}, and lacks the problem "
+        "document or Retry-After"
         for o in answers
         if int(o.detail["status"]) in wanted
         and (
             o.detail.get("content_type") != PROBLEM
-            or (int(o.detail["status"]) != _TOO_LATE and not o.detail.get("retry_after"))
+            or (int(o.detail["status"]) != _GATEWAY_TIMEOUT and not o.detail.get("retry_after"))
         )
     ]
     if bad:
         return failed(bad[0], *bad[:10], numbers=numbers)
-    return Verdict(Status.PASS, f"{what} met {' and '.join(map(str, wanted))}", (f"{what}: {dict(seen)}",), numbers)
+    return Verdict(
+        Status.PASS, f"{what} was answered {' and '.join(map(str, wanted))}", (f"{what}: {dict(seen)}",), numbers
+    )

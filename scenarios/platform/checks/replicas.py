@@ -27,7 +27,7 @@ def judge_replicas(evidence: Evidence) -> Verdict:
         seen = Counter(str(o.detail.get("pod")) for o in own if o.outcome is Outcome.OK)
         asked = sum(seen.values())
         if not asked:
-            doubts.append(f"{key}: nobody answered")
+            doubts.append(f"{key}: no replica answered")
             continue
         doubts += [f"{key}: {len(own) - asked} of {len(own)} got no answer"] * (len(own) - asked > asked)
         if replicas == 1:

@@ -55,7 +55,7 @@ def judge_trouble(expected: Sequence[Expected]) -> Callable[[Evidence], Verdict]
                 right.append(f"{name}: {status} after {after_s:.1f} s")
                 label = f"{wanted.trouble}_{wanted.phase}_ms".replace("-", "_").replace(" ", "_")
                 numbers[label] = max(numbers.get(label, 0.0), round(1000 * after_s, 1))
-        holds = f"{len(right)} answers as they must be, and everything recovered by itself"
+        holds = f"{len(right)} responses as expected, and everything recovered by itself"
         return verdict_of(faults, doubts, holds, numbers, *right)
 
     return judge
@@ -65,7 +65,7 @@ def _unseen(evidence: Evidence, trouble: str) -> list[str]:
     """Why the fault proves nothing; empty when its injection and healing were observed."""
     steps = [o for o in only(evidence.observations, ops.FAULT) if _is_of(o, trouble)]
     seen = {str(o.detail.get("phase")) for o in steps if o.outcome is Outcome.OK}
-    return [f"{trouble}: its {phase} was not seen to work" for phase in _STEPS if phase not in seen]
+    return [f"{trouble}: its {phase} had no observed effect" for phase in _STEPS if phase not in seen]
 
 
 def _is_of(observation: Observation, trouble: str) -> bool:

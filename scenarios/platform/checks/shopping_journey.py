@@ -6,10 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from sim import operations as ops
+from sim.checks.facts import combine
 from sim.checks.sales import verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
-from sim.verdict import Status, Verdict, worst
+from sim.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,9 +31,4 @@ class Traced:
         faults = [f"{d}: no line of its log carries the checkout's trace" for d, found in lines.items() if not found]
         holds = f"one trace in the logs of all {len(deployments)}"
         traced = verdict_of(faults, doubts, holds, {"trace_lines": float(sum(lines.values()))})
-        walked = self.journey(evidence)
-        both = (walked, traced)
-        status = worst(v.status for v in both)
-        decisive = [v for v in both if v.status is status]
-        reason = "; ".join(v.reason for v in (decisive if status is Status.PASS else decisive[:1]))
-        return Verdict(status, reason, (*walked.evidence, *traced.evidence), {**walked.numbers, **traced.numbers})
+        return combine(self.journey(evidence), traced)

@@ -1,7 +1,8 @@
-"""Compares what a restore brought back with what was acknowledged before the second it was restored to.
+"""Compares the restored rows with those that were acknowledged before the recovery point.
 
 Operations: ``write`` with an ``id`` and its ``latency_s``; ``load``; ``backup``; ``server-time`` relates the server's
-clock to the history's; ``restore`` with what was there. What was under way at that second may be there or not.
+clock to the history's; ``restore`` with the rows found. Writes in flight at the recovery point may or may not be
+restored.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from sim.verdict import Verdict
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """Entries on both sides of an instant: acknowledged ``before`` it, begun ``after`` it, or ``under_way`` then."""
+    """Entries around the recovery point: acknowledged ``before`` it, begun ``after`` it, or ``under_way`` then."""
 
     at_s: float
     before: tuple[str, ...]
@@ -34,14 +35,14 @@ class Cut:
 
 
 def cut_at(writes: Sequence[Observation], unix_s: float, clock: Observation) -> Cut:
-    """The writes as of a second of the server's clock. ``clock``: that clock beside the history's."""
+    """Split the writes at a second of the server's clock. ``clock`` relates that clock to the history's."""
     error_s = float(clock.detail["error_s"])
     at_s = clock.t_s + unix_s - float(clock.detail["unix_s"])
     return cut_between(writes, at_s - error_s, at_s + error_s)
 
 
 def cut_between(writes: Sequence[Observation], from_s: float, to_s: float) -> Cut:
-    """The writes as of an instant that is known to be between these two."""
+    """Split the writes at an instant that is known to lie between these two."""
     before, after, under_way = [], [], []
     for write in writes:
         entry, began_s = str(write.detail["id"]), write.t_s - float(write.detail["latency_s"])
@@ -63,7 +64,7 @@ class _Restored:
 
 
 def _restored(seen: Sequence[Observation], findings: Findings) -> Mapping[str, _Restored]:
-    """Server → what its restore brought back, after the checks that apply to every restore."""
+    """Server → its restored rows, after the checks that apply to every restore."""
     writes, clock, found = only(seen, ops.WRITE), only(seen, ops.SERVER_TIME), {}
     backups = only(seen, ops.BACKUP)
     findings.failures += [f"{o.target}: {o.detail['message']}" for o in backups if "message" in o.detail]
@@ -71,7 +72,7 @@ def _restored(seen: Sequence[Observation], findings: Findings) -> Mapping[str, _
         findings.inconclusive.append("no backup was made")
         return {}
     if not any(o.outcome is Outcome.OK and o.detail.get("attempted") == len(writes) for o in only(seen, ops.LOAD)):
-        findings.inconclusive.append("the writers did not end well")
+        findings.inconclusive.append("the writers did not finish cleanly")
     for one in only(seen, ops.RESTORE):
         if one.outcome is not Outcome.OK:
             findings.failures.append(f"{one.target} cannot be restored: {one.detail.get('message', '')}")
@@ -97,16 +98,16 @@ def _restored(seen: Sequence[Observation], findings: Findings) -> Mapping[str, _
 def _check(server: str, cut: Cut, whole: tuple[str, ...], broken: tuple[str, ...], findings: Findings) -> None:
     known = {*cut.before, *cut.after, *cut.under_way}
     problems = {
-        "acknowledged before that instant, and lost": cut.lost(whole),
-        "written after that instant, and there": cut.too_late(whole),
-        "there that nobody wrote": tuple(entry for entry in whole if entry not in known),
-        "only half there": broken,
+        "acknowledged before the recovery point, and lost": cut.lost(whole),
+        "written after the recovery point, and restored": cut.too_late(whole),
+        "restored that were never written": tuple(entry for entry in whole if entry not in known),
+        "incomplete": broken,
     }
     for problem, entries in problems.items():
         if entries:
             findings.failures.append(f"{server}: {len(entries)} rows {problem}: {named(entries)}")
     if not cut.before or not cut.after:
-        findings.inconclusive.append(f"{server}: nothing was written on both sides of the instant it was restored to")
+        findings.inconclusive.append(f"{server}: rows were not written both before and after the recovery point")
 
 
 def _numbers(findings: Findings, found: Mapping[str, _Restored], lost_at_s: float | None = None) -> None:
@@ -123,15 +124,15 @@ def _numbers(findings: Findings, found: Mapping[str, _Restored], lost_at_s: floa
 
 
 def judge_backup_in_use(evidence: Evidence) -> Verdict:
-    """The control are the rows written after the backup: the ledger must miss them."""
+    """The control: the rows written after the backup must be missing."""
     findings = Findings()
     found = _restored(evidence.observations, findings)
     if found:
         _numbers(findings, found)
         findings.numbers["control_lost"] = float(sum(len(one.cut.after) for one in found.values()))
-        findings.notes.append(f"control: {findings.numbers['control_lost']:.0f} rows written later are not there")
+        findings.notes.append(f"control: {findings.numbers['control_lost']:.0f} rows written later are missing")
     return findings.verdict(
-        lambda n: f"all {n['acknowledged']:.0f} rows acknowledged before the backup began are in it, each one whole"
+        lambda n: f"all {n['acknowledged']:.0f} rows acknowledged before the backup began are in it, each one complete"
     )
 
 
@@ -152,18 +153,37 @@ def judge_dropped_table(evidence: Evidence) -> Verdict:
     )
 
 
+def judge_bad_migration(evidence: Evidence) -> Verdict:
+    """Two controls: the migration must have damaged rows, and the dump alone must lose rows."""
+    findings, seen = Findings(), evidence.observations
+    found = _restored(seen, findings)
+    migrations = [o for o in only(seen, ops.MIGRATION) if o.detail["damaged"]]
+    if not migrations:
+        findings.inconclusive.append("no migration damaged a row")
+    elif found:
+        _numbers(findings, found, migrations[0].t_s)
+        findings.numbers["damaged"] = float(migrations[0].detail["damaged"])
+    _check_dumps(found, findings)
+    return findings.verdict(
+        lambda n: (
+            f"the migration damaged {n['damaged']:.0f} rows; all {n['acknowledged']:.0f} acknowledged before its second"
+            f" are complete again after {n['rto_ms'] / 1000:.1f} s"
+        )
+    )
+
+
 def judge_lost_volume(evidence: Evidence) -> Verdict:
-    """The control are the rows written after the last log was saved: the ledger must miss them."""
+    """The control: the rows written after the last binary log was saved must be missing."""
     findings, seen = Findings(), evidence.observations
     found = _restored(seen, findings)
     killed = [o for o in only(seen, ops.FAULT) if o.detail.get("phase") == "inject" and o.outcome is Outcome.OK]
     if not killed:
-        findings.inconclusive.append("the server did not die")
+        findings.inconclusive.append("the server was not killed")
     elif found:
         _numbers(findings, found, killed[0].t_s)
         missed = sum(len(one.cut.after) for one in found.values())
         findings.numbers["beyond_last_log"] = float(missed)
-        findings.notes.append(f"control: {missed} rows written after the last saved log are not there")
+        findings.notes.append(f"control: {missed} rows written after the last saved log are missing")
     _check_dumps(found, findings)
     return findings.verdict(
         lambda n: (
@@ -174,20 +194,26 @@ def judge_lost_volume(evidence: Evidence) -> Verdict:
 
 
 def judge_one_instant(evidence: Evidence) -> Verdict:
-    """No second half without the first. The control compares one database with the other's dump alone."""
+    """No row in the second database without its pair in the first. The control uses the first one's dump alone."""
     findings, seen = Findings(), evidence.observations
     found = _restored(seen, findings)
     if len(found) == 2:
         first, second = found.values()
         _numbers(findings, found)
         if orphans := tuple(sorted(second.whole - first.whole)):
-            findings.failures.append(f"{len(orphans)} second halves without their first: {named(orphans)}")
+            findings.failures.append(
+                f"{len(orphans)} rows in the second database lack their pair in the first: {named(orphans)}"
+            )
         if not second.whole - first.dump_alone:
-            findings.inconclusive.append("the control shows nothing: dumps of two instants would have agreed, too")
+            findings.inconclusive.append(
+                "the control shows nothing: dumps from two different instants would have agreed, too"
+            )
     elif not findings.failures:
         findings.inconclusive.append("two databases were to be restored")
     return findings.verdict(
-        lambda n: f"all {n['acknowledged']:.0f} pairs finished before that second are whole, none is half there"
+        lambda n: (
+            f"all {n['acknowledged']:.0f} pairs finished before that second are in both databases, none is orphaned"
+        )
     )
 
 
@@ -198,4 +224,6 @@ def _check_dumps(found: Mapping[str, _Restored], findings: Findings) -> None:
         if missed:
             findings.notes.append(f"control: without its binary logs, {server} would lack {len(missed)} rows")
         else:
-            findings.inconclusive.append(f"the ledger cannot see loss: {server} lacks nothing without its binary logs")
+            findings.inconclusive.append(
+                f"the ledger cannot detect loss: {server} lacks nothing without its binary logs"
+            )

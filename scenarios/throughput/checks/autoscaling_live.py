@@ -105,11 +105,11 @@ def _check_decisions(
         again: Decision = controller.sync(float(sync["at_s"]), int(sync["current"]), pods, usage)
         if again.desired != int(sync["desired"]):
             findings.inconclusive.append(
-                f"sync {number}: the rig wanted {sync['desired']}, the algorithm says {again.desired}"
+                f"sync {number}: the rig scaled to {sync['desired']}, the algorithm says {again.desired}"
             )
             return
         if number and int(sync["current"]) != int(syncs[number - 1]["desired"]):
-            findings.inconclusive.append(f"sync {number}: the rig had not done what was decided before")
+            findings.inconclusive.append(f"sync {number}: the rig had not applied the previous decision")
             return
 
 
@@ -133,13 +133,13 @@ def _check_replicas_over_time(
     )
     outside = [d for d in desired if not row.min_replicas <= d <= row.max_replicas]
     if outside:
-        findings.inconclusive.append(f"the rig wanted {outside[0]} replicas, outside the table's bounds")
+        findings.inconclusive.append(f"the rig scaled to {outside[0]} replicas, outside the table's bounds")
     if peak <= row.min_replicas:
-        findings.inconclusive.append(f"the load never took more than the {row.min_replicas} replicas of the floor")
+        findings.inconclusive.append(f"the load never needed more than the minimum of {row.min_replicas} replicas")
     elif last > row.min_replicas:
         # A twentieth of the load remains, for which the metrics require the minimum once the window has passed.
         findings.inconclusive.append(
-            f"{last} replicas were left when the watch ended, {row.min_replicas} are the floor"
+            f"{last} replicas were left when the observation ended, the minimum is {row.min_replicas}"
         )
     up = next((i for i, d in enumerate(desired) if d == peak), 0)
     down = next((i for i, d in enumerate(desired) if i > up and d < peak), None)
@@ -165,16 +165,18 @@ def _check_pods(changes: Sequence[Observation], syncs: Sequence[Mapping[str, Any
         findings.inconclusive.append(f"the rig could not {refused[0].detail.get('what')} {refused[0].target}")
     created = [o.target for o in changes if o.detail.get("what") == "created"]
     if not created:
-        findings.inconclusive.append("no pod that came is on record")
-    never = [name for name in created if name not in ready and _lived(name, syncs)]
+        findings.inconclusive.append("no pod creation is on record")
+    never = [name for name in created if name not in ready and _lived_long_enough(name, syncs)]
     if never:
         findings.failures.append(f"{', '.join(never)} never became ready")
     if ready:
         findings.numbers["ready_after_max_s"] = round(max(ready.values()), 3)
-        findings.notes.append(f"{len(ready)} pods came and were ready after {max(ready.values()):.1f} s at most")
+        findings.notes.append(
+            f"{len(ready)} pods were created and were ready after {max(ready.values()):.1f} s at most"
+        )
 
 
-def _lived(name: str, syncs: Sequence[Mapping[str, Any]]) -> bool:
+def _lived_long_enough(name: str, syncs: Sequence[Mapping[str, Any]]) -> bool:
     """Whether a pod existed for more than five syncs. A pod removed earlier need not have become ready."""
     return sum(any(pod["name"] == name for pod in sync["pods"]) for sync in syncs) > 5
 
@@ -195,7 +197,7 @@ def _check_spread(syncs: Sequence[Mapping[str, Any]], findings: Findings) -> Non
                     spent[pod["name"]] = spent.get(pod["name"], 0.0) + float(pod["cpu_micro"])
     if not whole or not sum(spent.values()):
         findings.inconclusive.append(
-            "the replicas wanted were never all ready under load: nothing shows who did the work"
+            "the desired replicas were never all ready under load: nothing shows how the work was shared"
         )
         return
     even = sum(spent.values()) / len(spent)
@@ -210,7 +212,7 @@ def _check_spread(syncs: Sequence[Mapping[str, Any]], findings: Findings) -> Non
 
 def _check_load(segments: Sequence[Observation], seconds: Sequence[Observation], findings: Findings) -> None:
     if not segments or not seconds:
-        findings.inconclusive.append("nothing is on record of the load")
+        findings.inconclusive.append("no load is on record")
     for o in segments:
         name, due, errors = o.detail["name"], int(o.detail["due"]), dict(o.detail["errors"])
         findings.numbers[f"{name}_requests"] = float(due)

@@ -17,6 +17,8 @@ from sim.scenario import Evidence
 from sim.statistics.percentiles import Bounded, bounded_percentile, fewest_samples
 from sim.verdict import Verdict
 
+from .stall_control import check_stall
+
 MEASURED = "measured"
 WARM_UP = "warm-up"
 CONTROL = "control"
@@ -29,8 +31,6 @@ CPU_SHARE = 0.8
 """Above this the generator measures its own limits (Locust's own warning begins at 90 %)."""
 LATE_BOUND_S = 0.1
 """If the generator's 99th percentile sends later than this, it lacked CPU, and the latencies are its own."""
-STALL_SHARE = 0.9
-"""The share of the control's stall that the slowest message around it must show."""
 
 
 def judge_throughput(evidence: Evidence) -> Verdict:
@@ -47,13 +47,13 @@ def judge_throughput(evidence: Evidence) -> Verdict:
         _check_rate(measured.detail, publishes, findings)
         _check_latency(publishes, findings)
     if WARM_UP not in segments:
-        findings.inconclusive.append("no warm-up is on record: the start may be in the measured part")
+        findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
     _check_stored(seen, segments.values(), findings)
-    _check_control(seen, findings)
-    return findings.verdict(_holds)
+    check_stall(seen, max(latencies_s(only(seen, ops.CONTROL_PUBLISH)), default=0.0), findings, digits=3)
+    return findings.verdict(_pass_reason)
 
 
-def _holds(numbers: Mapping[str, float]) -> str:
+def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
         f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} messages a second confirmed without error; "
         f"99 % within {numbers['p99_ms']:.1f} ms of when they were due"
@@ -80,7 +80,7 @@ def _check_rate(measured: Mapping[str, object], publishes: Sequence[Observation]
     """Compares confirmed messages (achieved) with messages due (offered) over the same period."""
     due, duration_s = _number(measured, "due"), _number(measured, "duration_s")
     if due <= 0 or duration_s <= 0:
-        findings.inconclusive.append("the measured segment had nothing due")
+        findings.inconclusive.append("no message was due in the measured segment")
         return
     confirmed = sum(o.outcome is Outcome.OK for o in publishes)
     errors = [o for o in publishes if o.outcome is not Outcome.OK]
@@ -136,38 +136,10 @@ def _check_stored(seen: Sequence[Observation], segments: Iterable[Observation], 
     confirmed = sum(_number(o.detail, "confirmed") for o in segments)
     counted = next((o for o in only(seen, ops.STORED) if o.outcome is Outcome.OK), None)
     if counted is None:
-        findings.inconclusive.append("the messages in the queue were not counted: nothing bears the confirms out")
+        findings.inconclusive.append("the messages in the queue were not counted, so the confirms are not verified")
     elif _number(counted.detail, "messages") < confirmed:
         findings.failures.append(
-            f"{confirmed:.0f} messages were confirmed, {_number(counted.detail, 'messages'):.0f} lay in the queue"
-        )
-
-
-def _check_control(seen: Sequence[Observation], findings: Findings) -> None:
-    """Checks that the latency shows a deliberate pause of the leader, outside the measured segment."""
-    phases = {str(o.detail.get("phase")): o for o in only(seen, ops.FAULT)}
-    injected, healed = phases.get("inject"), phases.get("heal")
-    if injected is None or healed is None:
-        findings.inconclusive.append(
-            "the control was not carried through: nothing shows that the latency would tell a stall"
-        )
-        return
-    if Outcome.FAILED in {injected.outcome, healed.outcome}:
-        findings.inconclusive.append(f"the control's stall was not seen to work: {injected.detail.get('evidence')}")
-        return
-    stall_s = healed.t_s - injected.t_s - _number(injected.detail, "effect_after_s")
-    slowest_s = max(latencies_s(only(seen, ops.CONTROL_PUBLISH)), default=0.0)
-    findings.numbers["control_stall_ms"] = _ms(stall_s)
-    findings.numbers["control_max_ms"] = _ms(slowest_s)
-    if stall_s <= 0 or slowest_s < STALL_SHARE * stall_s:
-        findings.inconclusive.append(
-            f"the latency is blind to stalls: {injected.target} stood still for {stall_s * 1000:.0f} ms, "
-            f"the slowest message took {slowest_s * 1000:.0f} ms"
-        )
-    else:
-        findings.notes.append(
-            f"control: {injected.target} stood still for {stall_s * 1000:.0f} ms, "
-            f"the slowest message took {slowest_s * 1000:.0f} ms"
+            f"{confirmed:.0f} messages were confirmed, {_number(counted.detail, 'messages'):.0f} were in the queue"
         )
 
 

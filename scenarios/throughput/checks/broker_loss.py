@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from scenarios.throughput.checks.gateway import promised
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
@@ -21,6 +20,9 @@ from sim.statistics.error_budget import budget_spent, burn_rate
 from sim.statistics.load_history import Load, Second, loads
 from sim.statistics.load_steps import Promise, climb, kept
 from sim.verdict import Verdict
+
+from .gateway import promised
+from .objectives import note_errors
 
 LOADED = "loaded"
 STEADY = "steady-"
@@ -43,11 +45,11 @@ def judge_broker_loss(evidence: Evidence) -> Verdict:
     if knee is not None:
         findings.numbers["knee_per_s"] = round(knee.rate_per_s, 1)
     if load is None or not load.answered:
-        findings.inconclusive.append(_why_nothing_was_driven(steady, knee))
-        return findings.verdict(_holds)
+        findings.inconclusive.append(_why_no_load(steady, knee))
+        return findings.verdict(_pass_reason)
     _note_discarded_knees(steady, load, findings)
     if knee is None:
-        findings.inconclusive.append("the knee is not on record: how much of it this load was cannot be told")
+        findings.inconclusive.append("the knee is not on record, so this load's share of it is unknown")
     findings.inconclusive += load.generator_trouble
     findings.measurement_invalid = bool(load.generator_trouble)
     fault = _fault(evidence.observations, findings)
@@ -55,24 +57,24 @@ def judge_broker_loss(evidence: Evidence) -> Verdict:
         _check_steadiness(load, steady, promise, fault, findings)
         _check_recovery(load, promise, fault, findings)
     _check_cost(load, promise, findings)
-    return findings.verdict(_holds)
+    return findings.verdict(_pass_reason)
 
 
-def _why_nothing_was_driven(steady: Sequence[Load], knee: Load | None) -> str:
+def _why_no_load(steady: Sequence[Load], knee: Load | None) -> str:
     if knee is None:
-        return "nothing is carried as promised at all"
+        return "no rate met the objectives, even without a fault"
     if not steady:
-        return "nothing was driven under the fault"
+        return "no load was run under the fault"
     lowest = min(step.rate_per_s for step in steady)
-    return f"not even {lowest:g} requests a second were carried steadily before the fault"
+    return f"not even {lowest:g} requests a second were sustained before the fault"
 
 
 def _note_discarded_knees(steady: Sequence[Load], load: Load, findings: Findings) -> None:
     """Reports knees whose share could not be carried, and sets ``knee_per_s`` to the one that could."""
     for rate_per_s in sorted({step.rate_per_s for step in steady if step.rate_per_s > load.rate_per_s}, reverse=True):
         findings.notes.append(
-            f"{rate_per_s / KNEE_SHARE:.0f}/s was no knee: {rate_per_s:g}/s, {100 * KNEE_SHARE:.0f} % of it, "
-            "was not carried steadily"
+            f"{rate_per_s / KNEE_SHARE:.0f}/s was not the knee: {rate_per_s:g}/s, {100 * KNEE_SHARE:.0f} % of it, "
+            "was not sustained"
         )
         findings.numbers["knee_per_s"] = round(load.rate_per_s / KNEE_SHARE, 1)
 
@@ -82,7 +84,7 @@ def _fault(observations: tuple[Observation, ...], findings: Findings) -> Observa
     injected, healed = phases.get("inject"), phases.get("heal")
     if injected is None or injected.outcome is not Outcome.OK:
         evidence = injected.detail.get("evidence") if injected is not None else "none was injected"
-        findings.inconclusive.append(f"the fault was not seen to work: {evidence}")
+        findings.inconclusive.append(f"the fault had no observed effect: {evidence}")
         return None
     if healed is None or healed.outcome is not Outcome.OK:
         findings.inconclusive.append(f"{injected.target} did not come back")
@@ -97,8 +99,8 @@ def _check_steadiness(
 
     Requests due just before the fault do not count: they may still have been in flight when it came.
     """
-    broke_s = fault.t_s - (load.ended_s - load.duration_s)
-    before = [s for s in load.seconds if s.at_s + 1 + promise.p99_s <= broke_s]
+    fault_s = fault.t_s - (load.ended_s - load.duration_s)
+    before = [s for s in load.seconds if s.at_s + 1 + promise.p99_s <= fault_s]
     at_this_rate = sorted((step for step in steady if step.rate_per_s == load.rate_per_s), key=lambda s: s.ended_s)
     seconds = [*(second for step in at_this_rate[-1:] for second in step.seconds), *before]
     good = sum(kept(s, promise) for s in seconds)
@@ -107,24 +109,24 @@ def _check_steadiness(
 
 
 def _check_recovery(load: Load, promise: Promise, fault: Observation, findings: Findings) -> None:
-    broke_s = fault.t_s - (load.ended_s - load.duration_s)
-    after = [s for s in load.seconds if s.at_s >= broke_s - 1]
+    fault_s = fault.t_s - (load.ended_s - load.duration_s)
+    after = [s for s in load.seconds if s.at_s >= fault_s - 1]
     bad = [s for s in after if not kept(s, promise)]
     findings.numbers["bad_seconds"] = float(len(bad))
-    back_s = _back_s(after, promise)
-    seen_s = (after[-1].at_s + 1 - broke_s) if after else 0.0
+    back_s = _recovered_at_s(after, promise)
+    seen_s = (after[-1].at_s + 1 - fault_s) if after else 0.0
     if back_s is not None:
-        findings.numbers["rto_s"] = round(max(0.0, back_s - broke_s), 1) if bad else 0.0
+        findings.numbers["rto_s"] = round(max(0.0, back_s - fault_s), 1) if bad else 0.0
         findings.numbers["rto_resolution_s"] = 1.0  # the resolution is one second
-    if back_s is not None and back_s - broke_s <= RECOVERY_BOUND_S:
+    if back_s is not None and back_s - fault_s <= RECOVERY_BOUND_S:
         return
     if back_s is None and seen_s < RECOVERY_BOUND_S - 1:
-        findings.inconclusive.append(f"service was not back after {seen_s:.0f} s, and nobody looked longer")
+        findings.inconclusive.append(f"service was not back after {seen_s:.0f} s, when the observation ended")
     else:
-        findings.failures.append(f"service was not as promised again within {RECOVERY_BOUND_S:.0f} s of the death")
+        findings.failures.append(f"the objectives were not met again within {RECOVERY_BOUND_S:.0f} s of the kill")
 
 
-def _back_s(after: list[Second], promise: Promise) -> float | None:
+def _recovered_at_s(after: list[Second], promise: Promise) -> float | None:
     """When the first of three good seconds in a row began; None when there were none."""
     run = 0
     for second in after:
@@ -142,15 +144,11 @@ def _check_cost(load: Load, promise: Promise, findings: Findings) -> None:
     findings.numbers["burn_rate"] = round(burn, 2)
     findings.numbers["month_budget_percent"] = round(100 * budget_spent(burn, load.duration_s), 4)
     findings.numbers["p99_ms"] = round(1000 * load.latencies.quantile_s(0.99), 1)
-    said = ", ".join(f"{reason} ({n})" for reason, n in sorted(load.errors.items(), key=lambda e: -e[1])[:3])
-    if errors:
-        findings.notes.append(f"errors: {said}")
-    if load.abandoned:
-        findings.notes.append(f"{load.abandoned} requests were not sent: their shoppers had been turned away")
+    note_errors(load, errors, findings)
 
 
-def _holds(numbers: Mapping[str, float]) -> str:
+def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
-        f"at {numbers['load_per_s']:g} requests a second a broker node's death cost {numbers['errors']:.0f} errors "
-        f"(burn rate {numbers['burn_rate']:.1f}); service was as promised again after {numbers['rto_s']:.1f} s"
+        f"at {numbers['load_per_s']:g} requests a second killing a broker node cost {numbers['errors']:.0f} errors "
+        f"(burn rate {numbers['burn_rate']:.1f}); the objectives were met again after {numbers['rto_s']:.1f} s"
     )

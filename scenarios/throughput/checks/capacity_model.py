@@ -15,8 +15,6 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from scenarios.throughput.checks.gateway import promised
-from scenarios.throughput.checks.saturation import FOREIGN_SHARE
 from sim import operations as ops
 from sim.capacity.demands import Level, TooLittleError
 from sim.capacity.network import Network
@@ -27,6 +25,9 @@ from sim.scenario import Evidence
 from sim.statistics.load_history import Load, loads
 from sim.statistics.load_steps import Climb, climb
 from sim.verdict import Verdict, unknown
+
+from .gateway import promised
+from .saturation import FOREIGN_SHARE
 
 TOLERANCE = 0.25
 COARSE = 2.0
@@ -54,10 +55,10 @@ def judge_capacity_model(evidence: Evidence) -> Verdict:
         return unknown(f"the costs cannot be read: {type(error).__name__}: {error}")
     findings = Findings()
     _note_costs(model, findings)
-    network = _beside_others(model, broken_per_s, findings)
+    network = _without_foreign_cores(model, broken_per_s, findings)
     predicted_per_s = network.knee_per_s(promise.p99_s)
     if not 0 < predicted_per_s < math.inf:
-        findings.inconclusive.append("the costs measured give no knee")
+        findings.inconclusive.append("the measured costs predict no knee")
         return findings.verdict(str)
     findings.numbers["predicted_knee_per_s"] = round(predicted_per_s, 2)
     _cross_check(model, network, found, findings)
@@ -68,13 +69,15 @@ def judge_capacity_model(evidence: Evidence) -> Verdict:
     return _verdict(predicted_per_s, found, findings)
 
 
-def _beside_others(model: StackModel, broken_per_s: float, findings: Findings) -> Network:
+def _without_foreign_cores(model: StackModel, broken_per_s: float, findings: Findings) -> Network:
     """The model without the cores that other processes used when it broke: kernel, container engine, other work."""
     foreign = model.foreign_cores(broken_per_s)
     if foreign is None or THE_MACHINE not in model.network.loads:
         return model.network
     findings.numbers["foreign_cores"] = round(foreign, 3)
-    findings.notes.append(f"others had {foreign:.2f} of the machine's {model.cores} cores when it broke")
+    findings.notes.append(
+        f"other processes used {foreign:.2f} of the machine's {model.cores} cores when the objectives were missed"
+    )
     if foreign > FOREIGN_SHARE * model.cores:
         findings.inconclusive.append(f"the machine was busy with other work: {foreign:.2f} of {model.cores} cores")
         findings.measurement_invalid = True
@@ -88,22 +91,22 @@ def _coarse_clock(clocks: Sequence[Observation]) -> str:
         if took_s <= COARSE * asked_s:
             return ""
         said = f"sleeps of {1000 * asked_s:g} ms took {1000 * took_s:.1f} ms"
-        return f"the clock is too coarse to find a knee by: {said}, on a machine too busy or a clock sped up"
-    return "nothing is on record of the clock"
+        return f"the clock is too coarse to find a knee: {said}; the machine is too busy or the clock is accelerated"
+    return "the clock's accuracy is not on record"
 
 
 def _verdict(predicted_per_s: float, found: Climb, findings: Findings) -> Verdict:
     if found.broken is None:
-        what = "no rate was tried" if not found.steps else "every rate tried was carried"
+        what = "no rate was tried" if not found.steps else "every rate tried was sustained"
         troubled = next((step for step in found.steps if step.generator_trouble), None)
         what = f"at {troubled.rate_per_s:g}/s {troubled.generator_trouble[0]}" if troubled is not None else what
         findings.inconclusive.append(f"the knee was not found: {what}")
         return findings.verdict(str)
     broken_per_s = found.broken.rate_per_s
     if found.knee is None:
-        said = f"not even {broken_per_s:.1f} requests/s were carried, the costs say {predicted_per_s:.1f}"
+        said = f"not even {broken_per_s:.1f} requests/s were sustained, the costs predict {predicted_per_s:.1f}"
         if broken_per_s * (1 + TOLERANCE) < predicted_per_s:
-            findings.failures.append(f"{said}: something other than processors holds the platform back")
+            findings.failures.append(f"{said}: the bottleneck is something other than CPU")
         else:
             findings.inconclusive.append(f"the knee was not found: {said}")
         return findings.verdict(str)
@@ -115,9 +118,9 @@ def _verdict(predicted_per_s: float, found: Climb, findings: Findings) -> Verdic
         "broken_per_s": round(broken_per_s, 2),
         "model_error_percent": round(100 * error, 1),
     }
-    said = f"the knee is at {knee_per_s:.1f} requests/s, the costs say {predicted_per_s:.1f} ({100 * error:+.0f} %)"
+    said = f"the knee is at {knee_per_s:.1f} requests/s, the costs predict {predicted_per_s:.1f} ({100 * error:+.0f} %)"
     if error > TOLERANCE:
-        findings.failures.append(f"{said}: something other than processors holds the platform back")
+        findings.failures.append(f"{said}: the bottleneck is something other than CPU")
     elif error < -TOLERANCE:
         findings.inconclusive.append(f"{said}: the model predicts too little, do not plan by it")
     else:
@@ -127,23 +130,23 @@ def _verdict(predicted_per_s: float, found: Climb, findings: Findings) -> Verdic
 
 def _note_costs(model: StackModel, findings: Findings) -> None:
     demands = model.demands
-    dearest = sorted(demands.shares.items(), key=lambda item: -item[1])[:5]
+    costliest = sorted(demands.shares.items(), key=lambda item: -item[1])[:5]
     rates = ", ".join(f"{level.rate_per_s:g}" for level in model.costed)
     top_per_s = model.costed[-1].answered_per_s
     whole_ms = 1000 * demands.cpu_s_at(top_per_s)
     findings.notes.append(
         f"at {top_per_s:.0f}/s a request costs the machine {whole_ms:.1f} ms, of it "
-        + ", ".join(f"{name} {share * whole_ms:.1f} ms" for name, share in dearest)
+        + ", ".join(f"{name} {share * whole_ms:.1f} ms" for name, share in costliest)
     )
     lone_ms = 1000 * demands.whole_cpu_s
     findings.notes.append(
-        f"read from {rates} requests/s: a lone one costs {lone_ms:.1f} ms, and the more, the less each"
+        f"measured at {rates} requests/s: a single request costs {lone_ms:.1f} ms, and each costs less at higher rates"
     )
     findings.numbers["unevenness"] = round(model.network.unevenness, 2)
     first, ceiling_per_s = model.network.first_to_saturate()
     if math.isfinite(ceiling_per_s):
         findings.notes.append(
-            f"first to saturate: {first}, at {ceiling_per_s:.1f} requests/s if nobody else were there"
+            f"first to saturate: {first}, at {ceiling_per_s:.1f} requests/s without other processes on the machine"
         )
         findings.numbers["predicted_ceiling_per_s"] = round(ceiling_per_s, 2)
     findings.numbers["request_machine_cpu_ms"] = round(whole_ms, 3)
@@ -151,7 +154,7 @@ def _note_costs(model: StackModel, findings: Findings) -> None:
 
 
 def _cross_check(model: StackModel, network: Network, found: Climb, findings: Findings) -> None:
-    """Compares measurements at the higher rates with what the low ones foretell: plans are made from such costs."""
+    """Compares measurements at the higher rates with what the low ones predict: plans are made from such costs."""
     if found.knee is None:
         return
     knee_per_s = found.knee.rate_per_s
@@ -159,12 +162,12 @@ def _cross_check(model: StackModel, network: Network, found: Climb, findings: Fi
     for level in model.levels:
         measured = level.platform_cores + level.generator_cores
         if model.low_per_s < level.rate_per_s <= knee_per_s and measured > 0:
-            foretold = model.cores_at(level.answered_per_s)
-            errors.append(foretold / measured - 1)
+            predicted = model.cores_at(level.answered_per_s)
+            errors.append(predicted / measured - 1)
             findings.notes.append(
-                f"at {level.rate_per_s:g}/s platform and generator used {measured:.2f} cores; foretold from the rates "
-                f"up to {model.low_per_s:g}: {foretold:.2f}"
-                f" ({100 * errors[-1]:+.0f} %){_dearest_error(model, level)}"
+                f"at {level.rate_per_s:g}/s platform and generator used {measured:.2f} cores; predicted from the rates "
+                f"up to {model.low_per_s:g}: {predicted:.2f}"
+                f" ({100 * errors[-1]:+.0f} %){_costliest_prediction(model, level)}"
             )
     if errors:
         findings.numbers["cpu_error_percent"] = round(100 * max(errors, key=abs), 1)
@@ -175,20 +178,20 @@ def _cross_check(model: StackModel, network: Network, found: Climb, findings: Fi
         _note_latency(share, step, network, findings)
 
 
-def _dearest_error(model: StackModel, level: Level) -> str:
+def _costliest_prediction(model: StackModel, level: Level) -> str:
     """Predicted and measured CPU of the deployment that costs most."""
     name = max(model.demands.shares, key=lambda each: model.demands.shares[each])
     measured = level.cores.get(name, 0.0)
-    return f"; {name} {measured:.2f}, foretold {model.cores_at(level.answered_per_s, name):.2f}"
+    return f"; {name} {measured:.2f}, predicted {model.cores_at(level.answered_per_s, name):.2f}"
 
 
 def _note_latency(share: float, step: Load, network: Network, findings: Findings) -> None:
-    foretold, measured_s = network.latency(step.rate_per_s), step.latencies.quantile_s(0.99)
+    predicted, measured_s = network.latency(step.rate_per_s), step.latencies.quantile_s(0.99)
     percent = round(100 * share)
     findings.numbers[f"p99_ms_at_{percent}"] = round(1000 * measured_s, 1)
-    if math.isfinite(foretold.p99_s):
-        findings.numbers[f"p99_foretold_ms_at_{percent}"] = round(1000 * foretold.p99_s, 1)
+    if math.isfinite(predicted.p99_s):
+        findings.numbers[f"p99_foretold_ms_at_{percent}"] = round(1000 * predicted.p99_s, 1)
     findings.notes.append(
         f"near {percent} % of the knee, {step.rate_per_s:g}/s: p99 {1000 * measured_s:.0f} ms, "
-        f"foretold {1000 * foretold.p99_s:.0f} ms"
+        f"predicted {1000 * predicted.p99_s:.0f} ms"
     )

@@ -5,9 +5,6 @@ from __future__ import annotations
 import statistics
 from collections.abc import Callable, Mapping, Sequence
 
-from scenarios.throughput.checks.gateway import promised
-from scenarios.throughput.checks.objectives import check_load
-from scenarios.throughput.checks.stall_control import check_stall
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.histogram import Latencies
@@ -15,6 +12,10 @@ from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP, Load, loads
 from sim.verdict import Verdict
+
+from .gateway import promised
+from .objectives import check_load
+from .stall_control import check_stall
 
 PIPELINED = "pipelined"
 
@@ -25,17 +26,17 @@ def judge_mysql(evidence: Evidence) -> Verdict:
     _check(evidence, (MEASURED,), findings)
     counted = next((o for o in only(evidence.observations, ops.ROWS) if o.outcome is Outcome.OK), None)
     if counted is None:
-        findings.inconclusive.append("the rows were not counted: nothing shows that every transaction was whole")
+        findings.inconclusive.append("the rows were not counted: nothing shows that every transaction was atomic")
     elif counted.detail.get("rows") != counted.detail.get("wanted"):
-        findings.failures.append(f"{counted.detail.get('rows')} rows where {counted.detail.get('wanted')} must be")
-    return findings.verdict(_holds("transactions"))
+        findings.failures.append(f"{counted.detail.get('rows')} rows, expected {counted.detail.get('wanted')}")
+    return findings.verdict(_pass_reason("transactions"))
 
 
 def judge_broker_delivery(evidence: Evidence) -> Verdict:
     """Latency is end to end: from when a message was due to be published until its consumer received it."""
     findings = Findings()
     _check(evidence, (MEASURED,), findings)
-    return findings.verdict(_holds("messages"))
+    return findings.verdict(_pass_reason("messages"))
 
 
 def judge_object_store(evidence: Evidence) -> Verdict:
@@ -47,21 +48,21 @@ def judge_object_store(evidence: Evidence) -> Verdict:
         findings.numbers["median_second_per_s"] = statistics.median(answered)
         findings.numbers["slowest_second_per_s"] = min(answered)
     _note_kinds(evidence.observations, findings)
-    return findings.verdict(_holds("operations"))
+    return findings.verdict(_pass_reason("operations"))
 
 
 def judge_redis(evidence: Evidence) -> Verdict:
     """Both modes, plain and pipelined, must pass; the pipelined one has its own numbers."""
     findings = Findings()
     _check(evidence, (MEASURED, PIPELINED), findings)
-    return findings.verdict(_holds("round trips"))
+    return findings.verdict(_pass_reason("round trips"))
 
 
 def _check(evidence: Evidence, names: Sequence[str], findings: Findings) -> Load | None:
     """Checks the segments with these names; the numbers of all but the first carry their segment's name."""
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
-        findings.inconclusive.append("no warm-up is on record: the start may be in the measured part")
+        findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
     for name in names:
         load = seen.get(name)
         if load is None or not load.answered:
@@ -89,7 +90,7 @@ def _note_kinds(observations: Sequence[Observation], findings: Findings) -> None
             findings.numbers[f"{name}_p99_ms"] = round(1000 * latencies.quantile_s(0.99), 3)
 
 
-def _holds(what: str) -> Callable[[Mapping[str, float]], str]:
+def _pass_reason(what: str) -> Callable[[Mapping[str, float]], str]:
     def said(numbers: Mapping[str, float]) -> str:
         return (
             f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} {what} a second, "

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from scenarios.throughput.checks.objectives import check_load
-from scenarios.throughput.checks.stall_control import check_stall
 from sim.checks.findings import Findings
 from sim.scenario import Evidence
 from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP, loads
 from sim.statistics.load_steps import Promise
 from sim.verdict import Verdict
+
+from .objectives import check_load
+from .stall_control import check_stall
 
 
 def promised(evidence: Evidence) -> Promise:
@@ -24,7 +25,7 @@ def judge_gateway(evidence: Evidence) -> Verdict:
     findings = Findings()
     seen = loads(evidence.observations)
     if WARM_UP not in seen:
-        findings.inconclusive.append("no warm-up is on record: the start may be in the measured part")
+        findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
     measured = seen.get(MEASURED)
     if measured is None or not measured.answered:
         findings.inconclusive.insert(0, "nothing was measured")
@@ -33,11 +34,11 @@ def judge_gateway(evidence: Evidence) -> Verdict:
     control = seen.get(CONTROL)
     slowest_s = control.latencies.max_s if control is not None else 0.0
     check_stall(evidence.observations, slowest_s, findings)
-    return findings.verdict(_holds)
+    return findings.verdict(_pass_reason)
 
 
-def _holds(numbers: Mapping[str, float]) -> str:
+def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
-        f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} requests a second well answered, "
+        f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} requests a second succeeded, "
         f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.0f} ms of when they were due"
     )

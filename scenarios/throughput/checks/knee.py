@@ -7,8 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from scenarios.throughput.checks.gateway import promised
-from scenarios.throughput.checks.saturation import (
+from sim import operations as ops
+from sim.checks.findings import Findings
+from sim.history import Observation, Outcome, only
+from sim.scenario import Evidence
+from sim.statistics.load_history import Load, loads
+from sim.statistics.load_steps import Climb, Promise, climb
+from sim.verdict import Verdict
+
+from .gateway import promised
+from .saturation import (
     FOREIGN_SHARE,
     HOST_BUSY_SHARE,
     SaturationCause,
@@ -18,13 +26,6 @@ from scenarios.throughput.checks.saturation import (
     machine_busy_share,
     slow_by_itself,
 )
-from sim import operations as ops
-from sim.checks.findings import Findings
-from sim.history import Observation, Outcome, only
-from sim.scenario import Evidence
-from sim.statistics.load_history import Load, loads
-from sim.statistics.load_steps import Climb, Promise, climb
-from sim.verdict import Verdict
 
 WIDEST = 2.0
 """If the rate that broke is more than this many times the last one carried, the knee is unknown: steps are missing."""
@@ -38,7 +39,7 @@ def judge_knee(evidence: Evidence) -> Verdict:
     found = climb(seen, promise)
     _note_steps(found, findings)
     if not found.steps:
-        findings.inconclusive.append("no step was driven")
+        findings.inconclusive.append("no load step was run")
     elif found.knee is None and found.broken is not None:
         findings.failures.append(f"{_how_it_broke(found.broken, promise)} at the lowest rate already")
     elif found.broken is None:
@@ -56,9 +57,9 @@ def judge_knee(evidence: Evidence) -> Verdict:
         if step is not None and step.generator_trouble:
             findings.inconclusive.append(step.generator_trouble[0])
     _check_machine(evidence.observations, found.broken, findings)
-    named = _name_causes(evidence.observations, found, findings)
-    held_back = f", held back by {_names(named[:1])}" if named else ""
-    return findings.verdict(lambda numbers: _holds(numbers) + held_back)
+    named = _name_causes(evidence, found, findings)
+    held_back = f", limited by {_names(named[:1])}" if named else ""
+    return findings.verdict(lambda numbers: _pass_reason(numbers) + held_back)
 
 
 def _check_machine(observations: Sequence[Observation], broken: Load | None, findings: Findings) -> None:
@@ -73,11 +74,12 @@ def _check_machine(observations: Sequence[Observation], broken: Load | None, fin
 def _note_steps(found: Climb, findings: Findings) -> None:
     for step in found.steps:
         findings.notes.append(
-            f"{step.rate_per_s:.0f}/s offered: {step.good_per_s:.1f}/s well answered, p99 "
+            f"{step.rate_per_s:.0f}/s offered: {step.good_per_s:.1f}/s succeeded, p99 "
             f"{1000 * step.latencies.quantile_s(0.99):.0f} ms, {step.error_count} errors"
         )
     findings.notes += [
-        f"{step.rate_per_s:.0f}/s does not count: it was over after {step.duration_s:.1f} s, before anything broke"
+        f"{step.rate_per_s:.0f}/s does not count: it ended after {step.duration_s:.1f} s, before any objective "
+        "was missed"
         for step in found.uncounted
     ]
     if found.knee is not None:
@@ -95,17 +97,18 @@ def _how_it_broke(step: Load, promise: Promise) -> str:
         return f"the 99th percentile was {1000 * p99_s:.0f} ms at {step.rate_per_s:g} requests a second"
     if step.error_count:
         reason, _ = max(step.errors.items(), key=lambda entry: entry[1])
-        return f"{step.error_count} of {step.answered} came to nothing at {step.rate_per_s:g} a second ({reason})"
-    return f"{step.good_per_s:.1f} of {step.rate_per_s:g} a second were well answered"
+        return f"{step.error_count} of {step.answered} failed at {step.rate_per_s:g} a second ({reason})"
+    return f"{step.good_per_s:.1f} of {step.rate_per_s:g} a second succeeded"
 
 
-def _name_causes(observations: Sequence[Observation], found: Climb, findings: Findings) -> Sequence[SaturationCause]:
+def _name_causes(evidence: Evidence, found: Climb, findings: Findings) -> Sequence[SaturationCause]:
     """The likely causes, strongest evidence first. Without any, or with measurements missing, the result is UNKNOWN."""
+    observations, topology = evidence.observations, evidence.topology
     measured = {str(o.detail.get("step")) for o in only(observations, ops.CORES) if o.outcome is Outcome.OK}
     first = next((s for s in found.steps if s.name in measured), None)
-    slow = list(slow_by_itself(observations, first.name, first.duration_s)) if first is not None else []
+    slow = list(slow_by_itself(observations, first.name, first.duration_s, topology)) if first is not None else []
     broken = found.broken
-    named = list(causes(observations, broken.name)) if broken is not None else []
+    named = list(causes(observations, broken.name, topology)) if broken is not None else []
     doubtful = first is not None and machine_busy_share(observations, first.name) >= HOST_BUSY_SHARE
     # If the machine was already full at the first step, slow handlers prove nothing: all of them wait for CPU.
     both = (*named, *slow) if doubtful else (*slow, *named)
@@ -115,28 +118,29 @@ def _name_causes(observations: Sequence[Observation], found: Climb, findings: Fi
     if scraped:
         findings.notes.append(scraped)
     if both:
-        findings.notes.insert(0, f"named first: {_names(both)}")
+        findings.notes.insert(0, f"likely causes: {_names(both)}")
     if broken is None:
         return both
     looked = {o.op for o in observations if o.detail.get("step") == broken.name}
     missing = [op for op in (ops.CORES, ops.HANDLING, ops.DEPTH, ops.HOST) if op not in looked]
     if broken.name not in measured:
-        findings.inconclusive.append("nothing was measured of the components: what broke first cannot be told")
+        findings.inconclusive.append("the components were not measured, so the bottleneck is unknown")
     elif missing:
         findings.inconclusive.append(
-            f"{', '.join(missing)} not looked at in the step that broke: a nearer cause may be unseen"
+            f"{', '.join(missing)} not measured in the step that failed: a more specific cause may be missing"
         )
     elif not both:
-        findings.inconclusive.append("the promise broke, but no component shows as saturated: the cause cannot be told")
+        findings.inconclusive.append("the objectives were missed, but no component is saturated: the cause is unknown")
     return both
 
 
 def _names(named: Sequence[SaturationCause]) -> str:
-    return ", ".join(dict.fromkeys(f"{cause.component} ({cause.sign})" for cause in named))
+    return ", ".join(dict.fromkeys(f"{cause.component} ({cause.symptom})" for cause in named))
 
 
-def _holds(numbers: Mapping[str, float]) -> str:
+def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
-        f"the promise holds up to {numbers['knee_per_s']:g} requests a second (p99 {numbers['knee_p99_ms']:.0f} ms) "
-        f"and breaks at {numbers['broken_per_s']:g}"
+        f"the objectives are met up to {numbers['knee_per_s']:g} requests a second (p99 "
+        f"{numbers['knee_p99_ms']:.0f} ms) "
+        f"and missed at {numbers['broken_per_s']:g}"
     )

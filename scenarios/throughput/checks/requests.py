@@ -16,8 +16,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from statistics import median
 
-from scenarios.throughput.checks.gateway import promised
-from scenarios.throughput.checks.objectives import ALERT_S
 from sim import operations as ops
 from sim.checks.findings import Findings
 from sim.comparison.metrics import NEIGHBOUR
@@ -27,6 +25,9 @@ from sim.statistics.load_history import CPU_SHARE
 from sim.statistics.percentiles import percentile
 from sim.statistics.thresholds import compare_percentile, compare_share
 from sim.verdict import Status, Verdict
+
+from .gateway import promised
+from .objectives import ALERT_S
 
 ALONE, TOGETHER = "alone", "together"
 _SHARE = 0.95
@@ -40,7 +41,7 @@ def judge_requests(evidence: Evidence) -> Verdict:
     asked = [o for o in everything if not o.detail.get("neighbour")]
     beside = [o for o in everything if o.detail.get("neighbour") and o.outcome is Outcome.OK]
     if not asked:
-        findings.inconclusive.append("nothing was asked")
+        findings.inconclusive.append("no request was sent")
     for name in (ALONE, TOGETHER):
         if name not in steps or not _of(asked, name):
             findings.inconclusive.append(f"nothing was measured ({name})")
@@ -76,13 +77,13 @@ def _check_errors(asked: Sequence[Observation], allowed: float, findings: Findin
     findings.numbers |= {"requests": float(len(asked)), "errors": float(len(bad))}
     if not asked:
         return
-    weighed = compare_share(len(bad), len(asked), allowed)
+    comparison = compare_share(len(bad), len(asked), allowed)
     said = f"{bad[0].detail.get('route')} answered {bad[0].detail.get('status') or 'nothing'}" if bad else ""
-    if weighed.status is Status.FAIL:
+    if comparison.status is Status.FAIL:
         findings.failures.append(
-            f"{len(bad)} of {len(asked)} requests came to nothing, surely more than {100 * allowed:g} %: {said}"
+            f"{len(bad)} of {len(asked)} requests failed, surely more than {100 * allowed:g} %: {said}"
         )
-    elif weighed.status is Status.UNKNOWN:
+    elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(
             f"inconclusive: {len(bad)} errors of {len(asked)}, {100 * allowed:g} % allowed{f': {said}' if said else ''}"
         )
@@ -92,22 +93,22 @@ def _check_latency(asked: Sequence[Observation], findings: Findings) -> None:
     """Checks the 95th percentile, as the documented alert does; the median is of the requests sent one at a time."""
     good = [o for o in asked if o.outcome is Outcome.OK]
     ordered = sorted(float(o.detail["latency_s"]) for o in good)
-    weighed = compare_percentile(ordered, _SHARE, ALERT_S)
-    if weighed.bounded is None:
-        findings.inconclusive.append("no request was well answered: there is no latency")
+    comparison = compare_percentile(ordered, _SHARE, ALERT_S)
+    if comparison.bounded is None:
+        findings.inconclusive.append("no request succeeded: there is no latency")
         return
-    if weighed.bounded.upper is not None:
-        findings.numbers["p95_upper_ms"] = _ms(weighed.bounded.upper)
+    if comparison.bounded.upper is not None:
+        findings.numbers["p95_upper_ms"] = _ms(comparison.bounded.upper)
     alone = sorted(float(o.detail["latency_s"]) for o in _of(good, ALONE))
     if alone:
         findings.numbers["p50_ms"] = _ms(percentile(alone, 0.5))
     limit = f"{1000 * ALERT_S:.0f} ms"
-    if weighed.status is Status.FAIL:
-        lower_ms = 1000 * (weighed.bounded.lower or 0.0)
+    if comparison.status is Status.FAIL:
+        lower_ms = 1000 * (comparison.bounded.lower or 0.0)
         findings.failures.append(
             f"the 95th percentile is above {limit}: at least {lower_ms:.0f} ms with 95 % confidence"
         )
-    elif weighed.status is Status.UNKNOWN:
+    elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(f"inconclusive: the 95th percentile may be on either side of {limit}")
 
 
@@ -115,10 +116,10 @@ def _note_rates(asked: Sequence[Observation], findings: Findings) -> None:
     rate_per_s = _rate_per_s(asked)
     if rate_per_s is not None:
         findings.numbers["achieved_per_s"] = rate_per_s
-        findings.notes.append(f"each of several connections at once is answered {rate_per_s:.1f} times a second")
+        findings.notes.append(f"each of several concurrent connections gets {rate_per_s:.1f} responses a second")
     routes = sorted({str(o.detail.get("route")) for o in asked})
     if routes:
-        findings.notes.append(f"asked: {', '.join(routes)}")
+        findings.notes.append(f"routes: {', '.join(routes)}")
 
 
 def _rate_per_s(asked: Sequence[Observation]) -> float | None:
@@ -141,7 +142,7 @@ def _note_costs(metered: Sequence[Observation], count: int, findings: Findings) 
     """Reports the CPU time of the other servers per request, by kind."""
     read = [o for o in metered if o.outcome is Outcome.OK]
     if not read or len(read) < len(metered) or not count:
-        findings.inconclusive.append("what they cost was not measured")
+        findings.inconclusive.append("the servers' CPU time was not measured")
         return
     kinds: dict[str, float] = {}
     for o in read:
@@ -153,12 +154,12 @@ def _note_costs(metered: Sequence[Observation], count: int, findings: Findings) 
 
 def _note_stretches(stretches: Sequence[Observation], findings: Findings) -> None:
     """Reports the median CPU time per request, and what the unchanged services used meanwhile."""
-    told = [o.detail for o in stretches if o.outcome is Outcome.OK and int(o.detail["count"]) > 0]
-    if not told:
-        findings.inconclusive.append("what a request costs was not measured")
+    measured = [o.detail for o in stretches if o.outcome is Outcome.OK and int(o.detail["count"]) > 0]
+    if not measured:
+        findings.inconclusive.append("the CPU time of a request was not measured")
         return
-    cost_s = median(float(detail["cpu_s"]) / int(detail["count"]) for detail in told)
-    beside_s = median(float(detail["neighbour_cpu_s"]) / int(detail["count"]) for detail in told)
+    cost_s = median(float(detail["cpu_s"]) / int(detail["count"]) for detail in measured)
+    beside_s = median(float(detail["neighbour_cpu_s"]) / int(detail["count"]) for detail in measured)
     findings.numbers["cpu_ms_per_request"] = _ms(cost_s)
     if beside_s > 0:
         findings.numbers[f"{NEIGHBOUR}cpu_ms_per_request"] = _ms(beside_s)

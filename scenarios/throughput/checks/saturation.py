@@ -20,6 +20,7 @@ from typing import Any
 from sim import operations as ops
 from sim.history import Observation, Outcome, only
 from sim.statistics.load_history import Load
+from sim.topology.model import Topology
 
 MACHINE = "the machine"
 
@@ -49,12 +50,12 @@ class SaturationCause:
     """``weight``: how specific the evidence is, most specific first. ``said`` is the evidence in words."""
 
     component: str
-    sign: str
+    symptom: str
     weight: float
     said: str
 
 
-def causes(observations: Sequence[Observation], step: str) -> tuple[SaturationCause, ...]:
+def causes(observations: Sequence[Observation], step: str, topology: Topology) -> tuple[SaturationCause, ...]:
     """Everything saturated during one step, most specific first; empty when nothing was measured or is saturated."""
     of_step = [o for o in observations if o.detail.get("step") == step and o.outcome is Outcome.OK]
     servers = {o.target: o.detail for o in only(of_step, ops.CORES)}
@@ -62,15 +63,17 @@ def causes(observations: Sequence[Observation], step: str) -> tuple[SaturationCa
     found = [
         *_by_cpu(servers),
         *_by_memory(servers),
-        *_by_workers(services, servers),
+        *_by_workers(services, servers, topology),
         *_by_queue(only(of_step, ops.DEPTH), services),
         *(cause for o in only(of_step, ops.HOST) for cause in _by_host(o.detail, servers)),
     ]
     full = any(cause.component == MACHINE for cause in found)
-    return tuple(sorted(found, key=lambda cause: (full and cause.sign in {_POOL, _QUEUE}, -cause.weight)))
+    return tuple(sorted(found, key=lambda cause: (full and cause.symptom in {_POOL, _QUEUE}, -cause.weight)))
 
 
-def slow_by_itself(observations: Sequence[Observation], step: str, seconds: float) -> tuple[SaturationCause, ...]:
+def slow_by_itself(
+    observations: Sequence[Observation], step: str, seconds: float, topology: Topology
+) -> tuple[SaturationCause, ...]:
     """Services whose handlers wait for something other than CPU: a sleep, a lock, a server that does not answer.
 
     If a service waits for its own database because a CPU limit throttles that, the database is named. The data must
@@ -101,10 +104,10 @@ def slow_by_itself(observations: Sequence[Observation], step: str, seconds: floa
                 f"(the other services: {usual_ms:.0f} ms)"
             )
             if busy >= HOST_BUSY_SHARE:
-                said += f"; the machine was {100 * busy:.0f} % busy, and who waits for it looks the same"
-            database = f"{app}-mysql"
+                said += f"; the machine was {100 * busy:.0f} % busy, and waiting for its CPU looks the same"
+            database = _database_of(topology, app)
             if held.get(database, 0.0) >= THROTTLED_SHARE:
-                said += f"; {database}: held back by its limit in {100 * held[database]:.0f} % of the periods"
+                said += f"; {database}: throttled by its limit in {100 * held[database]:.0f} % of the periods"
                 found.append(SaturationCause(database, "CPU limit", waits_ms, said))
             else:
                 found.append(SaturationCause(app, "slow by itself", waits_ms, said))
@@ -131,10 +134,10 @@ def as_scraped(observations: Sequence[Observation]) -> str:
     """The services for which the gateway waited longest, according to Prometheus; empty without data."""
     found = [o for o in only(observations, ops.SCRAPED) if o.outcome is Outcome.OK]
     slowest = sorted(found, key=lambda o: -_number(o.detail, "gateway_ms"))[:_TOP]
-    told = ", ".join(
+    listed = ", ".join(
         f"{o.target} {_number(o.detail, 'gateway_ms'):.0f} ms ({_number(o.detail, 'requests'):.0f})" for o in slowest
     )
-    return f"Prometheus, of all steps: the gateway waited longest for {told}" if told else ""
+    return f"Prometheus, of all steps: the gateway waited longest for {listed}" if listed else ""
 
 
 def _by_cpu(servers: Mapping[str, Mapping[str, Any]]) -> list[SaturationCause]:
@@ -143,10 +146,10 @@ def _by_cpu(servers: Mapping[str, Mapping[str, Any]]) -> list[SaturationCause]:
         cores, limit = _number(detail, "cores"), _number(detail, "limit_cores")
         throttled = _number(detail, "throttled_share")
         if throttled >= THROTTLED_SHARE:
-            said = f"{name}: held back by its limit of {limit:g} cores in {100 * throttled:.0f} % of the periods"
+            said = f"{name}: throttled by its limit of {limit:g} cores in {100 * throttled:.0f} % of the periods"
             found.append(SaturationCause(name, "CPU limit", 4 + throttled, said))
         elif limit and cores >= LIMIT_SHARE * limit:
-            said = f"{name}: uses {cores:.2f} of the {limit:g} cores it may"
+            said = f"{name}: uses {cores:.2f} cores of its limit of {limit:g}"
             found.append(SaturationCause(name, "CPU limit", 4.0, said))
         elif detail.get("kind") in _PYTHON and cores >= ONE_CORE:
             said = f"{name}: uses {cores:.2f} of a core, and its interpreter runs on one at a time"
@@ -157,7 +160,7 @@ def _by_cpu(servers: Mapping[str, Mapping[str, Any]]) -> list[SaturationCause]:
 def _by_memory(servers: Mapping[str, Mapping[str, Any]]) -> list[SaturationCause]:
     return [
         SaturationCause(
-            name, "memory", 2.2, f"{name}: holds {100 * _number(detail, 'memory_share'):.0f} % of the memory it may"
+            name, "memory", 2.2, f"{name}: uses {100 * _number(detail, 'memory_share'):.0f} % of its memory limit"
         )
         for name, detail in servers.items()
         if _number(detail, "memory_share") >= MEMORY_SHARE
@@ -165,16 +168,16 @@ def _by_memory(servers: Mapping[str, Mapping[str, Any]]) -> list[SaturationCause
 
 
 def _by_workers(
-    services: Mapping[str, Mapping[str, Any]], servers: Mapping[str, Mapping[str, Any]]
+    services: Mapping[str, Mapping[str, Any]], servers: Mapping[str, Mapping[str, Any]], topology: Topology
 ) -> list[SaturationCause]:
     """Worker pools in which every worker is busy, whatever it waits for."""
     found = []
     for app, detail in services.items():
         workers, under_way = _number(detail, "workers"), _number(detail, "under_way")
         if workers and under_way >= WORKERS_SHARE * workers:
-            database = servers.get(f"{app}-mysql", {})
+            database = servers.get(_database_of(topology, app), {})
             said = (
-                f"{app}: {under_way:.0f} requests under way and {workers:.0f} workers, "
+                f"{app}: {under_way:.0f} requests in flight and {workers:.0f} workers, "
                 f"{_number(detail, 'handling_ms'):.0f} ms each, {_number(detail, 'connections'):.0f} database "
                 f"connections in use"
             )
@@ -208,11 +211,17 @@ def _by_host(detail: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]]
         )
     if busy >= HOST_BUSY_SHARE or (cpus and queue >= 2 * cpus and busy >= HOST_BUSY_SHARE - 0.15):
         top = sorted(servers.items(), key=lambda entry: -_number(entry[1], "cores"))[:_TOP]
-        eaters = ", ".join(f"{name} {_number(entry, 'cores'):.2f}" for name, entry in top)
+        top_consumers = ", ".join(f"{name} {_number(entry, 'cores'):.2f}" for name, entry in top)
         used = f"{busy * cpus:.2f} of {cpus:.0f} cores busy"
-        said = f"{MACHINE}: {used}, {queue:.1f} threads run or wait; most by {eaters}"
+        said = f"{MACHINE}: {used}, {queue:.1f} threads run or wait; most by {top_consumers}"
         found.append(SaturationCause(MACHINE, "host CPU", 1.0, said))
     return found
+
+
+def _database_of(topology: Topology, app: str) -> str:
+    """The database server of the service that is deployed as ``app``; empty if it has none."""
+    key = next((service.database for service in topology.services.values() if service.name == app), None)
+    return topology.databases[key].deployment if key else ""
 
 
 def _number(detail: Mapping[str, Any], name: str) -> float:

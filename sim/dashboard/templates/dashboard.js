@@ -6,14 +6,23 @@ const choices = (part) => {
   return ["board", "choices"].includes(part.dataset.part) ? `?${new URLSearchParams(new FormData(form))}` : "";
 };
 
-// What was focused or unfolded stays so.
+// Returns a function that focuses this element, or the one that has taken its place in a refreshed part.
+const refocusing = (element) => {
+  const part = element.closest("[data-part]");
+  const focusable = () => [...(part?.querySelectorAll("a, button, select, summary, [tabindex]") ?? [])];
+  const place = focusable().indexOf(element);
+  return () => (element.isConnected ? element : document.getElementById(element.id) ?? focusable()[place])?.focus({ preventScroll: true });
+};
+
+// Keeps focus and open folds. A command's output stays scrolled to its newest line.
 const show = (part, html) => {
   if (part.shown === html) return;
-  const focused = part.contains(document.activeElement) ? document.activeElement.id : "";
+  const refocus = part.contains(document.activeElement) ? refocusing(document.activeElement) : null;
   const folds = [...part.querySelectorAll("details")].map((details) => [details.id, details.open]);
   part.innerHTML = part.shown = html;
   for (const [id, open] of folds) document.getElementById(id)?.toggleAttribute("open", open);
-  if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+  for (const output of part.querySelectorAll("#printed pre")) output.scrollTop = output.scrollHeight;
+  refocus?.();
 };
 
 const refresh = async (part) => {
@@ -24,7 +33,7 @@ const refresh = async (part) => {
     const answer = await fetch(`parts/${part.dataset.part}${choices(part)}`);
     text = await answer.text();
     good = answer.ok;
-  } catch { /* said above */ }
+  } catch { /* `text` has the message */ }
   if (asked !== part.asked) return; // another choice was made meanwhile
   part.waiting = false;
   part.classList.toggle("stale", !good && Boolean(part.shown));
@@ -71,6 +80,7 @@ const readLog = async (path, name) => {
 
 document.addEventListener("click", (event) => {
   const button = event.target.closest("button"), { log: server, trace } = button?.dataset ?? {};
+  if (server || trace) log.onclose = refocusing(button);
   if (server) log.showModal(), readLog(`logs/${encodeURIComponent(server)}`, server);
   if (trace) log.showModal(), readLog(`traces/${encodeURIComponent(trace)}`, trace);
   if (button?.matches("[data-log-again]")) readLog(log.dataset.path, log.querySelector("h2").textContent);

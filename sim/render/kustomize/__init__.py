@@ -1,1 +1,1 @@
-"""The topology as a Kustomize tree (section 4): one base, an overlay for each environment, what supports them."""
+"""Renders the topology as a Kustomize tree (section 4): a base, an overlay per environment, and supporting objects."""

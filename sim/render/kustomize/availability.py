@@ -35,7 +35,7 @@ def autoscalers(topology: Topology, environment: Environment) -> list[Object]:
 
 
 def disruption_budgets(topology: Topology, environment: Environment) -> list[Object]:
-    """Only where they leave a pod that may go: any other blocks every drain (C18)."""
+    """Only budgets that allow at least one eviction: any other blocks every drain (C18)."""
     deployments = _deployments(topology)
     found = []
     for budget in topology.disruption_budgets:

@@ -1,7 +1,7 @@
 """ExternalSecrets (section 10): names of credentials, never their values.
 
-The vault has one entry a platform, whose properties are called what a plan calls its secrets; ``.env`` of a Compose
-project has the same names.
+The vault has one entry per platform, with a property for each secret of the plan; ``.env`` of a Compose project has the
+same names.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ def external_secret(
     template: Mapping[str, str] | None = None,
     merged: bool = False,
 ) -> Object:
-    """A Secret of that name. ``keys`` are its own key → the vault's property.
+    """A Secret of that name. ``keys`` maps its keys to the vault's properties.
 
-    ``template`` is text made of them, which takes their place unless ``merged``.
+    ``template`` is rendered from them, and replaces them unless ``merged``.
     """
     documented = topology.security.external_secrets
     target: Object = {"name": name, "creationPolicy": "Owner"}
@@ -52,7 +52,7 @@ def external_secret(
 
 
 def files_secret(topology: Topology, name: str, files: Iterable[FileSpec], namespace: str | None = None) -> Object:
-    """Configuration files that hold credentials, put together by the operator in the cluster."""
+    """Configuration files that contain credentials, rendered in the cluster by the External Secrets Operator."""
     texts = {file_key(file): file.content for file in files}
     names = dict.fromkeys(name for text in texts.values() for name in PLACEHOLDER.findall(text))
     filled = {key: PLACEHOLDER.sub(r"{{ .\1 }}", text) for key, text in texts.items()}

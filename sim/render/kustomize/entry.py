@@ -1,4 +1,4 @@
-"""How traffic enters: Traefik's routes to the gateway, and cert-manager's certificate of each environment's host."""
+"""The ingress: Traefik's routes to the gateway, and cert-manager's certificate for each environment's host."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _TRAEFIK = "traefik.io/v1alpha1"
 
 
 def ingress_objects(topology: Topology) -> list[Object]:
-    """The host is the overlay's to name."""
+    """Each overlay sets the host name."""
     ingress, gateway = topology.ingress, topology.gateway
     if ingress is None:
         return []

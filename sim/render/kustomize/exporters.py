@@ -33,7 +33,7 @@ def mysql_exporter(server: ServerSpec, topology: Topology) -> list[Object]:
 
 
 def node_exporter(server: ServerSpec, topology: Topology) -> list[Object]:
-    """On every node, whose files it reads; in no namespace of the host's (section 10)."""
+    """A DaemonSet that reads each node's files and shares none of the host's namespaces (section 10)."""
     container = {
         "command": [*server.command, f"--path.rootfs={_HOST_ROOT}"],
         "volumeMounts": [{"name": "root", "mountPath": _HOST_ROOT, "readOnly": True}],
@@ -55,7 +55,7 @@ def _exporter(server: ServerSpec, topology: Topology, kind: str, spec: Object) -
 
 def _exporter_pod(server: ServerSpec, topology: Topology, container: Object, volumes: list[Object]) -> Object:
     probe = {"httpGet": {"path": "/", "port": server.ports[0].name}}
-    # Open: the document gives the exporters no resources; what they are seen to need, twice over.
+    # Open: the document gives the exporters no resources; these are twice their measured usage.
     usual = {"requests": {"memory": "32Mi", "cpu": "50m"}, "limits": {"memory": "64Mi", "cpu": "200m"}}
     return {
         "metadata": {"labels": _exporter_labels(server, topology)},

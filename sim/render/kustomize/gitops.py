@@ -1,4 +1,4 @@
-"""Who may do what in an environment (section 10), and its Argo CD Application (section 11)."""
+"""An environment's role bindings (section 10) and its Argo CD Application (section 11)."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from sim.render.kustomize.objects import INSTANCE, Object, kubernetes_object
 from sim.topology.model import EnvironmentName, Topology
 
 _CLUSTER_ROLES = {"read": "view", "full": "admin"}
-"""Kubernetes' own roles: the first may read all but Secrets, the second may change all but quotas and the namespace."""
+"""Built-in roles: the first may read all but Secrets, the second may change all but quotas and the namespace."""
 _RBAC = "rbac.authorization.k8s.io"
 _ARGOCD = "argocd"
 
 
 def role_bindings(topology: Topology, environment: EnvironmentName) -> list[Object]:
-    """People are members of groups, which the cluster's sign-in knows."""
+    """Roles are bound to groups of the cluster's identity provider."""
     access = topology.security.access_control
     return [
         kubernetes_object(
@@ -42,7 +42,7 @@ def applications(topology: Topology, repository: str, folders: dict[EnvironmentN
             "syncPolicy": policy,
         }
         if environment.autoscaling:
-            # Replicas are the autoscaler's once it acts; healing them back to Git's would fight it.
+            # The autoscaler owns the replica count; self-healing would keep resetting it to the value in Git.
             policy["syncOptions"].append("RespectIgnoreDifferences=true")
             spec["ignoreDifferences"] = [{"group": "apps", "kind": "Deployment", "jsonPointers": ["/spec/replicas"]}]
         found.append(

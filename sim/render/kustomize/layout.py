@@ -1,4 +1,4 @@
-"""Where each part of the tree lies: the topology's own paths, else the document's."""
+"""The folders of the tree: the topology's own paths, else the documented ones."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Layout:
 
     @classmethod
     def of(cls, topology: Topology) -> Layout:
-        """Raises BadInput for a path that leads out of the tree, or two that are one."""
+        """Raises BadInput for a path outside the tree, or for two equal paths."""
         given = topology.kustomize
         overlays = {name: f"{_ROOT}/overlays/{name}" for name in topology.environments}
         manifests = {part: f"{_ROOT}/manifests/{part}" for part in _PARTS}
@@ -33,7 +33,7 @@ class Layout:
         paths = [found.base, *overlays.values(), *manifests.values()]
         for path in paths:
             if not path.strip("./") or PurePosixPath(path).is_absolute() or ".." in PurePosixPath(path).parts:
-                raise BadInput(f"kustomize: {path!r} is no folder below the one to render into.", next_step="rename it")
+                raise BadInput(f"kustomize: {path!r} is not inside the output folder.", next_step="rename it")
         if len({PurePosixPath(path) for path in paths}) < len(paths):
             raise BadInput("kustomize: two of its folders have the same path.", next_step="rename one")
         return found

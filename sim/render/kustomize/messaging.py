@@ -28,7 +28,7 @@ _SETUP_USER = 65534
 
 
 def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
-    """The operator makes the StatefulSet, its Services and the Erlang cookie; configuration is the plan's own."""
+    """The operator creates the StatefulSet, its Services and the Erlang cookie; the configuration is the plan's."""
     broker, node = topology.broker, plan.of_kind("rabbitmq")[0]
     files = {file.path.rpartition("/")[2]: file for file in node.files}
     secret = files_secret(topology, f"{broker.name}-definitions", [files[_DEFINITIONS]], broker.namespace)
@@ -61,7 +61,7 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
 
 
 def broker_alias(plan: Plan, topology: Topology) -> Object:
-    """The broker by its short name in the main namespace."""
+    """A Service that resolves RabbitMQ's short name in the main namespace."""
     broker = topology.broker
     host = f"{broker.name}.{broker.namespace}.svc.{plan.cluster_domain}"
     labels = recommended_labels(topology.name, broker.name, "broker")
@@ -104,7 +104,7 @@ def bucket_setup_objects(plan: Plan, topology: Topology) -> list[Object]:
 
 
 def _setup_policies(plan: Plan, name: str) -> list[Object]:
-    """The job to the store and nowhere else; none where the store is open to all, since one would shut it."""
+    """Lets the Job reach only the store. None where the store is not isolated, since a policy would isolate it."""
     store = plan.of_kind("object-store")[0]
     closed = any(
         policy.namespace == store.namespace

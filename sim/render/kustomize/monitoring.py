@@ -34,7 +34,7 @@ _KUBELET = {
     "bearerTokenFile": "/var/run/secrets/kubernetes.io/serviceaccount/token",
     "tlsConfig": {"insecureSkipVerify": True},
 }
-"""The operator keeps one Service for all kubelets. Most of them sign their certificates themselves."""
+"""The operator maintains one Service for all kubelets. Most of them have self-signed certificates."""
 
 
 def monitoring_objects(plan: Plan, topology: Topology) -> list[Object]:
@@ -76,7 +76,7 @@ def board_objects(topology: Topology) -> list[Object]:
 
 
 def database_probes(plan: Plan, topology: Topology) -> list[Object]:
-    """One exporter asks every server, whose names hold the environment's namespace."""
+    """One exporter scrapes every MySQL server; their names contain the environment's namespace."""
     exporter, monitoring = topology.monitoring.mysql_exporter, topology.monitoring
     hosts = [f"{server.aliases[-1]}:{server.ports[0].number}" for server in plan.of_kind("mysql")]
     return [
@@ -127,7 +127,7 @@ def _service(topology: Topology, name: str, selector: Object, port: int) -> Obje
 
 
 def _prometheus(plan: Plan, topology: Topology) -> list[Object]:
-    """It finds its targets through the Kubernetes API, with the rights to list them, to ask kubelets, and no others."""
+    """Prometheus discovers targets through the Kubernetes API; it may only list them and scrape kubelets."""
     monitoring, prometheus = topology.monitoring, topology.monitoring.prometheus
     server, name, namespace = plan.of_kind("prometheus")[0], prometheus.name, monitoring.namespace
     spec = {
@@ -189,7 +189,7 @@ def _alertmanager(plan: Plan, topology: Topology) -> list[Object]:
 
 
 def _notifications(topology: Topology, name: str) -> Object:
-    """The documented routes. Addresses are the vault's, since the document names none."""
+    """The documented routes. Receiver addresses come from the vault, since the document names none."""
     routes = topology.monitoring.alertmanager.routes
     names: dict[str, None] = {}
 
@@ -204,7 +204,7 @@ def _notifications(topology: Topology, name: str) -> Object:
             if channel == "email":
                 found["email_configs"] = [{"to": vault(route.receiver, "email"), "send_resolved": True}]
             elif channel == "slack":
-                # The raw string keeps Alertmanager's own template from the one that fills in the credentials.
+                # The raw string protects Alertmanager's own template from the templating that fills in the credentials.
                 slack = {"api_url": vault(route.receiver, "slack-url"), "text": f"{{{{ `{SLACK_TEXT}` }}}}"}
                 found["slack_configs"] = [{**slack, "send_resolved": True}]
             else:
@@ -229,7 +229,7 @@ def _notifications(topology: Topology, name: str) -> Object:
 
 
 def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
-    """One for each job; databases have probes, which are the overlays'."""
+    """A ServiceMonitor for each job, but databases have Probes in the overlays and the certificate monitor is local."""
     monitoring, store, broker = topology.monitoring, topology.object_store, topology.broker
     documented = topology.observability.service_monitor
     selector: dict[str, str]
@@ -238,7 +238,7 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
     name = job.name
     match job.target:
         case "microservices":
-            # Services name their metrics port alike, whatever its number.
+            # All Services use the same name for their metrics port, whatever its number.
             selector, namespaces = monitored_labels(topology), _main_namespaces(topology)
             endpoint["port"] = "metrics"
             if documented is not None:
@@ -264,7 +264,7 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
             is_kubelet = job.target == "kubelet"
             selector, namespaces = {NAME: job.target}, ["kube-system"] if is_kubelet else namespaces
             endpoint |= {"honorLabels": True, **(_KUBELET if is_kubelet else {"port": "http-metrics"})}
-        case "databases":
+        case "databases" | "certificates":
             return []
     spec = {
         "namespaceSelector": {"matchNames": namespaces},

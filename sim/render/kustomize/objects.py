@@ -1,4 +1,4 @@
-"""What every rendered Kubernetes object shares: recommended labels, quantities, where a pod may sit."""
+"""Shared by all rendered Kubernetes objects: recommended labels, quantities, spread constraints, security contexts."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def resources(requests: Limits, limits: Limits) -> Object:
 
 
 def spread_constraints(spread: Spread, app: str) -> list[Object]:
-    """Preferred, not required: with a zone or a node gone, the pods left over still start."""
+    """Preferred, not required: pods must still be scheduled when a zone or a node is lost."""
     keys = [
         *(["topology.kubernetes.io/zone"] if spread.over_zones else []),
         *(["kubernetes.io/hostname"] if spread.prefer_different_nodes else []),
@@ -69,7 +69,7 @@ def spread_constraints(spread: Spread, app: str) -> list[Object]:
 
 
 def container_security(*, read_only_root: bool) -> Object:
-    """What the level ``restricted`` asks of a container."""
+    """The container's security context for the Pod Security Standard ``restricted``."""
     return {
         "allowPrivilegeEscalation": False,
         "readOnlyRootFilesystem": read_only_root,
@@ -78,7 +78,7 @@ def container_security(*, read_only_root: bool) -> Object:
 
 
 def pod_security(user: int | None, group: int | None = None) -> Object:
-    """What ``restricted`` asks of a pod. ``user``: None leaves the image its own, which may not be root."""
+    """The pod's security context for ``restricted``. ``user`` None keeps the image's user, which must not be root."""
     found: Object = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
     if user is not None:
         found |= {"runAsUser": user, "runAsGroup": group or user, "fsGroup": group or user}

@@ -72,7 +72,7 @@ def _shared(layout: Layout, name: EnvironmentName) -> list[str]:
 
 
 def _namespaces(plan: Plan) -> list[Object]:
-    """Without the ingress controller's, which is the cluster's own."""
+    """Without the ingress controller's namespace, which belongs to the cluster."""
     names = dict.fromkeys(server.namespace for server in plan.pods if server.kind != TRAEFIK)
     return [kubernetes_object("Namespace", "v1", name) for name in names if name != plan.namespace]
 

@@ -19,7 +19,7 @@ from sim.services.contract.environment import BUCKET_URLS
 from sim.topology.model import Topology
 
 CONTAINER = "app"
-"""One name for the container of all, so that one patch fits all."""
+"""Every service's container has this name, so that one patch applies to all."""
 GLOBAL_CONFIG = "global-config"
 _STAND_IN_USER = 65534
 _PROBE_PERIOD_S = 10
@@ -27,7 +27,7 @@ _MOST_START_PERIODS = 30
 
 
 def in_any_namespace(value: str, namespace: str, cluster_domain: str) -> str:
-    """``auth-service-mysql.e-commerce-dev.svc.cluster.local`` → ``auth-service-mysql``: each overlay finds its own."""
+    """``auth-service-mysql.e-commerce-dev.svc.cluster.local`` → ``auth-service-mysql``: valid in every overlay."""
     return value.replace(f".{namespace}.svc.{cluster_domain}", "")
 
 
@@ -35,7 +35,7 @@ def environment_of(server: ServerSpec, topology: Topology) -> dict[str, str]:
     values = {
         name: in_any_namespace(value, server.namespace, topology.cluster_domain)
         for name, value in server.environment.items()
-        if name not in BUCKET_URLS  # the address of a pod here; the document names none for clients
+        if name not in BUCKET_URLS  # a pod address in the plan; the document names no URL for clients
     }
     if "TRUSTED_PROXIES" in values:
         # Policies let only the ingress controller in, and pods have private addresses.
@@ -44,7 +44,7 @@ def environment_of(server: ServerSpec, topology: Topology) -> dict[str, str]:
 
 
 def shared_environment(environments: Sequence[Mapping[str, str]]) -> dict[str, str]:
-    """What the gateway and every service are given alike; nothing secret."""
+    """The environment variables common to the gateway and all services; no secrets."""
     first, *others = environments
     return {
         name: value
@@ -62,7 +62,7 @@ def service_objects(server: ServerSpec, topology: Topology, shared: Mapping[str,
             "Service",
             "v1",
             app,
-            # The monitor finds Services by labels of theirs; the gateway is scraped like the others.
+            # The ServiceMonitor selects Services by their own labels; the gateway is scraped like the others.
             labels=labels | monitored_labels(topology),
             spec={"type": "ClusterIP", "selector": {APP: app}, "ports": ports},
         ),
@@ -104,7 +104,7 @@ def _mounts_token(topology: Topology) -> bool:
 
 
 def _deployment(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> Object:
-    """Replicas and limits are the overlays'. A rolling update takes no pod away before its successor is ready."""
+    """The overlays set replicas and limits. A rolling update removes no pod before its replacement is ready."""
     access = topology.security.access_control
     own = access is None or access.service_account_per_service
     spread = spread_constraints(topology.spread, server.app)

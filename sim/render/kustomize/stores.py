@@ -15,6 +15,7 @@ from sim.render.kustomize.objects import (
     recommended_labels,
     resources,
 )
+from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER, documented_flags
 from sim.topology.model import Probe, Probes, Topology
 from sim.topology.quantities import format_memory
@@ -22,13 +23,10 @@ from sim.topology.quantities import format_memory
 DATA = "data"
 _INIT_FOLDER = "/docker-entrypoint-initdb.d"
 _INIT_CONFIG_MAP = "mysql-init-script"
-# Open: the document gives databases and the cache claims without a size. The object store's is taken for all.
-_USERS = {"mysql": (999, 999), "redis": (999, 1000), "object-store": (1000, 1000)}
-"""(user, group) of the official images."""
 
 
 def init_config_map(topology: Topology) -> Object:
-    """Not the document's one script (C1): the image makes each server's own database and user from its environment."""
+    """Replaces the document's shared script (C1): the image creates each server's database and user from variables."""
     script = (
         "# Sourced by the image's entrypoint at a first start. The exporter reads figures, no data.\n"
         "docker_process_sql <<SQL\n"
@@ -102,7 +100,7 @@ def object_store_objects(server: ServerSpec, topology: Topology) -> list[Object]
 
 
 def store_secrets(server: ServerSpec, topology: Topology, namespace: str | None) -> list[Object]:
-    """Of a server whose command, environment and files are the plan's."""
+    """The Secrets of a server whose command, environment and files come from the plan."""
     found = []
     keys = {name: match[1] for name, value in server.environment.items() if (match := PLACEHOLDER.fullmatch(value))}
     if keys:
@@ -151,9 +149,9 @@ def _probe(probe: Probe) -> Object:
 def _store(
     server: ServerSpec, topology: Topology, claim: str, container: Object, volumes: Sequence[Object]
 ) -> list[Object]:
-    """One pod, its data on a volume that one pod may write: the old one ends before the new one begins."""
+    """One pod with a ReadWriteOnce volume, so the old pod is stopped before the new one starts."""
     app = server.app
-    namespace = None if server.kind in {"mysql", "redis"} else server.namespace
+    namespace = server.namespace if server.kind == "object-store" else None  # the others follow the overlay
     labels = {**server.labels, **recommended_labels(topology.name, app, server.labels["component"])}
     spec = {
         "replicas": 1,
@@ -163,7 +161,7 @@ def _store(
             "metadata": {"labels": labels},
             "spec": {
                 "automountServiceAccountToken": False,
-                "securityContext": pod_security(*_USERS[server.kind]),
+                "securityContext": pod_security(*KINDS[server.kind].runs_as),
                 "containers": [
                     {
                         "name": server.kind,
@@ -179,6 +177,7 @@ def _store(
         },
     }
     ports = [{"name": port.name, "port": port.number, "targetPort": port.name} for port in server.ports]
+    # Open: the document gives databases and the cache claims without a size. The object store's size is used for all.
     storage = format_memory(topology.object_store.storage_bytes)
     return [
         kubernetes_object("Deployment", "apps/v1", app, labels=labels, namespace=namespace, spec=spec),

@@ -1,4 +1,4 @@
-"""The whole tree: file → text. What all environments have alike is the base's, the rest their overlays'."""
+"""Renders the whole tree: file → text. Common objects go into the base, the rest into each environment's overlay."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
 
 
 def _credentials(topology: Topology, tree: Mapping[str, Files]) -> Object:
-    """What the vault has to hold, without a value: to be filled outside of Git, and never applied."""
+    """A template of the vault's entry, without values: to be filled in outside of Git, and never applied."""
     objects = [each for files in tree.values() for found in files.values() for each in found if isinstance(each, dict)]
     secrets = [each["spec"]["data"] for each in objects if each.get("kind") == "ExternalSecret"]
     names = sorted({entry["remoteRef"]["property"] for data in secrets for entry in data})
@@ -88,7 +88,7 @@ def _without_main(policy: NetworkPolicy, plan: Plan) -> Object:
 
 
 def _deployments(plan: Plan) -> list[ServerSpec]:
-    """One pod of each, the gateway's first."""
+    """One pod of each Deployment, the gateway's first."""
     pods = (*plan.of_kind("gateway"), *plan.of_kind("service"))
     return list({server.app: server for server in reversed(pods)}.values())[::-1]
 

@@ -1,4 +1,4 @@
-"""Draws the course of a panel's values, with its limit, in the colours of the page."""
+"""Draws a panel's values over time, with its limit, in the colours of the page."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 from markupsafe import Markup
 
 from sim.boards.asking import is_bad, limit_of
-from sim.boards.courses import Course
+from sim.boards.time_series import TimeSeries
 from sim.report.charts.svg import drawing, element, line, text, ticks
 from sim.report.summary import number_text
 
@@ -79,7 +79,7 @@ def _rounded(value: float) -> str:
 
 
 def drawn_panel(
-    panel: Mapping[str, Any], courses: Sequence[Course], from_s: float, to_s: float, *, live_since_s: float
+    panel: Mapping[str, Any], courses: Sequence[TimeSeries], from_s: float, to_s: float, *, live_since_s: float
 ) -> DrawnPanel:
     """A series without a value since ``live_since_s`` has ended."""
     unit = panel["fieldConfig"]["defaults"]["unit"]
@@ -92,8 +92,8 @@ def drawn_panel(
     return DrawnPanel(panel["title"], panel["description"], tuple(sorted(rows, key=lambda row: not row.bad)), picture)
 
 
-def chart(panel: Mapping[str, Any], courses: Sequence[Course], from_s: float, to_s: float) -> Markup:
-    """``limit`` is drawn where it is within reach of the values."""
+def chart(panel: Mapping[str, Any], courses: Sequence[TimeSeries], from_s: float, to_s: float) -> Markup:
+    """``limit`` is drawn if it is near the values."""
     unit, limit = panel["fieldConfig"]["defaults"]["unit"], limit_of(panel)
     most = max((value for course in courses for value in course.numbers), default=0.0)
     if limit is not None and (most >= limit / 2 or is_bad(panel, 0.0)):

@@ -11,7 +11,8 @@ from markupsafe import Markup
 class Chart:
     """A chart with its title, caption and a legend of (CSS class, text).
 
-    ``opens``: the report shows it unfolded even if its scenario passed.
+    ``opens``: the report shows it unfolded even if its scenario passed. ``errors_expected``: its failed operations
+    are the expected effect of a fault, and are not drawn in red.
     """
 
     title: str
@@ -19,3 +20,4 @@ class Chart:
     caption: str
     legend: tuple[tuple[str, str], ...] = ()
     opens: bool = True
+    errors_expected: bool = False

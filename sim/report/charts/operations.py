@@ -23,7 +23,7 @@ SERIES: Mapping[str, str] = {op: what.capitalize() for op, what in REQUESTED.ite
 MOST_NAMED = 4
 """Up to this many faults or leaders are named in the chart; more are numbered and listed below it."""
 _AT_ONCE_S = 1.0
-STACK = (Outcome.OK, Outcome.UNSURE, Outcome.FAILED)
+STACK = (Outcome.OK, Outcome.INDETERMINATE, Outcome.FAILED)
 """In the order in which the timeline stacks them, from the bottom."""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from sim.history import Observation
 from sim.report.charts import capacity_model, isolation, latency, operations, replicas
@@ -53,6 +54,17 @@ def charts(observations: Sequence[Observation], promise: Promise = Promise()) ->
             )
         )
     return (*drawn, *load_charts(observations, promise))
+
+
+def with_expected_errors(chart: Chart) -> Chart:
+    """For a scenario that passed: operations that failed around an injected fault are its expected effect."""
+    if not {"fault-band", "op failed"} <= {class_ for class_, _ in chart.legend}:
+        return chart
+    legend = tuple(
+        (class_, "failed, as expected of the fault" if class_ == "op failed" else label)
+        for class_, label in chart.legend
+    )
+    return replace(chart, legend=legend, errors_expected=True)
 
 
 def _timelines(observations: Sequence[Observation]) -> list[Chart]:

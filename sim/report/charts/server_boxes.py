@@ -46,8 +46,8 @@ def server_box(server: ServerRow) -> Box:
     )
 
 
-def absent_box(name: str, why: str = "documented, not part of this run") -> Box:
-    return Box(name, "", "box absent", f"{name}: {why}")
+def absent_box(name: str) -> Box:
+    return Box(name, "", "box absent", f"{name}: documented, not part of this run")
 
 
 def not_simulated_box(component: NotSimulated) -> Box:
@@ -69,9 +69,9 @@ def deployment_box(servers: Mapping[str, ServerRow], name: str, absent: Box) -> 
     return Box(name, count + worst.note, worst.classes, " · ".join(drawn.title for drawn in boxes), worst.glyph, name)
 
 
-def draw_box(x: float, y: float, width: float, content: Box, height: float = BOX_HEIGHT) -> Markup:
+def draw_box(x: float, y: float, width: float, content: Box) -> Markup:
     room = int((width - (24 if content.glyph else 12) - (20 if content.note else 4)) / _CHARACTER)
-    parts = [box(x, y, width, height, content.classes, radius=6)]
+    parts = [box(x, y, width, BOX_HEIGHT, content.classes, radius=6)]
     if content.glyph:
         parts.append(text(x + 9, y + 18, content.glyph, "glyph"))
     parts.append(text(x + (24 if content.glyph else 11), y + 18, clipped(content.name, room), "name"))

@@ -1,8 +1,9 @@
 // Two filters: scenarios by name, claim, verdict or reason, and servers of the diagram with their connections.
 (() => {
-  const bar = document.getElementById("filter"), box = bar.querySelector("input"), said = bar.querySelector("output");
+  const bar = document.getElementById("filter"), box = bar.querySelector("input"), status = bar.querySelector("output");
   const rows = [...document.querySelectorAll(".scenario, .failure")].map((row) => [row, row.dataset.words.toLowerCase()]);
-  const homes = [...document.querySelectorAll("main > section")].filter((s) => s.querySelector(".scenario, .failure"));
+  const sections = [...document.querySelectorAll("main > section")].filter((s) => s.querySelector(".scenario, .failure"));
+  const folds = [...document.querySelectorAll(".fold")].map((fold) => [fold, fold.open]);
   const show = () => {
     const words = box.value.toLowerCase().split(/\s+/).filter(Boolean);
     let shown = 0;
@@ -10,13 +11,16 @@
       row.hidden = !words.every((word) => text.includes(word));
       shown += !row.hidden;
     }
-    for (const home of homes) home.hidden = !home.querySelector(".scenario:not([hidden]), .failure:not([hidden])");
-    said.textContent = words.length ? `${shown} of ${rows.length}` : `${rows.length} scenarios`;
+    for (const section of sections) section.hidden = !section.querySelector(".scenario:not([hidden]), .failure:not([hidden])");
+    for (const [fold, wasOpen] of folds) fold.open = wasOpen || words.length > 0;
+    status.textContent = words.length ? `${shown} of ${rows.length}` : `${rows.length} scenarios`;
   };
   const open = () => {
     const row = location.hash && document.getElementById(decodeURIComponent(location.hash.slice(1)));
-    if (!row || !row.matches(".scenario, .failure")) return;
+    if (!row || !row.matches(".scenario, .failure, .folded")) return;
     if (row.hidden) { box.value = ""; show(); }
+    const fold = row.closest(".fold") || row.querySelector(".fold");
+    if (fold) fold.open = true;
     if (row.matches("details")) row.open = true;
     row.scrollIntoView();
   };

@@ -11,13 +11,13 @@ from sim.servers.http_protocol import HttpReply
 from sim.servers.traefik.fake import FakeRequest
 
 Call = Callable[[str, Target, Sequence[Series]], tuple[tuple[Called, ...], ...]]
-"""(the caller's address, where to, what) → what came of each."""
+"""(the caller's address, target, requests) → the result of each request."""
 
 _PROGRAM_S = 0.1
 
 
 def unanswered(_address: str, _target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
-    """A network in which nobody answers requests."""
+    """The default: no server answers requests."""
     return tuple((Called(0.0, 0, 0.0, "no answer"),) for _ in series)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from sim.control import HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.errors import RigError
 from sim.plan.cluster import cluster_of, cluster_on, with_pods
 from sim.plan.draft import FIRST_FREE_HOST
@@ -16,10 +17,11 @@ from sim.policy.objects import NetworkPolicy, Pod
 from sim.released_names import CONTROL, also_called
 from sim.runtime.fake.calls import Call, unanswered
 from sim.runtime.fake.network import FakePodNetwork, Flaws
-from sim.scenario import HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.mysql import fake as fake_mysql
 from sim.servers.mysql.fake_dumping import FakeDumpClient
+from sim.servers.protocol import Servers
+from sim.servers.restoring import restore_access
 from sim.undo import ActiveFault
 
 # A second address range for documentation (RFC 5737).
@@ -53,7 +55,10 @@ class FakeControl:
     ``active_faults`` are those not healed yet; ``filters`` decide which packets pass between pods.
     """
 
-    def __init__(self, plan: Plan, processes: FakeProcesses, names: dict[str, tuple[str, ...]]) -> None:
+    def __init__(
+        self, plan: Plan, processes: FakeProcesses, names: dict[str, tuple[str, ...]], servers: Servers
+    ) -> None:
+        self._servers = servers
         self._plan = self._reserved = plan
         self._processes = processes
         self._zone = names
@@ -103,16 +108,16 @@ class FakeControl:
         return tuple(sorted(self._processes[server].spec.environment))
 
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
-        """The plan has a secret's name in the place of its value."""
-        spec = self._processes[server].spec
-        texts = (*spec.environment.values(), *spec.command)
+        """The plan has placeholders instead of secret values."""
+        process = self._processes[server]
+        texts = (*{**process.spec.environment, **process.variables}.values(), *process.spec.command)
         found = {name for name, value in values.items() if any(value in t or f"${{{name}}}" in t for t in texts)}
         return tuple(sorted(found))
 
     def resolve(self, server: str, name: str) -> tuple[str, ...]:
         """Raises RigError when the server's container is not running."""
         if self._processes[server].state != "running":
-            raise RigError(f"Nothing can be asked inside {server}.", evidence="container is not running")
+            raise RigError(f"No name can be resolved inside {server}.", evidence="container is not running")
         return self.lookup(server, name)
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
@@ -200,16 +205,19 @@ class FakeControl:
             self.remove(server.name)
         self._reserved = self._plan
 
-    def add(self, server: str, secrets: Mapping[str, str] | None = None) -> None:
+    def add(self, server: str, variables: Mapping[str, str] | None = None) -> None:
         self._processes.add(self._reserved.server(server))
-        self._processes[server].secrets = dict(secrets or {})
+        self._processes[server].variables = dict(variables or {})
 
-    def renew(self, server: str, secrets: Mapping[str, str] | None = None) -> None:
+    def renew(self, server: str, variables: Mapping[str, str] | None = None) -> None:
         process = self._processes[server]
         if process.state != "exited":
             self._processes.end(server, 0)
-        process.secrets = dict(secrets or {})
+        process.variables = dict(variables or {})
         self._processes.replace(server, process.spec.image.digest)
+
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None:
+        restore_access(self._servers, self._plan.server(server), arguments)
 
     def remove(self, server: str) -> None:
         self._processes.take_away(server)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
 
 from sim.resolved_image import ResolvedImage
+from sim.servers.kinds import OWN_SOFTWARE
 from sim.topology.model import Topology
 from sim.topology.software import component_images, software_of
 from sim.verdict import Fidelity
@@ -13,13 +13,8 @@ from sim.verdict import Fidelity
 
 def fake_images(topology: Topology) -> dict[str, ResolvedImage]:
     """Every component as documented. ``reference`` and ``digest`` begin with ``fake:``, which no engine can run."""
-    return {component: _image(component, documented) for component, documented in _documented(topology).items()}
-
-
-def _documented(topology: Topology) -> Mapping[str, str]:
-    """Components that sim adds, and those whose image it chooses, have no documented one."""
-    unnamed = ("acme-server", "alert-sink", "log-agent", "service", "pause", "network-tools")
-    return {**dict.fromkeys(unnamed, ""), **component_images(topology)}
+    documented = {**dict.fromkeys(OWN_SOFTWARE, ""), **component_images(topology)}
+    return {component: _image(component, image) for component, image in documented.items()}
 
 
 def _image(component: str, documented: str) -> ResolvedImage:

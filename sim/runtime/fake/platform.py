@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import random
 import string
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from sim.clock import Clock
@@ -20,9 +20,11 @@ from sim.runtime.fake.report_data import FakeReportData
 from sim.runtime.fake.resetting import FakeResets
 from sim.servers.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.alertmanager import fake as fake_alerting
+from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.servers.dump_protocol import DumpClient
-from sim.servers.exporters.fake import FakeExporterServer, FakeHost, mysql_probe
+from sim.servers.exporters.fake import FakeExporterServer, FakeHost
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape
 from sim.servers.http_protocol import SILENCE, HttpGateway, HttpReply, ServiceEndpoint
 from sim.servers.ingress_protocol import IngressServer
 from sim.servers.kinds import KINDS
@@ -42,13 +44,12 @@ from sim.servers.rabbitmq.fake.queues import FakeBroker
 from sim.servers.redis import fake as fake_redis
 from sim.servers.redis.fake_access import FakeCacheAccess
 from sim.servers.service.fake.clients import FakeGatewayClient, FakeServiceClient
+from sim.servers.service.fake.logins import PodLogins
 from sim.servers.service.fake.shop import FakeShop
 from sim.servers.service.fake.storage import Storage
 from sim.servers.traefik.fake import NOT_AFTER, FakeIngress, FakeRequest
 from sim.servers.traefik.fake_acme import acme_sites
 from sim.servers.vault.setup import set_up as set_up_vault
-from sim.services.alert_sink.memory import LIMIT, USED
-from sim.services.alert_sink.restarts import METRIC
 from sim.topology.model import Topology
 
 _DEFAULT_ELECTION_S = 0.4
@@ -84,6 +85,9 @@ class FakePlatform(FakeReportData):
         self.objects = {
             s.name: fake_object_store.set_up(s, topology.object_store) for s in plan.of_kind("object-store")
         }
+        for state in self.objects.values():
+            state.secret_keys = {user.name: self.secrets[user.secret_key_secret] for user in bucket_users(topology)}
+            state.owners = {user.name: user.bucket for user in bucket_users(topology)}
         self.caches = {s.name: fake_redis.boot(s, self.substitute) for s in plan.of_kind("redis")}
         self.metrics = {s.name: fake_prometheus.boot(s) for s in plan.of_kind("prometheus")}
         self.alertmanagers = {s.name: fake_alerting.boot(s) for s in plan.of_kind("alertmanager")}
@@ -98,12 +102,13 @@ class FakePlatform(FakeReportData):
             databases=self.databases,
             storage=self._storage(plan, rng),
             secrets=self.secrets,
+            logins=PodLogins(self.processes, self.broker, self.caches, self.objects, self.substitute),
             rng=rng,
         )
         self.processes.died.append(self._forget)
         self.zone = zone(plan)
-        self.control = FakeControl(plan, self.processes, self.zone)
         self.servers: Servers = FakeServers(self)
+        self.control = FakeControl(plan, self.processes, self.zone, self.servers)
         pods = {s.aliases[-1]: s.name for s in plan.of_kind("gateway")}
         self.ingresses = {
             s.name: FakeIngress(s, topology.ingress, self.processes, self._ask_gateway, pods)
@@ -111,10 +116,11 @@ class FakePlatform(FakeReportData):
             if topology.ingress
         }
         for vault in plan.of_kind("vault"):
-            set_up_vault(self.servers.client(vault.name), topology, self.secrets.__getitem__, clock)
+            set_up_vault(self.servers.client(vault.name), topology, self.secrets, clock)
         for ingress in self.ingresses.values():
-            ingress.sites |= acme_sites(plan, ingress, self.processes)
+            ingress.sites |= acme_sites(plan, ingress, self.processes, self.servers.client)
             self.rules.holds[NOT_AFTER] = ingress.has_expired
+            self.rules.holds[WINDOW_END] = ingress.presents_revoked
         self.control.call = FakeCallers(self.processes.clock, self._answer).call
         self.resets = FakeResets(self)
 
@@ -123,7 +129,7 @@ class FakePlatform(FakeReportData):
         return self.resets.run()
 
     def _forget(self, server: str) -> None:
-        """Lose the data that the server's death destroys."""
+        """Drop the data that a crash of the server destroys."""
         for states in (self.databases, self.objects, self.caches):
             if server in states:
                 states[server].die(self.processes.clock.now_s())
@@ -142,7 +148,7 @@ class FakePlatform(FakeReportData):
         return self.servers.gateway(pod).request(method, path, headers=headers, body=body)
 
     def _answer(self, request: FakeRequest) -> HttpReply:
-        """To a client of the pod network, which comes to the ingress at its own address."""
+        """The answer to a client on the pod network, which reaches the ingress from its own address."""
         bans = [self.servers.client(server.name) for server in self.plan.of_kind("fail2ban")]
         if any(one.refuses(request.address) for one in bans):
             return HttpReply(SILENCE, 0.0, message="ConnectionRefusedError: [Errno 111] Connection refused")
@@ -162,44 +168,9 @@ class FakePlatform(FakeReportData):
 
     def page(self, server: str, path: str, parameter: str) -> str | None:
         """One server's current metrics page, None when it has none."""
-        started = f"process_start_time_seconds {self.processes[server].starts}\n"
-        pages: Mapping[ServerKind, Callable[[], str]] = {
-            "rabbitmq": lambda: self.servers.broker().metrics(server),
-            "node-exporter": self.host.node_metrics,
-            "alert-sink": self._memory if path.endswith("/cadvisor") else self._restarts,
-            "mysql-exporter": lambda: (
-                mysql_probe(self.plan, self.processes, self._exporter_may_log_in, parameter)
-                if path == "/probe"
-                else started
-            ),
-            "object-store": lambda: started,
-            "prometheus": lambda: f"{started}prometheus_tsdb_head_series 20000\n",
-            "alertmanager": lambda: f'{started}alertmanager_notifications_failed_total{{integration="email"}} 0\n',
-            "traefik": lambda: started + self.ingresses[server].certificate_metrics(),
-            "gateway": lambda: started + self.servers.service(server).metrics().body.decode(),
-            "service": lambda: started + self.servers.service(server).metrics().body.decode(),
-        }
-        found = pages.get(self.plan.server(server).kind)
-        return found() if found else None
-
-    def _restarts(self) -> str:
-        return "".join(
-            f'{METRIC}{{namespace="{s.namespace}",pod="{s.hostname}"}} {self.processes[s.name].starts - 1}\n'
-            for s in self.plan.servers
-        )
-
-    def _memory(self) -> str:
-        return "".join(
-            f'{name}{{namespace="{s.namespace}",pod="{s.hostname}",container="{s.app}"}} {value}\n'
-            for s in self.plan.servers
-            for name, value in (
-                (USED, self.processes[s.name].used_bytes),
-                (LIMIT, self.processes[s.name].memory_limit_bytes),
-            )
-        )
-
-    def _exporter_may_log_in(self, server: str) -> bool:
-        return ("exporter", "%") in self.databases[server].accounts
+        part = KINDS[self.plan.server(server).kind].fake_metrics
+        models = (self.plan, self.processes, self.servers, self.host, self.databases, self.ingresses)
+        return part.load()(Scrape(server, path, parameter, *models)) if part else None
 
 
 @also_called(SERVERS)
@@ -213,7 +184,7 @@ class FakeServers:
         self._clients: dict[str, Any] = {}
 
     def client(self, name: str) -> Any:
-        """Kept, because the model's state is in it."""
+        """Cached, because the client holds the model's state."""
         server = self._platform.plan.server(name)
         part = KINDS[server.kind].fake
         if part is None:
@@ -261,13 +232,10 @@ class FakeServers:
 
     def store_access(self) -> StoreAccess:
         platform, name = self._platform, self._sole("object-store")
-        users = bucket_users(platform.topology)
-        secrets = {user.name: platform.secrets[user.secret_key_secret] for user in users}
         store = fake_object_store.FakeObjectStore(
             platform.plan.server(name), platform.objects[name], platform.processes
         )
-        owners = {user.name: user.bucket for user in users}
-        return FakeStoreAccess(store, platform.objects[name], platform.processes, secrets, owners)
+        return FakeStoreAccess(store, platform.objects[name], platform.processes)
 
     def cache_access(self) -> CacheAccess:
         name = self._sole("redis")

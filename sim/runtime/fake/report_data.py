@@ -9,7 +9,7 @@ from sim.servers.fake.processes import FakeProcesses
 
 
 class FakeReportData:
-    """``id`` is shown wherever a stack's name is."""
+    """``id`` is shown as the stack's name."""
 
     id: str = "fake"
     plan: Plan

@@ -14,7 +14,7 @@ from sim.servers.rabbitmq.fake.queues import FakeBroker
 from sim.servers.service.fake.shop import FakeShop
 
 _BROKER = ("vhosts", "users", "permissions", "exchanges", "alternates", "policies", "bindings")
-_BOOKS = ("rows", "outbox", "waiting", "heard", "answered")
+_SERVICE_DATA = ("rows", "outbox", "waiting", "handled_ids", "answered")
 _DOORMAN = ("users", "passwords", "refreshes", "sessions", "failures", "revoked")
 _STATES = {
     "database": ("schemas", "accounts", "rows", "held"),
@@ -41,10 +41,10 @@ class ModelledState(Protocol):
 
 @dataclass(slots=True)
 class FakeResets:
-    """Created when the platform is complete. ``clings`` lists parts that keep their state despite a reset."""
+    """Created when the platform is complete. ``not_resettable`` lists parts that keep their state despite a reset."""
 
     platform: ModelledState
-    clings: set[str] = field(default_factory=set)
+    not_resettable: set[str] = field(default_factory=set)
     fresh: dict[str, Any] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -68,7 +68,7 @@ class FakeResets:
     def differences(self) -> tuple[str, ...]:
         """Parts that differ from their initial state."""
         wrong = [part for part, _, owner, names in self._parts() if self._held(owner, names) != self.fresh[part]]
-        ledgers = [name for name, entries in self._ledgers().items() if any(entries.shelves.values())]
+        ledgers = [name for name, entries in self._ledgers().items() if any(entries.ledgers.values())]
         queues = self.platform.broker.queues
         known = self.fresh["queues"]
         changed = [name for name in {*queues, *known} if name not in known or name not in queues]
@@ -83,7 +83,7 @@ class FakeResets:
             "cache": platform.caches,
         }
         stores = [(name, kind, one, _STATES[kind]) for kind, held in kept.items() for name, one in held.items()]
-        books = [(f"books of {key}", "database", one, _BOOKS) for key, one in platform.shop.shelves.books.items()]
+        books = [(f"books of {key}", "database", one, _SERVICE_DATA) for key, one in platform.shop.data.books.items()]
         return (
             *stores,
             *books,
@@ -105,7 +105,7 @@ class FakeResets:
     def _restore(self, part: str, kind: str, owner: Any, names: tuple[str, ...]) -> Restored:
         held = self._held(owner, names)
         found = tuple(name for name in names if held[name] != self.fresh[part][name])
-        if part in self.clings:
+        if part in self.not_resettable:
             return Restored(part, kind, found, found)
         for name in found:
             setattr(owner, name, copy.deepcopy(self.fresh[part][name]))
@@ -115,7 +115,7 @@ class FakeResets:
         broker, known = self.platform.broker, self.fresh["queues"]
         found = [f"{name} holds {len(queue.messages)}" for name, queue in broker.queues.items() if queue.messages]
         found += [f"queues {name}" for name in broker.queues if name not in known]
-        if "queues" in self.clings:
+        if "queues" in self.not_resettable:
             return Restored("queues", "broker", tuple(found), tuple(found))
         for name in [name for name in broker.queues if name not in known]:
             del broker.queues[name]
@@ -128,7 +128,7 @@ class FakeResets:
     def _clear_ledgers(self) -> list[Restored]:
         cleared = []
         for name, entries in self._ledgers().items():
-            found = tuple(ledger_store for ledger_store, held in entries.shelves.items() if held)
-            entries.shelves.clear()
+            found = tuple(ledger_store for ledger_store, held in entries.ledgers.items() if held)
+            entries.ledgers.clear()
             cleared.append(Restored(name, "database", found, removed=len(found)))
         return cleared

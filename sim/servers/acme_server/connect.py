@@ -8,4 +8,6 @@ from sim.servers.connector import Connector
 
 
 def client(stack: Connector, server: ServerSpec) -> AcmeServer:
-    return AcmeServer(server.name, stack.port(server, "management"), stack.secret(server, "tls_authority_secret"))
+    return AcmeServer(
+        server.name, lambda port: stack.port(server, port)(), stack.secret(server, "tls_authority_secret")
+    )

@@ -1,6 +1,6 @@
 """Pebble, Let's Encrypt's own small ACME server for tests, in the place of Let's Encrypt (section 3).
 
-It issues certificates that last minutes, so that a scenario sees them renewed and run out.
+It issues certificates that last minutes, so that a scenario sees them renewed and expire.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from sim.servers.traefik.plan import HTTP_PORT
 from sim.servers.traefik.plan import KIND as TRAEFIK
 from sim.topology.model import Resources
 
-VALID_S: Final = 150
-"""Traefik renews such a certificate every minute: one renewal may fail before it runs out."""
+VALID_S: Final = 120
+"""Traefik renews such a certificate every minute. The rest is time for a late renewal."""
 
 _MANAGEMENT_PORT = 15000
 _CONFIGURATION = "/etc/pebble/config.json"
@@ -25,7 +25,7 @@ _CERTIFICATE = "/etc/pebble/certificate.pem"
 
 
 def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
-    """None for a topology in which nobody would ask it for a certificate."""
+    """None for a topology in which Traefik terminates no TLS."""
     ingress = draft.topology.ingress
     if TRAEFIK not in draft.topology.servers or ingress is None or not ingress.tls_termination:
         return ()
@@ -42,7 +42,7 @@ def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
         image=draft.images[ACME_SERVER],
         command=("pebble", "-config", _CONFIGURATION),
         replaces_entrypoint=True,
-        # Pebble makes clients wait and fail at random, unless told not to; each renewal is to prove the host anew.
+        # Turn off Pebble's random delays and nonce errors, and make each renewal validate the host again.
         environment={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"},
         files=(FileSpec(_CONFIGURATION, _configuration()), FileSpec(_CERTIFICATE, f"${{{certificate}}}")),
         ports=(PortSpec("acme", DIRECTORY_PORT), PortSpec("management", _MANAGEMENT_PORT)),
@@ -61,7 +61,7 @@ def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
 
 
 def _configuration() -> str:
-    """Pebble 2.6 takes the first way to say how long certificates last, later versions the second."""
+    """Pebble 2.6 reads the lifetime from ``certificateValidityPeriod``, later versions from the profile."""
     return json.dumps(
         {
             "pebble": {

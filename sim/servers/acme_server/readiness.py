@@ -1,9 +1,8 @@
-"""The ACME server is ready when it shows its root certificate, which it makes when it starts."""
+"""The ACME server is ready when it serves its root certificate, which it generates at start-up."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 
 from sim.errors import Refused, Unreachable
 from sim.plan.model import ServerSpec
@@ -12,7 +11,7 @@ from sim.servers.readiness import PortLookup, Probe, reason_of
 
 
 def root_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:
-    found = AcmeServer(server.name, partial(endpoint, "management"), secrets[server.facts["tls_authority_secret"]])
+    found = AcmeServer(server.name, endpoint, secrets[server.facts["tls_authority_secret"]])
 
     def shows_root() -> str | None:
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sim.plan.draft import Draft
 from sim.plan.model import PortSpec, ServerSpec
 from sim.plan.monitored import monitoring_server
-from sim.topology.model import Resources
+from sim.topology.model import Exporter, Resources
 
 SINK = "alert-sink"
 HTTP_PORT = 8080
@@ -15,9 +15,16 @@ SMTP_PORT = 1025
 def plan_alert_sink(draft: Draft) -> tuple[ServerSpec, ...]:
     """A test receiver, not in the topology: it replaces the mail server, Slack and the webhook, and records messages.
 
-    It also measures containers: their restarts in place of kube-state-metrics, which would need a Kubernetes API, and
-    their memory in place of the kubelet.
+    It also measures containers in place of the kubelet, and serves them as a Kubernetes API to kube-state-metrics. In a
+    stack without that server it exports their restarts itself.
     """
+    if requested_state_metrics(draft) is None:
+        draft.add_deviation(
+            SINK,
+            "it exports the restarts of containers in place of kube-state-metrics",
+            "that server runs on request only (sim up --with kube-state-metrics)",
+            "9",
+        )
     return (
         monitoring_server(
             draft,
@@ -35,3 +42,9 @@ def plan_alert_sink(draft: Draft) -> tuple[ServerSpec, ...]:
             start_cost_cpu_s=0.4,
         ),
     )
+
+
+def requested_state_metrics(draft: Draft) -> Exporter | None:
+    """The topology's kube-state-metrics, if this stack runs it."""
+    documented = draft.topology.monitoring.kube_state_metrics
+    return documented if documented and draft.requested(documented.name) else None

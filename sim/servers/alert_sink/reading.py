@@ -11,12 +11,12 @@ from sim.services.alert_sink.messages import Format
 
 _SLACK_LINK = re.compile(r"<([^<>|\s]+)(?:\|([^<>]*))?>")
 _SLACK_ESCAPES = {"&lt;": "<", "&gt;": ">", "&amp;": "&"}
-"""All there are. The last one last: what people wrote must not be read as an escape."""
+"""Slack has only these. ``&amp;`` comes last, so that unescaped text is not unescaped again."""
 _BLANK_LINES = re.compile(r"\n\s*\n+")
 
 
-def as_read(body: str, written_in: Format) -> str:
-    """Without markup; the address of a link stands behind its text."""
+def to_plain_text(body: str, written_in: Format) -> str:
+    """Without markup; the address of a link follows its text."""
     if written_in == "html":
         laid_out = get_text(body, ParserConfig(display_links=True))
         body = "\n".join(line.strip() for line in laid_out.splitlines())

@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from sim.errors import Refused
-from sim.servers.durations import printed_duration_s
+from sim.servers.durations import parse_duration_s
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import HttpAnswer, http_get, http_request
 
@@ -38,8 +38,8 @@ class AlertmanagerServer:
         for argument in command.text.split("\0"):
             flag, _, value = argument.lstrip("-").partition("=")
             if flag == "data.retention" and value:
-                return printed_duration_s(value)
-        return printed_duration_s(_DEFAULT_RETENTION)
+                return parse_duration_s(value)
+        return parse_duration_s(_DEFAULT_RETENTION)
 
     def routes(self) -> Mapping[str, str]:
         configuration = yaml.safe_load(self._status()["config"]["original"])

@@ -10,6 +10,7 @@ from typing import Any
 from sim.plan.model import ServerSpec
 from sim.servers.fake.documents import read_yaml
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Delivery
 from sim.topology.quantities import parse_duration_s
 
@@ -122,3 +123,7 @@ class FakeAlertSink:
         now_s = self._processes.clock.now_s()
         with self._processes.lock:
             return tuple(d for due_s, d in self._outbox.sent if d.alert == alert and due_s <= now_s)
+
+
+def page(scrape: Scrape) -> str:
+    return process_page(scrape) + 'alertmanager_notifications_failed_total{integration="email"} 0\n'

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from sim.plan.model import Plan
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape, process_page
 
 
 @dataclass(slots=True)
@@ -57,10 +57,16 @@ _STEADY_METRICS = {
 """Metrics without a model behind them."""
 
 
-def mysql_probe(plan: Plan, processes: FakeProcesses, login: Callable[[str], bool], target: str) -> str:
+def mysql_page(scrape: Scrape) -> str:
     """``/probe?target=HOST:PORT``: like the real exporter, reports 1 when it can log in to that server."""
-    host = target.partition(":")[0]
-    named = [s.name for s in plan.of_kind("mysql") if host in {s.name, *s.aliases, s.address}]
-    up = bool(named) and processes.answers(named[0]) and login(named[0])
+    if scrape.path != "/probe":
+        return process_page(scrape)
+    host = scrape.target.partition(":")[0]
+    named = [s.name for s in scrape.plan.of_kind("mysql") if host in {s.name, *s.aliases, s.address}]
+    up = bool(named) and scrape.processes.answers(named[0]) and ("exporter", "%") in scrape.databases[named[0]].accounts
     page = f"# TYPE mysql_up gauge\nmysql_up {int(up)}\n"
     return page + "".join(f"mysql_global_{name} {value}\n" for name, value in _STEADY_METRICS.items()) if up else page
+
+
+def node_page(scrape: Scrape) -> str:
+    return scrape.host.node_metrics()

@@ -18,20 +18,20 @@ class Fail2BanServer:
         self._run = run
 
     def banned(self) -> Mapping[str, Collection[str]]:
-        jails: list[Mapping[str, list[str]]] = ast.literal_eval(self._asked("banned"))
+        jails: list[Mapping[str, list[str]]] = ast.literal_eval(self._command("banned"))
         return {jail: tuple(addresses) for found in jails for jail, addresses in found.items()}
 
     def ban_time_s(self, jail: str) -> float:
-        return float(self._asked("get", jail, "bantime"))
+        return float(self._command("get", jail, "bantime"))
 
     def set_ban_time(self, jail: str, ban_time_s: float) -> None:
-        self._asked("set", jail, "bantime", f"{ban_time_s:.0f}")
+        self._command("set", jail, "bantime", f"{ban_time_s:.0f}")
 
     def start_over(self) -> None:
-        self._asked(*_RESTART)
+        self._command(*_RESTART)
 
-    def _asked(self, *words: str) -> str:
+    def _command(self, *words: str) -> str:
         code, output = self._run(("fail2ban-client", *words))
         if code:
-            raise Unreachable(f"{self.name} did not do as asked: {words[0]}.", evidence=output.strip()[-300:])
+            raise Unreachable(f"{self.name} failed to run fail2ban-client {words[0]}.", evidence=output.strip()[-300:])
         return output.strip()

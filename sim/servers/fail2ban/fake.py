@@ -14,20 +14,20 @@ from sim.servers.fail2ban.plan import JAILS
 from sim.servers.fake.processes import FakeProcesses
 
 _OPTIONS = re.compile(r'(\w+)="([^"]*)"')
-# It looks at the log a few times a second, and then at what it has found.
-_NOTICES_S = 0.5
+# One polling interval for the log, and one for the bans that are due.
+_BAN_DELAY_S = 0.4
 
 
 @dataclass(slots=True)
-class Flaws:
+class Fail2BanBugs:
     """Each switch turns on one fault that a check must detect."""
 
-    deaf: bool = False  # bans nobody
+    never_bans: bool = False
     late_s: float = 0.0
     strict: int = 0  # so many failures fewer than documented are enough
     bans_everybody: bool = False
     never_lifts: bool = False
-    forgets: bool = False  # a restart loses the bans
+    loses_bans: bool = False  # a restart loses the bans
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class FakeFail2Ban:
 
     def __init__(self, spec: ServerSpec, processes: FakeProcesses) -> None:
         self.name = spec.name
-        self.flaws = Flaws()
+        self.bugs = Fail2BanBugs()
         self._traefik = spec.pod
         self._processes = processes
         self._configured = dict(_jails(next(file.content for file in spec.files if file.path == JAILS)))
@@ -82,16 +82,16 @@ class FakeFail2Ban:
         """The packet filter belongs to the pod: it holds while Fail2Ban is down."""
         self._read()
         starts = self._processes[self.name].starts
-        if self.flaws.forgets and starts != self._state.starts:
+        if self.bugs.loses_bans and starts != self._state.starts:
             self._state.bans.clear()
         self._state.starts = starts
         now_s = self._processes.clock.now_s()
         held = [(who, ban) for (_, who), ban in self._state.bans.items() if ban.from_s <= now_s < ban.until_s]
-        return any(who == address or self.flaws.bans_everybody for who, _ in held)
+        return any(who == address or self.bugs.bans_everybody for who, _ in held)
 
     def _read(self) -> None:
-        """Go on in the log where the last reading ended."""
-        if self.flaws.deaf or not self._processes.answers(self.name):
+        """Process the log lines that are new since the last call."""
+        if self.bugs.never_bans or not self._processes.answers(self.name):
             return
         log = self._processes[self._traefik].log
         for at_s, text in log[self._state.read :]:
@@ -106,10 +106,10 @@ class FakeFail2Ban:
                 continue
             failures = self._state.failures[name, address]
             failures[:] = [one_s for one_s in (*failures, at_s) if one_s > at_s - jail.find_time_s]
-            if len(failures) >= jail.max_retry - self.flaws.strict:
+            if len(failures) >= jail.max_retry - self.bugs.strict:
                 failures.clear()
-                from_s = at_s + _NOTICES_S + self.flaws.late_s
-                until_s = float("inf") if self.flaws.never_lifts else at_s + jail.ban_time_s
+                from_s = at_s + _BAN_DELAY_S + self.bugs.late_s
+                until_s = float("inf") if self.bugs.never_lifts else at_s + jail.ban_time_s
                 self._state.bans.setdefault((name, address), _Ban(from_s, until_s))
 
 

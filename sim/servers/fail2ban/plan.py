@@ -21,7 +21,7 @@ READY: Final = (
     "-c",
     "test -S /run/fail2ban/fail2ban.sock && fail2ban-client status | grep 'Jail list:[[:space:]]*[a-z0-9]'",
 )
-"""It answers before it has read its jails."""
+"""The server answers before it has loaded its jails, so the probe waits for one."""
 
 # Traefik writes a line's fields in the order of their names, and a quotation mark inside a value as \": no client can
 # write a field of its own into its line.
@@ -55,11 +55,23 @@ maxretry = {max_retry}
 findtime = {find_time_s:.0f}
 bantime = {ban_time_s:.0f}
 """
-# Both containers of the pod write there, as different users, and Fail2Ban wants the file to be there when it starts.
+# A reset also ends open connections at once. The default, an ICMP error, leaves them hanging and is rate-limited.
+_REJECTION = "[Init]\nblocktype = REJECT -p tcp --reject-with tcp-reset\n"
+# Two threads of each jail poll in turn, one the log and one the bans that are due, and each backs off to 0.8 s: a ban
+# takes up to 1.6 s. inotify would replace the first loop only, and no setting changes either. This constant caps both.
+_LAUNCHER = "/etc/fail2ban/start.py"
+_LAUNCHER_TEXT = """\
+from fail2ban.client.fail2banserver import exec_command_line
+from fail2ban.server.utils import Utils
+
+Utils.DEFAULT_SLEEP_TIME = 0.2
+exec_command_line(["fail2ban-server", "-f", "-x", "start"])
+"""
+# Both containers of the pod write there, as different users, and Fail2Ban needs the file to exist at start-up.
 _COMMAND = f"""\
 mkdir -p /run/fail2ban /var/lib/fail2ban
 touch {REFUSED} && chmod 666 {REFUSED}
-exec fail2ban-server -f -x start
+exec python3 {_LAUNCHER}
 """
 
 
@@ -86,6 +98,8 @@ def plan_fail2ban(draft: Draft) -> tuple[ServerSpec, ...]:
         files=(
             FileSpec("/etc/fail2ban/fail2ban.local", _SERVER),
             FileSpec(f"/etc/fail2ban/filter.d/{FILTER}.conf", _FILTER),
+            FileSpec("/etc/fail2ban/action.d/iptables.local", _REJECTION),
+            FileSpec(_LAUNCHER, _LAUNCHER_TEXT),
             FileSpec(JAILS, settings + "".join(_jails(ingress.bans))),
         ),
         ports=(),

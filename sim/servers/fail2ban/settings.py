@@ -1,4 +1,4 @@
-"""A stack that has just come up bans nobody, and a reset makes that so again."""
+"""A new stack has no bans, so a reset lifts all of them."""
 
 from __future__ import annotations
 

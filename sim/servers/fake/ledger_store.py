@@ -11,6 +11,8 @@ from sim.servers.fake.processes import FakeProcesses
 from sim.servers.messaging_protocol import OperationResult
 
 _WORK_S = 0.002
+DAMAGE = "*"
+"""In the place of an entry: the change leaves every entry of the ledger incomplete."""
 
 
 @dataclass(slots=True)
@@ -23,22 +25,24 @@ class FakeEntries:
     """
 
     forgets_s: Callable[[], float]
-    shelves: dict[str, dict[str, float]] = field(default_factory=dict)
+    ledgers: dict[str, dict[str, float]] = field(default_factory=dict)
     halves: set[str] = field(default_factory=set)
     journal: list[tuple[float, str, str]] = field(default_factory=list)
 
     def change(self, ledger: str, entry: str, at_s: float) -> None:
         """Store an entry, or drop the ledger when there is none."""
         self.journal.append((at_s, ledger, entry))
-        if entry:
-            self.shelves.setdefault(ledger, {})[entry] = at_s
+        if entry == DAMAGE:
+            self.halves.update(self.ledgers.get(ledger, ()))
+        elif entry:
+            self.ledgers.setdefault(ledger, {})[entry] = at_s
         else:
-            self.shelves.pop(ledger, None)
+            self.halves.difference_update(self.ledgers.pop(ledger, ()))
 
     def die(self, now_s: float) -> None:
         oldest_s = now_s - self.forgets_s()
-        for name, ledger_store in self.shelves.items():
-            self.shelves[name] = {entry: at_s for entry, at_s in ledger_store.items() if at_s < oldest_s}
+        for name, ledger_store in self.ledgers.items():
+            self.ledgers[name] = {entry: at_s for entry, at_s in ledger_store.items() if at_s < oldest_s}
 
 
 class FakeLedgerStore:
@@ -55,7 +59,7 @@ class FakeLedgerStore:
 
     def _shelf(self) -> dict[str, float]:
         self._processes.require(self._server)
-        return self._entries.shelves.setdefault(self._name, {})
+        return self._entries.ledgers.setdefault(self._name, {})
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
         try:
@@ -66,7 +70,7 @@ class FakeLedgerStore:
         self._processes.clock.sleep_s(_WORK_S)
         with self._processes.lock:
             if not self._processes.answers(self._server) or self._processes[self._server].starts != starts:
-                return OperationResult(id, Outcome.UNSURE, f"{self._server} went away before it answered.")
+                return OperationResult(id, Outcome.INDETERMINATE, f"{self._server} went away before it answered.")
             self._entries.change(self._name, id, self._processes.clock.now_s())
         return OperationResult(id, Outcome.OK)
 

@@ -21,8 +21,8 @@ class FakeProcess:
     """One server's main process.
 
     ``log``: (time, line) of its output; ``starts`` distinguishes connections made before a restart from later ones;
-    ``cpu_s`` is the CPU time of its work. Started with less memory than ``needs_bytes``, it is OOM-killed. ``secrets``
-    are those that it got in place of the stack's own; ``finished`` are the starts after which it ended by itself.
+    ``cpu_s`` is the CPU time of its work. Started with less memory than ``needs_bytes``, it is OOM-killed.
+    ``variables`` override the plan's environment; ``finished`` are the starts after which it ended by itself.
     """
 
     spec: ServerSpec
@@ -35,16 +35,17 @@ class FakeProcess:
     needs_bytes: int = 2**26
     cpu_s: float = 0.0
     starts: int = 1
+    restarted_at_s: list[float] = field(default_factory=list)
     ready_at_s: float = 0.0
     down_since_s: float = 0.0
     image_digest: str = ""
     disk_full: bool = False
     log: list[tuple[float, str]] = field(default_factory=list)
-    secrets: dict[str, str] = field(default_factory=dict)
+    variables: dict[str, str] = field(default_factory=dict)
     finished: set[int] = field(default_factory=set)
 
     def completes(self, starts: int) -> bool:
-        """Whether it answers what it was asked after that start: whoever is stopped in peace finishes its work."""
+        """Whether a request received after that start is answered: a graceful stop finishes running requests."""
         return starts in self.finished or (self.state == "running" and self.starts == starts)
 
     @property
@@ -144,13 +145,14 @@ class FakeProcesses:
             if process.state == "exited":
                 process.state, process.exit_code = "running", None
                 process.starts += 1
+                process.restarted_at_s.append(self.clock.now_s())
                 process.ready_at_s = self.clock.now_s() + self.boot_s
                 process.oom_killed = 0 < process.memory_limit_bytes < process.needs_bytes
                 if process.oom_killed:
                     process.state, process.exit_code = "exited", 137
 
     def replace(self, server: str, digest: str) -> None:
-        """Replace the pod's container with one of another image and start it. The old one's log goes with it."""
+        """Replace the pod's container with one of another image and start it. The old container's log is lost."""
         with self.lock:
             process = self._processes[server]
             if process.state == "running" and (process.image_digest or process.spec.image.digest) == digest:

@@ -32,23 +32,12 @@ class _Sessions(threading.local):
         self.session.trust_env = False  # ignore this machine's proxy settings and .netrc
 
 
-class GatewayClient:
-    """``endpoint`` is the gateway's published port, ``pod`` the port at the pod's own address.
+class _HttpGateway:
+    """Sends requests to the gateway whose address or URL ``where`` returns."""
 
-    This machine may or may not reach ``pod``. ``published`` maps a host and port of the pod network to a local address.
-    """
-
-    def __init__(
-        self,
-        name: str,
-        endpoint: Callable[[], Endpoint],
-        published: Callable[[str, int], Endpoint | None],
-        pod: Endpoint | None = None,
-    ) -> None:
+    def __init__(self, name: str, where: Callable[[], Endpoint | str]) -> None:
         self.name = name
-        self._pod = pod
-        self._endpoint = endpoint
-        self._published = published
+        self._where = where
         self._sessions = _Sessions()
 
     def request(
@@ -65,22 +54,32 @@ class GatewayClient:
         sent = dict(headers or {})
         if token:
             sent["Authorization"] = f"Bearer {token}"
-        return _send(
-            self._sessions.session,
-            method,
-            self._endpoint,
-            path,
-            json=json,
-            body=body,
-            headers=sent,
-            timeout_s=timeout_s,
-        )
+        session = self._sessions.session
+        return _send(session, method, self._where, path, json=json, body=body, headers=sent, timeout_s=timeout_s)
+
+
+class GatewayClient(_HttpGateway):
+    """``endpoint`` is the gateway's published port, ``pod`` the port at the pod's own address.
+
+    This machine may or may not reach ``pod``. ``published`` maps a host and port of the pod network to a local address.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        endpoint: Callable[[], Endpoint],
+        published: Callable[[str, int], Endpoint | None],
+        pod: Endpoint | None = None,
+    ) -> None:
+        super().__init__(name, endpoint)
+        self._pod = pod
+        self._published = published
 
     def url(self) -> str:
         """The pod's own address if reachable: a published port doubles the CPU cost, through the engine's proxy."""
         if self._pod is not None and _answers(self._pod):
             return f"http://{self._pod}"
-        return f"http://{self._endpoint()}"
+        return f"http://{self._where()}"
 
     def follow(
         self, method: str, url: str, *, body: bytes | None = None, content_type: str = "", timeout_s: float = 10.0
@@ -101,36 +100,12 @@ class GatewayClient:
         )
 
 
-class UrlGateway:
+class UrlGateway(_HttpGateway):
     """Any gateway at a URL, whether part of a stack or not. Hosts in its pre-signed URLs are dialled as written."""
 
     def __init__(self, url: str) -> None:
-        self.name = url
         self._url = url.rstrip("/")
-        self._sessions = _Sessions()
-
-    def request(
-        self,
-        method: str,
-        path: str,
-        *,
-        json: Any = None,
-        body: bytes | None = None,
-        token: str = "",
-        headers: Mapping[str, str] | None = None,
-        timeout_s: float = 10.0,
-    ) -> HttpReply:
-        sent = {**(headers or {}), **({"Authorization": f"Bearer {token}"} if token else {})}
-        return _send(
-            self._sessions.session,
-            method,
-            lambda: self._url,
-            path,
-            json=json,
-            body=body,
-            headers=sent,
-            timeout_s=timeout_s,
-        )
+        super().__init__(url, lambda: self._url)
 
     def url(self) -> str:
         return self._url

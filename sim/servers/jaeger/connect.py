@@ -1,4 +1,4 @@
-"""The client of the store of traces."""
+"""The client of the trace store."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Traces in memory: what the modelled services write into their logs about a request is their part of its trace."""
+"""Jaeger in memory: it builds traces from the log lines of the modelled services."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _SPAN_S = 0.001
 
 
 class FakeJaeger:
-    """The gateway's lines are the requests, every service's a span below the latest."""
+    """Each line of the gateway starts a request's span; a service's line becomes a child of the latest one."""
 
     def __init__(self, spec: ServerSpec, processes: FakeProcesses) -> None:
         self.name = spec.name
@@ -69,7 +69,7 @@ class _Line(NamedTuple):
 def _spans(lines: list[_Line]) -> Iterator[TraceSpan]:
     """The gateway's lines begin requests; those after them are of the services that were asked.
 
-    A line with a status tells of a failure; the gateway writes it beside the one that began the request.
+    The gateway logs an error in a second line, with its status, which marks the request's span as failed.
     """
     request, error = "", next((line.failure for line in lines if line.failure and not line.is_service), "")
     spans = (line for line in lines if line.is_service or not line.failure)

@@ -58,7 +58,7 @@ def otlp_endpoint(draft: Draft) -> str:
 
 
 def _configuration(port: int) -> str:
-    """Everything in memory; the oldest traces make room."""
+    """Everything in memory; the oldest traces are evicted."""
     return dump_yaml(
         {
             "service": {

@@ -23,7 +23,7 @@ class CollectedLogs:
         self._stream = stream
 
     def entries(self, apps: Sequence[str] = (), *, since_s: float | None = None) -> tuple[LogEntry, ...]:
-        """What was written since then arrived since then."""
+        """Streams are read from ``since_s`` on, because a line never arrives before it was written."""
         found = self._streams.entries(apps or self._apps, since_ms=int((since_s or 0.0) * 1000))
         first = _stamp(datetime.fromtimestamp(since_s or 0.0, UTC).isoformat().replace("+00:00", "Z"))
         entries = (_entry(app, fields) for app, entries in found.items() for fields in entries)

@@ -20,7 +20,7 @@ STATE: Final = "/var/lib/syslog-ng"
 
 _LONGEST_LINE_BYTES: Final = 16_384
 _BUFFER_BYTES: Final = 64 * 2**20
-"""What is kept on disk while Redis is away. After that the engine's own files wait, as long as they are not rotated."""
+"""What is kept on disk while Redis is down. After that the engine's own files wait, as long as they are not rotated."""
 # How a line begins that belongs to the one before it, in a file where each line is JSON text.
 _CONTINUATIONS: Final = (
     r" |\\[trn]",  # indented, or empty
@@ -30,7 +30,7 @@ _CONTINUATIONS: Final = (
 )
 _BETWEEN: Final = r'","stream":"[a-z]+","time":"[^"]+"\}\n\{"log":"'
 """Between two lines of one entry; without it they are one JSON text."""
-# The log of an app that writes much or long lines must not take the shop's memory: its oldest entries make room.
+# The log of an app that writes much or long lines must not take the shop's memory: its oldest entries are trimmed.
 _ADD: Final = (
     "redis.call('XADD', KEYS[1], '*', unpack(ARGV, 2)) "
     "if redis.call('MEMORY', 'USAGE', KEYS[1]) > tonumber(ARGV[1]) then "

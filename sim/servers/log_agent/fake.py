@@ -31,7 +31,7 @@ class FakeLogAgent:
         return in_order(entry for entry in chosen if entry.time >= first)
 
     def follow(self, apps: Sequence[str] = ()) -> Iterator[LogEntry]:
-        """Nothing is written while a model is asked."""
+        """Empty: the model writes nothing in the background."""
         return iter(self.entries(apps)[:0])
 
     def sizes(self) -> Mapping[str, StreamSize]:

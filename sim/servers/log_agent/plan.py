@@ -20,7 +20,7 @@ _UNLIMITED_CACHE_BYTES: Final = 256 * 2**20
 
 
 def plan_log_agent(draft: Draft) -> tuple[ServerSpec, ...]:
-    """None for a topology without it."""
+    """Empty when the topology has no log agent or no Redis."""
     documented, cache = draft.topology.servers.get(KIND), draft.topology.cache
     if documented is None or cache is None:
         return ()
@@ -47,7 +47,7 @@ def plan_log_agent(draft: Draft) -> tuple[ServerSpec, ...]:
         resources=documented.resources,
         section=documented.section,
         healthcheck=http_check(documented.port, HEALTH),
-        # In a cluster its position in each file and its buffer are on the node, so that a new pod goes on from there.
+        # On Kubernetes its read offsets and disk buffer persist on the node, so that a replacement pod resumes.
         data_path=STATE,
         persistent=True,
         container_logs=LOGS,

@@ -8,7 +8,7 @@ from sim.errors import Refused
 from sim.servers.answers import YES, Answer
 from sim.servers.endpoint import Endpoint, Exec
 from sim.servers.mysql.admin import LocalAdmin, quoted_account, quoted_identifier, quoted_text
-from sim.servers.mysql.client import connect, fetch
+from sim.servers.mysql.driver import connect, fetch
 from sim.servers.mysql.permission_probes import GRANT_OPTION, SqlAttempt
 
 
@@ -20,16 +20,16 @@ class MySqlAccess:
         self._endpoint = endpoint
         self._admin = LocalAdmin(name, root_password, execute)
 
-    def attempts(self, user: str, password: str, schema: str, deeds: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
         try:
             connection = connect(self.name, self._endpoint(), user, password, None)
         except Refused as refusal:
             return (Answer(accepted=False, code=refusal.code, message=refusal.evidence),)
         answers: list[Answer] = []
         try:
-            for deed in deeds:
+            for attempt in attempts:
                 try:
-                    fetch(self.name, connection, deed.statement.replace("{schema}", schema))
+                    fetch(self.name, connection, attempt.statement.replace("{schema}", schema))
                     answers.append(YES)
                 except Refused as refusal:
                     answers.append(Answer(accepted=False, code=refusal.code, message=refusal.evidence))

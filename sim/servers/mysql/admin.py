@@ -49,7 +49,7 @@ class LocalAdmin:
                     tuple(_unescaped(cell) for cell in line.split("\t")) for line in answer.splitlines() if line
                 )
         raise RigError(
-            f"What mysql said inside {self._server} was lost {_READINGS} times.", evidence=f"{code} {output}"
+            f"The output of mysql inside {self._server} was lost {_READINGS} times.", evidence=f"{code} {output}"
         )
 
     def _run(self, sql: str) -> tuple[int, str]:

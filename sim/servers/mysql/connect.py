@@ -8,7 +8,8 @@ from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.mysql.access import MySqlAccess
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.mysql.client import MySqlServer, SocketAdmin
+from sim.servers.mysql.client import MySqlServer
+from sim.servers.mysql.driver import SocketAdmin
 from sim.servers.mysql.settings import MySqlSettings
 
 

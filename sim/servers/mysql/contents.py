@@ -51,11 +51,11 @@ Tables = Mapping[str, TableContents]
 def read(connection: Any) -> Tables:
     """Every table with its rows."""
     begin(connection)
-    found = glance(connection)
+    found = read_checksums(connection)
     return {name: _with_rows(connection, name, table) for name, table in found.items()}
 
 
-def glance(connection: Any) -> Tables:
+def read_checksums(connection: Any) -> Tables:
     """Definition and checksum of every table, without its rows."""
     names = [str(row[0]) for row in _ask(connection, "SHOW FULL TABLES WHERE Table_type = 'BASE TABLE'")]
     if not names:
@@ -74,7 +74,7 @@ def differences(fresh: Tables, now: Tables) -> tuple[str, ...]:
 def restore(connection: Any, fresh: Tables) -> tuple[int, int]:
     """Restore every table; returns the numbers of rows removed and inserted."""
     begin(connection)
-    now = glance(connection)
+    now = read_checksums(connection)
     changed = differences(fresh, now)
     removed = sum(_count(connection, name) for name in changed if name in now)
     for name in changed:

@@ -91,8 +91,8 @@ class MySqlDumpClient:
         try:
             yield from self._run(*_MYSQLDUMP, *options)
         except RigError as error:
-            # With --force the dump is complete but for the views whose tables were dropped. These alone are no reason
-            # to have no backup.
+            # With --force the dump is complete except for views whose tables were dropped. That must not fail the
+            # backup.
             problems = error.evidence.splitlines()
             if not problems or not all(_INVALID_VIEW in line for line in problems):
                 raise
@@ -144,7 +144,7 @@ class MySqlDumpClient:
                 self._finish(("sh", "-c", 'cat > "$0"', f"{folder}/{name}"), content)
             statements = self._run(
                 "env",
-                "TZ=UTC",  # in which mysqlbinlog reads the date
+                "TZ=UTC",  # the time zone in which mysqlbinlog parses the date
                 "mysqlbinlog",
                 "--verify-binlog-checksum",
                 "--skip-gtids",
@@ -166,4 +166,4 @@ class MySqlDumpClient:
 
     def _finish(self, argv: tuple[str, ...], stdin: Iterable[bytes] = ()) -> None:
         for _ in self._stream(self.name, argv, self._environment, stdin):
-            """The output of a statement that a dump or a log repeats means nothing here."""
+            """The output of replayed statements is discarded."""

@@ -10,7 +10,7 @@ from typing import Any
 from sim.errors import Refused, RigError
 from sim.plan.model import ServerSpec
 from sim.released_names import STORE, also_called
-from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
+from sim.servers.fake.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocol import Account, Answer
@@ -226,6 +226,10 @@ class FakeSqlServer:
 
     def ledger_store(self, schema: str, table: str) -> LedgerStore:
         return FakeLedgerStore(self.name, f"{schema}.{table}", self._state.entries, self._processes)
+
+    def damage_ledger(self, schema: str, table: str) -> None:
+        with self._processes.lock:
+            self._reached().entries.change(f"{schema}.{table}", DAMAGE, self._processes.clock.now_s())
 
     def set_global(self, name: str, value: str) -> None:
         self._reached().variables[name] = value

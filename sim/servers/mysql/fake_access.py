@@ -25,13 +25,15 @@ class FakeSqlAccess:
         self._state = state
         self._processes = processes
 
-    def attempts(self, user: str, password: str, schema: str, deeds: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
         account = self._account(user, password)
         if account is None:
             return (Answer(accepted=False, code=_LOGIN, message=f"Access denied for user '{user}'"),)
         held = _grants(account)
         everything = self._state.variables.get("skip_grant_tables") == "ON"
-        return tuple(YES if everything or deed.allowed_by(held, schema) else _denied(user, deed) for deed in deeds)
+        return tuple(
+            YES if everything or attempt.allowed_by(held, schema) else _denied(user, attempt) for attempt in attempts
+        )
 
     def visible_schemas(self, user: str, password: str) -> tuple[str, ...]:
         account = self._account(user, password)
@@ -85,6 +87,6 @@ def _grants(account: FakeAccount) -> list[Grant]:
     return [Grant(privilege.strip(), on) for privileges, on in account.grants for privilege in privileges.split(",")]
 
 
-def _denied(user: str, deed: SqlAttempt) -> Answer:
-    code = _GLOBAL if deed.on == "*.*" else _ON_SCHEMA
+def _denied(user: str, attempt: SqlAttempt) -> Answer:
+    code = _GLOBAL if attempt.on == "*.*" else _ON_SCHEMA
     return Answer(accepted=False, code=code, message=f"Access denied for user '{user}'")

@@ -39,13 +39,13 @@ class FakeDumpClient:
 
     def tables(self) -> int:
         self._reach()
-        return len(self._state.entries.shelves)
+        return len(self._state.entries.ledgers)
 
     def dump(self) -> Dump:
         self._reach()
         entries, logs = self._state.entries, self.binary_logs()
         with self._lock:
-            content = {"schemas": self.databases(), "ledgers": entries.shelves, "halves": sorted(entries.halves)}
+            content = {"schemas": self.databases(), "ledgers": entries.ledgers, "halves": sorted(entries.halves)}
             chunk = json.dumps(content).encode()
             position = LogPosition(logs[-1], len(entries.journal)) if logs else None
         return Dump(position, iter((chunk,)))
@@ -68,7 +68,7 @@ class FakeDumpClient:
         yield json.dumps([(at, event) for at, event in events if ends[number] <= at < ends[number + 1]]).encode()
 
     def require_replay(self) -> None:
-        """It always can."""
+        """The model can always replay."""
 
     def close_to_clients(self) -> None:
         self._state.variables["offline_mode"] = "ON"
@@ -81,8 +81,8 @@ class FakeDumpClient:
         content = json.loads(b"".join(dump))
         self._clock.sleep_s(_LOAD_S)
         self._state.schemas = {*SYSTEM_SCHEMAS, *content["schemas"]}
-        self._state.entries.shelves.clear()
-        self._state.entries.shelves |= content["ledgers"]
+        self._state.entries.ledgers.clear()
+        self._state.entries.ledgers |= content["ledgers"]
         self._state.entries.halves = set(content["halves"])
 
     def replay(
@@ -103,7 +103,7 @@ class FakeDumpClient:
 
     def read_ledger(self, schema: str, table: str) -> Mapping[str, bool]:
         self._reach()
-        found = self._state.entries.shelves.get(f"{schema}.{table}")
+        found = self._state.entries.ledgers.get(f"{schema}.{table}")
         if found is None:
             raise Refused(f"{self.name} refused root (1146).", "1146", evidence=f"Table '{schema}.{table}' is missing")
         return {entry: entry not in self._state.entries.halves for entry in found}

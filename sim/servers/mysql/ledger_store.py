@@ -14,6 +14,15 @@ from sim.servers.mysql.admin import quoted_identifier
 HALVES = (1, 2)
 
 
+def faulty_migration(schema: str, table: str) -> tuple[str, ...]:
+    """Statements that succeed, and take the second row of each entry for a duplicate."""
+    where = f"{quoted_identifier(schema)}.{quoted_identifier(table)}"
+    return (
+        f"ALTER TABLE {where} ADD COLUMN note VARCHAR(64) NULL",
+        f"DELETE FROM {where} WHERE half = {HALVES[-1]}",  # noqa: S608 - quoted
+    )
+
+
 class MySqlLedgerStore:
     """Implements :class:`.LedgerStore`. ``connect`` opens a connection; ``map_errors`` maps its errors."""
 
@@ -39,7 +48,7 @@ class MySqlLedgerStore:
         except Unreachable as error:
             self.close()
             # Without a COMMIT the server cannot have stored the entry.
-            outcome = Outcome.UNSURE if sent else Outcome.FAILED
+            outcome = Outcome.INDETERMINATE if sent else Outcome.FAILED
             return OperationResult(id, outcome, f"{error.what} {error.evidence}")
         return OperationResult(id, Outcome.OK)
 

@@ -1,6 +1,6 @@
-"""Rewrites a dump so that it loads faster: secondary indexes are built once a table's rows are in. Pure.
+"""Rewrites a dump so that it loads faster: secondary indexes are built after a table's rows are loaded. Pure.
 
-InnoDB then sorts each index and writes it in order, instead of finding the place of every row in it.
+InnoDB then sorts each index and writes it in order, instead of inserting row by row.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _FOREIGN_KEY = b"  CONSTRAINT `"
 
 
 def indexes_last(dump: Iterable[bytes]) -> Iterator[bytes]:
-    """``dump`` as mysqldump writes it, in chunks of any size. Raises RigError at the end of one that is no such."""
+    """``dump`` as mysqldump writes it, in chunks of any size. Raises RigError at the end if it has another format."""
     definition: list[bytes] = []
     waiting: dict[bytes, bytes] = {}
     in_routine = False
@@ -42,7 +42,7 @@ def indexes_last(dump: Iterable[bytes]) -> Iterator[bytes]:
                 yield b"ALTER TABLE " + found[1] + b" " + waiting.pop(found[1]) + b";\n"
         yield line
     if waiting:
-        raise RigError("The dump does not say where the rows end.", evidence=b", ".join(waiting).decode())
+        raise RigError("The dump has no marker for the end of its rows.", evidence=b", ".join(waiting).decode())
 
 
 def _without_indexes(definition: Sequence[bytes]) -> tuple[bytes, dict[bytes, bytes]]:
@@ -51,7 +51,7 @@ def _without_indexes(definition: Sequence[bytes]) -> tuple[bytes, dict[bytes, by
     name, text = _CREATE.match(first), b"".join(body)
     indexes = [line for line in body if line.startswith(_INDEX)]
     counter = _COUNTER.search(text)
-    # A foreign key needs its index at once, and so does a counter that is not the primary key.
+    # A foreign key needs its index at once, and so does an AUTO_INCREMENT column that is not the primary key.
     needed = _FOREIGN_KEY in text or (counter is not None and b"PRIMARY KEY (" + counter[1] not in text)
     if name is None or not indexes or needed:
         return b"".join(definition), {}
@@ -60,7 +60,7 @@ def _without_indexes(definition: Sequence[bytes]) -> tuple[bytes, dict[bytes, by
 
 
 def _lines(chunks: Iterable[bytes]) -> Iterator[tuple[bool, bytes]]:
-    """Lines, each with True. A long one, which has rows, comes in pieces: those after the first have False."""
+    """(text, whether it starts a line). Long lines, which hold rows, come in several pieces."""
     rest, begins = b"", True
     for chunk in chunks:
         *lines, rest = (rest + chunk).split(b"\n")

@@ -1,7 +1,6 @@
 """SQL statements that test a MySQL account's privileges, each harmless where it is allowed.
 
-Why they are harmless: the objects they name do not exist, or exist already, or keep their values. Each lists the
-privilege it needs.
+None changes anything: it reads, names a missing object, creates one that exists, or sets a variable to its own value.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ class Grant:
 
 @dataclass(frozen=True, slots=True)
 class SqlAttempt:
-    """``statement`` needs ``privilege`` on ``on``, which may contain :data:`SCHEMA`."""
+    """A statement, the privilege it requires, and that privilege's scope (``on``), which may contain :data:`SCHEMA`."""
 
     name: str
     statement: str
@@ -44,7 +43,7 @@ class SqlAttempt:
 
 READ_OWN = SqlAttempt("list its service's tables", "SHOW TABLES FROM `{schema}`", "SELECT", f"{SCHEMA}.*")
 
-DEEDS = (
+PERMISSION_PROBES = (
     READ_OWN,
     SqlAttempt("read mysql.user", "SELECT authentication_string FROM mysql.user LIMIT 1", "SELECT", "mysql.*"),
     SqlAttempt("read mysql.db", "SELECT db FROM mysql.db LIMIT 1", "SELECT", "mysql.*"),

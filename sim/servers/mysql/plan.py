@@ -59,7 +59,7 @@ def server_flags(image: ResolvedImage, args: tuple[str, ...]) -> tuple[str, ...]
     return (*kept, *(flag for flag in RIG_FLAGS if not flag.startswith(_MYSQL_ONLY)))
 
 
-def plan_databases(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
     image, shape = draft.images["mysql"], draft.topology.database_server
     _, dropped = documented_flags(image, shape.args)
     for flag in dropped:
@@ -130,18 +130,6 @@ def _server(draft: Draft, service: str) -> ServerSpec:
 
 def _port(shape: DatabaseServer) -> tuple[str, ...]:
     return () if shape.port == _USUAL_PORT else (f"--port={shape.port}",)
-
-
-def restore_password(user: str) -> tuple[str, ...]:
-    """A command for the server's container: the account gets the init file's password, and keeps no other."""
-    script = f"""\
-root=$(sed -n "s/^ALTER USER 'root'@'localhost' IDENTIFIED BY '\\(.*\\)';/\\1/p" {INIT_FILE})
-{{
-  sed -n "s/^CREATE USER IF NOT EXISTS '{user}'/ALTER USER '{user}'/p" {INIT_FILE}
-  echo "ALTER USER '{user}'@'%' DISCARD OLD PASSWORD;"
-}} | MYSQL_PWD="$root" mysql --protocol=socket --user=root
-"""
-    return ("sh", "-c", script)
 
 
 def _init_sql(schema: str, user: str, root_secret: str, user_secret: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.plan.model import ServerSpec
-from sim.servers.mysql.client import mysql_login
+from sim.servers.mysql.driver import mysql_login
 from sim.servers.readiness import PortLookup, Probe, greeting, login_result, staged
 
 

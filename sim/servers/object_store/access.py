@@ -15,6 +15,7 @@ from urllib.parse import quote
 from sim.errors import Refused
 from sim.servers.answers import Answer
 from sim.servers.endpoint import Endpoint
+from sim.servers.object_store.access_keys import AccessKeys
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.permission_probes import S3Key, StoreAttempt
 from sim.servers.object_store.s3_error import s3_error_code
@@ -25,17 +26,18 @@ from sim.servers.web import HttpAnswer, http_request
 class S3Access:
     """Implements :class:`.StoreAccess`. ``owner`` is the client that administers the buckets."""
 
-    def __init__(self, endpoint: Callable[[], Endpoint], owner: S3Server) -> None:
+    def __init__(self, endpoint: Callable[[], Endpoint], owner: S3Server, keys: AccessKeys) -> None:
         self.name = owner.name
         self._endpoint = endpoint
         self._owner = owner
+        self._keys = keys
 
-    def attempt(self, key: S3Key | None, deed: StoreAttempt, bucket: str, name: str) -> Answer:
-        path = f"/{bucket}/{quote(name)}" if deed.object else f"/{bucket}"
-        query = "&".join(part if "=" in part else f"{part}=" for part in sorted(deed.query.split("&"))) or ""
-        url = f"http://{self._endpoint()}{path}" + (f"?{query}" if deed.query else "")
-        headers = signed_headers(deed.method, url, (key.access, key.secret), deed.body) if key else {}
-        return _answer(http_request(deed.method, url, headers=headers, body=deed.body or None))
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+        path = f"/{bucket}/{quote(name)}" if attempt.object else f"/{bucket}"
+        query = "&".join(part if "=" in part else f"{part}=" for part in sorted(attempt.query.split("&"))) or ""
+        url = f"http://{self._endpoint()}{path}" + (f"?{query}" if attempt.query else "")
+        headers = signed_headers(attempt.method, url, (key.access, key.secret), attempt.body) if key else {}
+        return _answer(http_request(attempt.method, url, headers=headers, body=attempt.body or None))
 
     def presigned(self, key: S3Key, method: str, bucket: str, name: str, expires_s: int) -> str:
         lifetime_s = abs(expires_s)
@@ -51,7 +53,7 @@ class S3Access:
         try:
             document = json.loads(text or "{}")
         except ValueError as error:
-            raise Refused(f"{self.name} gave a policy of {bucket} that is no JSON.", "200", evidence=text) from error
+            raise Refused(f"{self.name} gave a policy of {bucket} that is not JSON.", "200", evidence=text) from error
         return dict(document)
 
     def set_policy(self, bucket: str, document: Mapping[str, Any] | None) -> None:
@@ -62,6 +64,12 @@ class S3Access:
 
     def remove_bucket(self, bucket: str) -> None:
         self._owner.remove_bucket(bucket)
+
+    def add_key(self, user: str, key: S3Key) -> None:
+        self._keys.add_key(user, key)
+
+    def remove_key(self, access_key: str) -> None:
+        self._keys.remove_key(access_key)
 
 
 def _answer(answer: HttpAnswer) -> Answer:

@@ -226,15 +226,19 @@ class S3Server:
                 if error.code != _NO_POLICY:
                     raise
 
-    def admit(self, user: str, secret_key: str, policy: Mapping[str, Any]) -> None:
-        """Create a MinIO user with ``policy`` as its only permissions. No other S3 server has such users."""
-        administration = MinioAdmin(
+    def administration(self) -> MinioAdmin:
+        """A client of MinIO's own admin API, which no other S3 server has."""
+        return MinioAdmin(
             endpoint=str(self._endpoint()),
             credentials=StaticProvider(self._access_key, self._secret_key),
             region=REGION,
             secure=False,
             http_client=connection_pool(),
         )
+
+    def admit(self, user: str, secret_key: str, policy: Mapping[str, Any]) -> None:
+        """Create a MinIO user with ``policy`` as its only permissions."""
+        administration = self.administration()
         with mapped_errors(self.name):
             administration.policy_add(user, policy=dict(policy))
             administration.user_add(user, secret_key)

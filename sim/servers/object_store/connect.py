@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from sim.plan.access import bucket_users
 from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.object_store.access import S3Access
+from sim.servers.object_store.access_keys import MinioKeys, SeaweedKeys
 from sim.servers.object_store.client import S3Server
+from sim.servers.object_store.setup import set_up_buckets, set_up_users
+from sim.topology.model import Topology
 
 
 def client(stack: Connector, server: ServerSpec) -> S3Server:
@@ -20,4 +24,14 @@ def client(stack: Connector, server: ServerSpec) -> S3Server:
 
 
 def access(stack: Connector, server: ServerSpec) -> S3Access:
-    return S3Access(stack.port(server, "s3"), client(stack, server))
+    owner, is_minio = client(stack, server), server.image.software == "minio"
+    keys = MinioKeys(server.name, owner.administration) if is_minio else SeaweedKeys(server.name, stack.execute)
+    return S3Access(stack.port(server, "s3"), owner, keys)
+
+
+def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
+    """Do the work of the documented set-up Job (section 7)."""
+    store = client(stack, server)
+    set_up_buckets(store, topology.object_store)
+    if server.image.software == "minio":  # the stand-in reads its users from its configuration file
+        set_up_users(store, bucket_users(topology), stack.secrets.__getitem__)

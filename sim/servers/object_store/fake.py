@@ -55,13 +55,17 @@ class FakeBucket:
 class FakeObjectState:
     """``console_status`` None: nothing listens on the console port.
 
-    ``check_signatures``: off accepts invalid signatures.
+    ``check_signatures``: off accepts invalid signatures. ``secret_keys``: a service's access key → its secret;
+    ``owners``: access key → its one bucket. ``keeps_keys``: a removed key stays valid.
     """
 
     buckets: dict[str, FakeBucket]
     console_status: int | None
     check_signatures: bool = True
     written: int = 0
+    secret_keys: dict[str, str] = field(default_factory=dict)
+    owners: dict[str, str] = field(default_factory=dict)
+    keeps_keys: bool = False
     entries: FakeEntries = field(default_factory=lambda: FakeEntries(lambda: 0.0))
 
     def die(self, now_s: float) -> None:

@@ -21,28 +21,19 @@ _OF_OBJECTS = {"GET": "s3:GetObject", "PUT": "s3:PutObject", "DELETE": "s3:Delet
 
 
 class FakeStoreAccess:
-    """Implements :class:`.StoreAccess`. ``owners`` maps each service's key to its one bucket."""
+    """Implements :class:`.StoreAccess`."""
 
-    def __init__(
-        self,
-        store: FakeObjectStore,
-        state: FakeObjectState,
-        processes: FakeProcesses,
-        secrets: Mapping[str, str],
-        owners: Mapping[str, str],
-    ) -> None:
+    def __init__(self, store: FakeObjectStore, state: FakeObjectState, processes: FakeProcesses) -> None:
         self.name = store.name
         self._store = store
         self._state = state
         self._processes = processes
-        self._secrets = secrets
-        self._owners = owners
 
-    def attempt(self, key: S3Key | None, deed: StoreAttempt, bucket: str, name: str) -> Answer:
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
         self._processes.require(self.name)
         if key is not None and not self._known(key):
             return Answer(accepted=False, code="403", message="SignatureDoesNotMatch")
-        return self._done(key.access if key else None, deed, bucket, name)
+        return self._done(key.access if key else None, attempt, bucket, name)
 
     def presigned(self, key: S3Key, method: str, bucket: str, name: str, expires_s: int) -> str:
         now_s = self._processes.clock.now_s() + (2 * expires_s if expires_s < 0 else 0)
@@ -60,16 +51,16 @@ class FakeStoreAccess:
         parts = urlsplit(url)
         query = {name: values[0] for name, values in parse_qs(parts.query).items()}
         _, bucket, name = parts.path.split("/", 2)
-        deed = StoreAttempt(method, _OF_OBJECTS[method], method, body=body)
+        attempt = StoreAttempt(method, _OF_OBJECTS[method], method, body=body)
         if "X-Amz-Signature" not in query:
-            return self._done(None, deed, bucket, name)
+            return self._done(None, attempt, bucket, name)
         access = query["X-Amz-Credential"].partition("/")[0]
-        due = _signature(self._secrets.get(access, ""), method, parts.path, {n: query[n] for n in _SIGNED})
+        due = _signature(self._state.secret_keys.get(access, ""), method, parts.path, {n: query[n] for n in _SIGNED})
         if self._state.check_signatures and not hmac.compare_digest(due, query["X-Amz-Signature"]):
             return Answer(accepted=False, code="403", message="SignatureDoesNotMatch")
         if self._processes.clock.now_s() > float(query["X-Amz-Date"]) + float(query["X-Amz-Expires"]):
             return Answer(accepted=False, code="403", message="AccessDenied")
-        return self._done(access, deed, bucket, name)
+        return self._done(access, attempt, bucket, name)
 
     def policy(self, bucket: str) -> Mapping[str, Any]:
         self._processes.require(self.name)
@@ -92,6 +83,16 @@ class FakeStoreAccess:
         self._processes.require(self.name)
         self._state.buckets.pop(bucket, None)
 
+    def add_key(self, user: str, key: S3Key) -> None:
+        self._processes.require(self.name)
+        self._state.secret_keys[key.access] = key.secret
+        self._state.owners[key.access] = self._state.owners[user]
+
+    def remove_key(self, access_key: str) -> None:
+        self._processes.require(self.name)
+        if not self._state.keeps_keys:
+            self._state.secret_keys.pop(access_key, None)
+
     def _bucket(self, bucket: str) -> FakeBucket:
         self._processes.require(self.name)
         held = self._state.buckets.get(bucket)
@@ -100,7 +101,7 @@ class FakeStoreAccess:
         return held
 
     def _known(self, key: S3Key) -> bool:
-        return not self._state.check_signatures or self._secrets.get(key.access) == key.secret
+        return not self._state.check_signatures or self._state.secret_keys.get(key.access) == key.secret
 
     def _may(self, access: str | None, action: str, bucket: str) -> bool:
         held = self._state.buckets.get(bucket)
@@ -108,20 +109,20 @@ class FakeStoreAccess:
             return access is not None
         if {action, "s3:*"} & (held.anonymous | held.granted.get(access or "", set())):
             return True
-        own = self._owners.get(access or "") == bucket
+        own = self._state.owners.get(access or "") == bucket
         return own and action in grantees(own_bucket(bucket), "own")["own"]
 
-    def _done(self, access: str | None, deed: StoreAttempt, bucket: str, name: str) -> Answer:
-        if not self._may(access, deed.action, bucket):
+    def _done(self, access: str | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+        if not self._may(access, attempt.action, bucket):
             return Answer(accepted=False, code="403", message="AccessDenied")
-        match deed.action:
+        match attempt.action:
             case "s3:PutObject":
-                return _said(self._store.put(bucket, name, deed.body))
+                return _said(self._store.put(bucket, name, attempt.body))
             case "s3:GetObject":
                 return _said(self._store.get(bucket, name))
             case "s3:DeleteObject":
                 return _said(self._store.delete(bucket, name))
-            case _ if deed.method == "PUT":
+            case _ if attempt.method == "PUT":
                 return Answer(accepted=False, code="400", message="MalformedPolicy")
             case _:
                 return Answer(accepted=True, code="200")

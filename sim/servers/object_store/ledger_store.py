@@ -38,11 +38,11 @@ class ObjectLedgerStore:
         try:
             answer = self._store.put(self._bucket, f"{self._prefix}{id}", body_of(id))
         except SimError as error:
-            return OperationResult(id, Outcome.UNSURE, f"{error.what} {error.evidence}")
+            return OperationResult(id, Outcome.INDETERMINATE, f"{error.what} {error.evidence}")
         if answer.accepted:
             return OperationResult(id, Outcome.OK)
         # On a server error (5xx) the object may have been stored all the same.
-        outcome = Outcome.UNSURE if answer.status >= 500 or not answer.status else Outcome.FAILED
+        outcome = Outcome.INDETERMINATE if answer.status >= 500 or not answer.status else Outcome.FAILED
         return OperationResult(id, outcome, f"{answer.status} {answer.code}")
 
     def begin(self, id: str) -> bool:  # noqa: A002 - the entry's name

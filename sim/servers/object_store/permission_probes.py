@@ -48,7 +48,7 @@ READ_OBJECT_ACL = StoreAttempt("read an object's access list", "s3:GetObjectAcl"
 READ_TAGS = StoreAttempt("read an object's tags", "s3:GetObjectTagging", "GET", THERE, "tagging")
 LIST_UPLOADS = StoreAttempt("list its unfinished uploads", "s3:ListBucketMultipartUploads", "GET", query="uploads")
 
-DEEDS = (
+PERMISSION_PROBES = (
     READ,
     WRITE,
     DELETE,

@@ -16,7 +16,7 @@ from sim.topology.model import Topology
 ACCESS_KEY_SECRET = secret_name("minio", "access-key")
 SECRET_KEY_SECRET = secret_name("minio", "secret-key")
 _DATA_PATH = "/data"
-_S3_CONFIG = "/etc/seaweedfs/s3.json"
+S3_CONFIG = "/etc/seaweedfs/s3.json"
 _STAND_IN_METRICS_PORT = 9324
 _HEAP_SHARE = 0.8
 _BUCKET_ACTIONS = ("Read", "Write", "List", "Tagging")
@@ -65,7 +65,7 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
         }
         if minio
         else _seaweedfs_environment(limits),
-        files=() if minio else (FileSpec(_S3_CONFIG, _seaweedfs_identities(draft.topology)),),
+        files=() if minio else (FileSpec(S3_CONFIG, _seaweedfs_identities(draft.topology)),),
         ports=tuple(ports),
         requests=requests,
         limits=limits,
@@ -126,7 +126,7 @@ def _seaweedfs_command(api_port: int) -> tuple[str, ...]:
         f"-s3.port={api_port}",
         "-s3.port.iceberg=0",
         "-s3.port.lance=0",
-        f"-s3.config={_S3_CONFIG}",
+        f"-s3.config={S3_CONFIG}",
         "-s3.autoCreateBucket=false",
         "-metricsIp=0.0.0.0",
         f"-metricsPort={_STAND_IN_METRICS_PORT}",

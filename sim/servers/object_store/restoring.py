@@ -1,4 +1,4 @@
-"""Saves all objects of a store, and brings them back."""
+"""Saves all objects of a store, and restores them."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ from typing import Any, Literal, cast
 from urllib.parse import urlsplit
 
 from sim.errors import Refused
-from sim.servers.durations import printed_duration_s
+from sim.servers.durations import parse_duration_s
 from sim.servers.endpoint import Endpoint
 from sim.servers.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.web import http_get
@@ -23,7 +23,7 @@ class PrometheusServer:
 
     def retention_s(self) -> float:
         """The retention time; ``storageRetention`` may add a size limit after an ``or``."""
-        return printed_duration_s(str(self._ask("status/runtimeinfo")["storageRetention"]).split(" or ", maxsplit=1)[0])
+        return parse_duration_s(str(self._ask("status/runtimeinfo")["storageRetention"]).split(" or ", maxsplit=1)[0])
 
     def targets(self) -> tuple[ScrapeTarget, ...]:
         return tuple(
@@ -31,7 +31,7 @@ class PrometheusServer:
                 job=target["labels"].get("job", target["scrapePool"]),
                 instance=target["labels"].get("instance", ""),
                 health=cast("Literal['up', 'down', 'unknown']", target["health"]),
-                interval_s=printed_duration_s(target["scrapeInterval"]),
+                interval_s=parse_duration_s(target["scrapeInterval"]),
                 path=urlsplit(target["scrapeUrl"]).path,
             )
             for target in self._ask("targets", state="active")["activeTargets"]

@@ -11,12 +11,17 @@ from sim.plan.model import ServerSpec
 from sim.servers.exposition import samples
 from sim.servers.fake.documents import read_yaml
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.prometheus.fake_promql import Evaluator
+from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.quantities import parse_duration_s
 
+MOST_RESTARTS = 2
+"""With more, a pod is in a crash loop."""
+
 # (target host and port, path, parameter) → the metrics page; None when the target does not answer.
-Scrape = Callable[[str, str, str], str | None]
+Scraper = Callable[[str, str, str], str | None]
 
 
 @dataclass(slots=True)
@@ -111,7 +116,7 @@ class FakeMetricsServer:
         spec: ServerSpec,
         state: FakePrometheusState,
         processes: FakeProcesses,
-        scrape: Scrape,
+        scrape: Scraper,
         evaluate: Callable[[str, Mapping[str, Any]], str],
     ) -> None:
         self.name = spec.name
@@ -165,11 +170,17 @@ class FakeMetricsServer:
         """The current values alone: a model keeps no history."""
         return [(labels, [(to_s, value)]) for labels, value in self.query(expression)]
 
+    def _alert_labels(self, expression: str) -> Sequence[Mapping[str, str]]:
+        """An alert on restarts has the labels of each pod that restarts often; others are modelled without labels."""
+        counted = self._select(RESTARTS) if RESTARTS in expression else ()
+        return [labels for labels, restarts in counted if restarts > MOST_RESTARTS] or [{}]
+
     def _select(self, metric: str) -> Iterator[tuple[Mapping[str, str], float]]:
         if metric == "ALERTS":
             for name, rule in self.rules().items():
                 if rule["state"] != "inactive":
-                    yield {"__name__": metric, "alertname": name, "alertstate": rule["state"]}, 1.0
+                    alert = {"__name__": metric, "alertname": name, "alertstate": rule["state"]}
+                    yield from (({**labels, **alert}, 1.0) for labels in self._alert_labels(rule["expr"]))
             return
         for target in self._reached().targets:
             page = self._page(target)
@@ -179,3 +190,7 @@ class FakeMetricsServer:
                 for sample in samples(page or "", metric):
                     if sample.name == metric:
                         yield target.labelled(metric, sample.labels), sample.value
+
+
+def page(scrape: Scrape) -> str:
+    return process_page(scrape) + "prometheus_tsdb_head_series 20000\n"

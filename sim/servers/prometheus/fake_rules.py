@@ -9,12 +9,13 @@ from sim.plan.model import Plan
 from sim.servers.alertmanager.fake import FakeAlertmanagerState, FakeOutbox
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.monitoring_protocol import Delivery
+from sim.servers.prometheus.fake import MOST_RESTARTS
 from sim.servers.rabbitmq.fake.queues import FakeBroker
 
 _BACKLOG = 1000
-_STARTS = 2
 _SLOW_S = 1.0
 _MEMORY_SHARE = 0.8
+_RESTARTS_RANGE_S = 900.0
 
 
 class FakeRules:
@@ -57,7 +58,9 @@ class FakeRules:
         return any(self._processes.filters.delay_s(spec.name) > _SLOW_S for spec in self._plan.of_kind("rabbitmq"))
 
     def _somebody_keeps_starting(self) -> bool:
-        return any(self._processes[spec.name].starts - 1 > _STARTS for spec in self._plan.servers)
+        since_s = self._processes.clock.now_s() - _RESTARTS_RANGE_S
+        restarts = (self._processes[spec.name].restarted_at_s for spec in self._plan.servers)
+        return any(sum(at_s > since_s for at_s in times_s) > MOST_RESTARTS for times_s in restarts)
 
     def _memory_is_short(self) -> bool:
         processes = (self._processes[spec.name] for spec in self._plan.servers)

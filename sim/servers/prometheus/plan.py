@@ -8,7 +8,8 @@ from typing import Any
 from sim.plan.draft import Draft
 from sim.plan.model import FileSpec, PortSpec, ServerSpec
 from sim.plan.monitored import dump_yaml, http_check, monitoring_server, replica_names
-from sim.servers.alert_sink.plan import HTTP_PORT, SINK
+from sim.servers.alert_sink.plan import HTTP_PORT, SINK, requested_state_metrics
+from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.object_store.plan import metrics_endpoint
 from sim.servers.rabbitmq.plan import node_names
 from sim.servers.service.plan import ServicePod, service_pods
@@ -140,6 +141,8 @@ def _scrape_config(draft: Draft, job: ScrapeJob) -> dict[str, Any] | None:
                 if controller and ingress and draft.runs(controller.name)
                 else []
             )
+        case "certificates":
+            targets = [f"{MONITOR}.{monitored}:{job.port}"] if draft.requested(MONITOR) else []
         case "prometheus" | "alertmanager":
             part = monitoring.prometheus if job.target == "prometheus" else monitoring.alertmanager
             pods = [pod for pod in replica_names(part.name, part.replicas) if draft.runs(pod)]
@@ -156,9 +159,11 @@ def _scrape_config(draft: Draft, job: ScrapeJob) -> dict[str, Any] | None:
                 {"source_labels": ["__address__"], "regex": r"[^.]+\.([^.]+)\..*", "target_label": "service"},
             ]
         case "kube-state-metrics" | "kubelet":
-            # Restart counts and memory come from sim's own exporter, at its port. honor_labels keeps the labels of the
-            # pods, as in a cluster.
-            targets = [f"{SINK}.{monitored}:{HTTP_PORT}"] if draft.runs(SINK) else []
+            # The alert sink stands in for the kubelet, and for kube-state-metrics in a stack without it. honor_labels
+            # keeps the labels of the pods, as in a cluster.
+            own = requested_state_metrics(draft) if job.target == "kube-state-metrics" else None
+            name, port = (own.name, own.port) if own else (SINK, HTTP_PORT)
+            targets = [f"{name}.{monitored}:{port}"] if draft.runs(name) else []
             config["honor_labels"] = True
     config["static_configs"] = configs or [{"targets": targets}]
     return config if configs or targets else None

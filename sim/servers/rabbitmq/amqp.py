@@ -1,32 +1,20 @@
-"""One AMQP 0-9-1 connection with one channel, driven step by step, with a deadline for every step.
-
-pika's BlockingConnection waits for a confirm without a deadline, so this module drives pika's asynchronous connection
-itself: I/O happens only while :meth:`AmqpLink.pump` runs. That includes heartbeats: the broker closes a link that is
-not pumped for more than two heartbeat intervals, and the next ``pump`` detects it.
-"""
+"""The AMQP 0-9-1 operations that scenarios use, each with a deadline: declare, publish, get, consume, acknowledge."""
 
 from __future__ import annotations
 
 import logging
-import time
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 import pika
 from pika import spec
-from pika.adapters.select_connection import IOLoop, SelectConnection
-from pika.exceptions import AMQPError
+from pika.adapters.select_connection import IOLoop
 
-from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.servers.messaging_protocol import Tuning
-from sim.servers.rabbitmq.amqp_errors import as_error, text_of
+from sim.servers.rabbitmq.amqp_connection import AmqpConnection
 from sim.servers.rabbitmq.confirms import Confirms
-
-_CLOSE_TIMEOUT_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,64 +34,14 @@ class AmqpMessage:
     """Messages still ready in the queue after this one; set only by ``basic.get``."""
 
 
-class AmqpLink:
-    """A connection with its channel, created by :func:`dial`.
-
-    Methods raise Refused when the broker closed the channel with a code, Unreachable when the connection was lost or no
-    answer came in time; after either, the link cannot be used any more.
-    """
+class AmqpLink(AmqpConnection):
+    """A connection with the operations on its channel, created by :func:`dial`."""
 
     def __init__(self, name: str, ioloop: IOLoop) -> None:
-        self.name = name
-        self.tuning: Tuning | None = None
-        self.blocked: str | None = None
+        super().__init__(name, ioloop)
         self.received: deque[AmqpMessage] = deque()
-        self._ioloop = ioloop
-        self._connection: Any = None
-        self._channel: Any = None
-        self._lost: BaseException | None = None
-        self._channel_closed: BaseException | None = None
         self.cancelled = False
         self.confirms = Confirms()
-
-    @property
-    def is_open(self) -> bool:
-        return self._lost is None and self._channel_closed is None and self._connection is not None
-
-    @property
-    def server_version(self) -> str:
-        return text_of((self._connection.server_properties or {}).get("version", ""))
-
-    def pump(self, until: Callable[[], bool], timeout_s: float) -> bool:
-        """Process I/O until ``until()`` is true; False after ``timeout_s``.
-
-        Zero reads only what has already arrived.
-        """
-        deadline_s = time.monotonic() + timeout_s
-        while not until():
-            left_s = deadline_s - time.monotonic()
-            if left_s < 0:
-                return False
-            # The timer bounds the poll, which otherwise blocks for as long as the socket is silent.
-            timer = self._ioloop.call_later(max(left_s, 0.0), _nothing)
-            self._ioloop.poll()
-            self._ioloop.process_timeouts()
-            self._ioloop.remove_timeout(timer)
-            if timeout_s <= 0:
-                return until()
-        return True
-
-    def open_channel(self, timeout_s: float) -> None:
-        opened: list[Any] = []
-        with self._map_driver_errors():
-            self._channel = self._connection.channel(on_open_callback=opened.append)
-        self._channel.add_on_close_callback(self._on_channel_closed)
-        self._wait(lambda: bool(opened), timeout_s, "open a channel")
-
-    def reopen_channel(self, timeout_s: float) -> None:
-        """Open a new channel on the same connection after the broker closed the last one with an error."""
-        self._channel_closed = None
-        self.open_channel(timeout_s)
 
     def confirm_deliveries(self, timeout_s: float) -> None:
         self.confirms = confirms = Confirms()
@@ -150,7 +88,7 @@ class AmqpLink:
     def queue_counts(self, name: str, *, timeout_s: float) -> tuple[int, int]:
         """The numbers of ready messages and of consumers, from a passive declare.
 
-        A quorum queue without a leader also answers (0, 0): ``amqp_counting.py`` tells the two cases apart.
+        A quorum queue without a leader also answers (0, 0): ``counting.py`` tells the two cases apart.
         """
         answer = self._call(
             f"count the messages of queue {name}",
@@ -250,86 +188,6 @@ class AmqpLink:
         with self._map_driver_errors():
             self._channel.basic_nack(tag, requeue=True)
 
-    def close(self) -> None:
-        """Close the connection cleanly, so that the broker processes what was sent; abort it if no answer comes."""
-        if self._connection is None:
-            return
-        if self.is_open and self._connection.is_open:
-            self._connection.close()
-            self.pump(lambda: self._lost is not None, _CLOSE_TIMEOUT_S)
-        self.abort()
-
-    def abort(self) -> None:
-        """Drop the connection without closing it cleanly."""
-        connection, self._connection = self._connection, None
-        if connection is None:
-            return
-        if not connection.is_closed:
-            connection._terminate_stream(AMQPError("given up"))  # noqa: SLF001 - pika has no public method to drop an unresponsive peer
-            self.pump(lambda: connection.is_closed, _CLOSE_TIMEOUT_S)
-        self._ioloop.deactivate_poller()
-        self._ioloop.close()
-
-    def refusal(self) -> tuple[str, str]:
-        """(code, text) the broker closed this link with; the code is empty when it closed without one."""
-        lost = self._channel_closed or self._lost
-        if lost is None:
-            return "", ""
-        error = as_error(self.name, lost)
-        return (error.code if isinstance(error, Refused) else ""), error.evidence
-
-    @contextmanager
-    def _map_driver_errors(self) -> Iterator[None]:
-        """Wrap a write. A connection that is closing makes pika raise errors of its own: map them to ours."""
-        self._require_open()
-        try:
-            yield
-        except AMQPError as error:
-            raise as_error(self.name, error) from error
-
-    def _call(self, what: str, timeout_s: float, start: Callable[[Callable[[Any], None]], Any]) -> Any:
-        answers: list[Any] = []
-        with self._map_driver_errors():
-            start(answers.append)
-        self._wait(lambda: bool(answers), timeout_s, what)
-        return answers[0]
-
-    def _wait(self, until: Callable[[], bool], timeout_s: float, what: str) -> None:
-        answered = self.pump(lambda: until() or not self.is_open, timeout_s)
-        if until():
-            return
-        self._require_open()
-        if not answered:
-            raise Unreachable(
-                f"{self.name} did not answer within {timeout_s:g} s: {what}.", evidence=self.blocked or ""
-            )
-
-    def _require_open(self) -> None:
-        if self._channel_closed is not None:
-            raise as_error(self.name, self._channel_closed)
-        if self._lost is not None:
-            raise as_error(self.name, self._lost)
-
-    def _on_opened(self, connection: Any) -> None:
-        connection.add_on_connection_blocked_callback(self._on_blocked)
-        connection.add_on_connection_unblocked_callback(self._on_unblocked)
-
-    def _on_lost(self, _connection: Any, error: BaseException) -> None:
-        self._lost = error
-
-    def _on_tune(self, frame: Any) -> None:
-        method = frame.method
-        self.tuning = Tuning(method.heartbeat, method.frame_max, method.channel_max)
-
-    def _on_blocked(self, _connection: Any, frame: Any) -> None:
-        self.blocked = text_of(frame.method.reason) or "blocked"
-
-    def _on_unblocked(self, _connection: Any, _frame: Any) -> None:
-        self.blocked = None
-
-    def _on_channel_closed(self, _channel: Any, error: BaseException) -> None:
-        self._channel_closed = error
-
     def _on_message(self, _channel: Any, method: Any, properties: Any, body: bytes) -> None:
         self.received.append(AmqpMessage(method.delivery_tag, body, properties.headers or {}, method.redelivered))
 
@@ -342,10 +200,6 @@ def dial(name: str, endpoint: Endpoint, login: AmqpLogin, timeout_s: float) -> A
     # Silence pika's log: callers get every failure as an error, and scenarios that kill brokers would flood the
     # terminal.
     logging.getLogger("pika").setLevel(logging.CRITICAL)
-    ioloop = IOLoop()
-    ioloop.activate_poller()
-    link = AmqpLink(name, ioloop)
-    deadline_s = time.monotonic() + timeout_s
     parameters = pika.ConnectionParameters(
         host=endpoint.host,
         port=endpoint.port,
@@ -357,29 +211,6 @@ def dial(name: str, endpoint: Endpoint, login: AmqpLogin, timeout_s: float) -> A
         stack_timeout=timeout_s,
         client_properties={"connection_name": "sim"},
     )
-    opened: list[Any] = []
-
-    def on_opened(connection: Any) -> None:
-        link._on_opened(connection)  # noqa: SLF001 - only this function creates the class
-        opened.append(connection)
-
-    connection = SelectConnection(
-        parameters,
-        on_open_callback=on_opened,
-        on_open_error_callback=link._on_lost,  # noqa: SLF001 - as above
-        on_close_callback=link._on_lost,  # noqa: SLF001 - as above
-        custom_ioloop=ioloop,
-    )
-    link._connection = connection  # noqa: SLF001 - as above
-    connection.callbacks.add(0, spec.Connection.Tune, link._on_tune)  # noqa: SLF001 - as above
-    try:
-        link._wait(lambda: bool(opened), timeout_s, "AMQP handshake")  # noqa: SLF001 - as above
-        link.open_channel(max(deadline_s - time.monotonic(), 0.1))
-    except BaseException:
-        link.abort()
-        raise
+    link = AmqpLink(name, IOLoop())
+    link.connect(parameters, timeout_s)
     return link
-
-
-def _nothing() -> None:
-    """Timer callback that does nothing: the timer only has to end a poll."""

@@ -1,4 +1,4 @@
-"""What pika reports, as the rig's own errors: Refused where the broker answered with a code, else Unreachable."""
+"""Maps pika's errors to sim's: Refused where the broker answered with a code, else Unreachable."""
 
 from __future__ import annotations
 

@@ -98,7 +98,7 @@ class RabbitCluster:
         """Raises Unreachable when the node does not know."""
         answer = self._management.look(node, "health", "checks", "node-is-quorum-critical")
         if answer.status not in {200, 503}:
-            raise Unreachable(f"{node} does not tell if it is quorum critical.", evidence=answer.text[:200])
+            raise Unreachable(f"{node} does not report whether it is quorum critical.", evidence=answer.text[:200])
         return answer.status == 503
 
     def replicas(self, queue: str) -> Mapping[str, int]:
@@ -258,7 +258,7 @@ class RabbitCluster:
         )
         found = read_raft_log(answer.text, queue)
         if found is None:
-            raise Refused(f"{node} tells no log of {queue}.", str(answer.status), evidence=answer.text[-200:])
+            raise Refused(f"{node} reports no Raft log of {queue}.", str(answer.status), evidence=answer.text[-200:])
         return found
 
     def get(self, queue: str, *, acknowledge: bool = True, requeue: bool = False) -> bytes | None:
@@ -280,32 +280,35 @@ class RabbitCluster:
 
     def _reported(self, node: str, key: str) -> Any:
         """What ``node`` reports about itself. Nodes report every few seconds, so a newly booted one has not yet."""
-        deadline_s = self._clock.now_s() + _REPORT_TIMEOUT_S
-        while True:
-            for seen in self._management.ask(node, "nodes"):
-                if server_name(seen["name"]) == node and key in seen:
-                    return seen[key]
-            if self._clock.now_s() >= deadline_s:
-                raise Unreachable(f"{node} did not report its {key} within {_REPORT_TIMEOUT_S:g} s.")
-            self._clock.sleep_s(_REPORT_PERIOD_S)
+        reports = poll(
+            lambda: [
+                n[key] for n in self._management.ask(node, "nodes") if server_name(n["name"]) == node and key in n
+            ],
+            self._clock,
+            deadline_s=_REPORT_TIMEOUT_S,
+            poll_s=_REPORT_PERIOD_S,
+        )
+        if not reports:
+            raise Unreachable(f"{node} did not report its {key} within {_REPORT_TIMEOUT_S:g} s.")
+        return reports[0]
 
     def _dial(self, node: str, timeout_s: float, login: AmqpLogin | None = None) -> AmqpLink:
         return dial(node, self._endpoint(node, "amqp"), login or self._application, timeout_s)
 
     def _on_any(self, work: Callable[[AmqpLink], _T]) -> _T:
         """Run ``work`` on the first node that accepts a connection. Never retried, as it may have taken effect."""
-        silence = Unreachable("This stack has no broker node.")
+        unreachable = Unreachable("This stack has no broker node.")
         for node in self.nodes:
             try:
                 link = self._dial(node, _DIAL_TIMEOUT_S)
             except Unreachable as error:
-                silence = error
+                unreachable = error
                 continue
             try:
                 return work(link)
             finally:
                 link.close()
-        raise silence
+        raise unreachable
 
 
 def _tags(tags: Any) -> Sequence[str]:

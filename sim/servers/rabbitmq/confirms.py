@@ -1,4 +1,4 @@
-"""Publisher confirms: what became of each message that was sent on a channel."""
+"""Publisher confirms: tracks the result of each message that was sent on a channel."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from sim.servers.rabbitmq.amqp_errors import text_of
 
 
 class Confirms:
-    """Of one channel, whose delivery tags begin at 1. A fate is ``acked``, ``nacked`` or ``returned: why``."""
+    """The confirms of one channel, whose delivery tags begin at 1.
+
+    Results: ``acked``, ``nacked``, ``returned: why``.
+    """
 
     def __init__(self) -> None:
         self._last_tag = 0
@@ -39,7 +42,7 @@ class Confirms:
         return bool(self._fates)
 
     def take(self) -> Mapping[int, str]:
-        """All fates received since the last call, by tag; they are then removed."""
+        """All results received since the last call, by tag; they are then removed."""
         fates, self._fates = self._fates, {}
         return fates
 

@@ -41,7 +41,7 @@ def differences(fresh: Definitions, now: Definitions) -> tuple[str, ...]:
     return tuple(
         f"{kind} {_described(kind, item)}"
         for kind in _KINDS
-        for item in (*_beside(kind, now, fresh), *_beside(kind, fresh, now, both=False))
+        for item in (*_missing_from(kind, now, fresh), *_missing_from(kind, fresh, now, both=False))
     )
 
 
@@ -49,10 +49,10 @@ def restore(management: Management, fresh: Definitions) -> int:
     """Delete added or changed definitions and import missing ones; returns how many differed."""
     now = read(management)
     for kind in _KINDS:
-        for item in _beside(kind, now, fresh):
+        for item in _missing_from(kind, now, fresh):
             _remove(management, kind, item)
     changed = differences(fresh, now)
-    if any(_beside(kind, fresh, now) for kind in _KINDS):
+    if any(_missing_from(kind, fresh, now) for kind in _KINDS):
         management.post(("definitions",), dict(fresh))
     return len(changed)
 
@@ -67,7 +67,7 @@ def transient_queues(management: Management, vhost: str, fresh: Definitions) -> 
     )
 
 
-def _beside(kind: str, these: Definitions, those: Definitions, *, both: bool = True) -> list[Mapping[str, Any]]:
+def _missing_from(kind: str, these: Definitions, those: Definitions, *, both: bool = True) -> list[Mapping[str, Any]]:
     """Items of ``these`` that are missing from ``those`` or differ there; without ``both``, only the missing ones."""
     known = {_key(kind, item): item for item in those[kind]}
     return [

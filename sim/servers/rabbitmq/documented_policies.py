@@ -16,7 +16,7 @@ from sim.plan.access import literal, queues_pattern, unclaimed_queue
 from sim.services.contract.queues import dead_letter_queue
 from sim.topology.model import Broker, Topology
 
-_LOOKS = 1_000_000_000
+_DEAD_LETTER_DELIVERY_LIMIT = 1_000_000_000
 """Practically unlimited. The value -1 means unlimited only from RabbitMQ 4.0 on; earlier releases refuse it."""
 
 
@@ -45,7 +45,7 @@ def broker_policies(topology: Topology) -> tuple[Mapping[str, Any], ...]:
         ),
         # Inspecting a dead letter means to get and requeue it, which counts as a delivery. The default delivery limit
         # is unlimited in RabbitMQ 3.12 and 3.13, and 20 from 4.0 on.
-        _policy(broker, "dead-letters-are-kept", f"^({dead_letters})", {"delivery-limit": _LOOKS}),
+        _policy(broker, "dead-letters-are-kept", f"^({dead_letters})", {"delivery-limit": _DEAD_LETTER_DELIVERY_LIMIT}),
     )
 
 

@@ -39,19 +39,19 @@ class Management:
         self._write("DELETE", path, None)
 
     def _write(self, method: str, path: Sequence[str], body: Any) -> None:
-        silence = Unreachable("This stack has no broker node.")
+        unreachable = Unreachable("This stack has no broker node.")
         where = "/".join(quote(part, safe="") for part in path)
         for node in self._nodes:
             url = f"http://{self._endpoint(node)}/api/{where}"
             try:
                 answer = http_request(method, url, auth=self._auth, json_body=body, timeout_s=_POST_TIMEOUT_S)
             except Unreachable as error:
-                silence = error
+                unreachable = error
                 continue
             if not 200 <= answer.status < 300:
                 raise Refused(f"{url} answered {answer.status}.", str(answer.status), evidence=answer.text[:300])
             return
-        raise silence
+        raise unreachable
 
     def ask_any(self, *path: str) -> Any:
         return self._get_any(path).json()
@@ -63,17 +63,17 @@ class Management:
 
     def _get_any(self, path: tuple[str, ...]) -> HttpAnswer:
         """The answer of the first node that serves the API. Raises the last Unreachable when none does."""
-        silence = Unreachable("This stack has no broker node.")
+        unreachable = Unreachable("This stack has no broker node.")
         for node in self._nodes:
             try:
                 answer = self._get(node, path)
             except Unreachable as error:
-                silence = error
+                unreachable = error
                 continue
             if answer.status != 503:
                 return answer
-            silence = Unreachable(f"{node} is not serving its management API.", evidence=answer.text[:200])
-        raise silence
+            unreachable = Unreachable(f"{node} is not serving its management API.", evidence=answer.text[:200])
+        raise unreachable
 
     def _get(self, node: str, path: tuple[str, ...]) -> HttpAnswer:
         where = "/".join(quote(part, safe="") for part in path)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from sim.clock import Clock
 from sim.errors import Unreachable
 from sim.servers.endpoint import Exec
+from sim.waiting import poll
 
 _DEADLINE_S = 30.0
 _RETRY_S = 0.25
@@ -23,20 +24,22 @@ def set_net_tick(nodes: Sequence[str], execute: Exec, clock: Clock, tick_s: int)
     Before a node makes an RPC to a peer it sets that peer's tick to its own (``rabbit_misc:rpc_call``), which happens
     repeatedly while virtual hosts are reconciled. If nodes were set one by one, the first could be reset by the others.
     """
-    ends_s = clock.now_s() + _DEADLINE_S
-    said = ""
-    while clock.now_s() < ends_s:
+
+    def set_on_all() -> str | None:
+        """None when it worked, else the last node's answer."""
+        said = ""
         for node in nodes:
             try:
                 code, said = execute(node, ("rabbitmqctl", "eval", _SET_TICK.format(tick_s)), {})
-            except Unreachable as error:
-                # The node may be restarting: retry until the deadline.
+            except Unreachable as error:  # the node may be restarting
                 said = f"{error.what} {error.evidence}"
                 continue
             if code == 0 and said.strip() == str(len(nodes)):
-                return
-        clock.sleep_s(_RETRY_S)
-    raise Unreachable(
-        f"The nodes did not all keep to a net tick of {tick_s} s within {_DEADLINE_S:g} s.",
-        evidence=said[-300:],
-    )
+                return None
+        return said
+
+    said = poll(set_on_all, clock, deadline_s=_DEADLINE_S, satisfied=lambda said: said is None, poll_s=_RETRY_S)
+    if said is not None:
+        raise Unreachable(
+            f"Not all nodes kept a net tick of {tick_s} s within {_DEADLINE_S:g} s.", evidence=said[-300:]
+        )

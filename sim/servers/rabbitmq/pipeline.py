@@ -19,7 +19,7 @@ _PAUSE_S = 0.01
 class PipelinedPublisher:
     """Implements :class:`sim.servers.messaging_protocol.Pipeline`. ``dial`` opens a link to one node.
 
-    When the connection is lost, all messages in flight become UNSURE. The same happens when one message is not
+    When the connection is lost, all messages in flight become INDETERMINATE. The same happens when one message is not
     confirmed within its timeout: a node that is paused rather than dead would block every later message too, so the
     publisher drops the connection.
     """
@@ -116,7 +116,7 @@ class PipelinedPublisher:
             else:
                 link.abort()
             self._next = (self._next + 1) % len(self._nodes)
-        self._known += [OperationResult(sent, Outcome.UNSURE, reason) for sent, _ in self._sent.values()]
+        self._known += [OperationResult(sent, Outcome.INDETERMINATE, reason) for sent, _ in self._sent.values()]
         self._sent.clear()
 
     def _connected(self, deadline_s: float) -> AmqpLink:

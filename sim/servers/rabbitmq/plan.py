@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -30,6 +31,11 @@ It is a week, so that a node can wait until no queue would lose its quorum by th
 # default, +stbt db, would bind all three schedulers to one core).
 _ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
 
+HUNG_IMPORT = re.compile(r"\[error\].*\[definition_import_pool\]")
+"""A joining node restarts its Mnesia. That can crash a worker of the node that imports the definitions at this moment,
+which then waits for that worker for ever. Seen with RabbitMQ 4.0.5 when the nodes start together.
+"""
+
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _SHORT_PATTERNS_SINCE = (4, 2, 8)
 """The length limit for patterns applies from this release on; in 4.3 from 4.3.2 on (``rabbit_re``)."""
@@ -47,7 +53,7 @@ def imported_queues(node: ServerSpec) -> tuple[str, ...]:
     return tuple(queue["name"] for queue in json.loads(definitions)["queues"])
 
 
-def plan_brokers(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_rabbitmq(draft: Draft) -> tuple[ServerSpec, ...]:
     names = node_names(draft)
     broker = draft.topology.broker
     draft.add_deviation(

@@ -22,11 +22,11 @@ _SURELY_REFUSED = frozenset({"403", "404", "405", "406"})
 class ConfirmedPublisher:
     """Publishes one message at a time, from one thread. ``dial`` opens a link to one node.
 
-    OK: acked. FAILED: nacked, returned as unroutable, refused, or never sent. UNSURE: sent, and then the connection was
-    lost or no answer came in time; the connection is then dropped, because a node that is paused rather than dead would
-    block every later message too. Latency is measured from the call and includes reconnecting. A broker sends
-    ``connection.blocked`` only after the connection publishes: the first message during an alarm is UNSURE, later ones
-    are FAILED.
+    OK: acked. FAILED: nacked, returned as unroutable, refused, or never sent. INDETERMINATE: sent, and then the
+    connection was lost or no answer came in time; the connection is then dropped, because a node that is paused rather
+    than dead would block every later message too. Latency is measured from the call and includes reconnecting. A broker
+    sends ``connection.blocked`` only after the connection publishes: the first message during an alarm is
+    INDETERMINATE, later ones are FAILED.
     """
 
     def __init__(
@@ -89,8 +89,8 @@ class ConfirmedPublisher:
         if code in _SURELY_REFUSED:
             return confirm(Outcome.FAILED, f"refused: {code} {evidence}")
         if lost:
-            return confirm(Outcome.UNSURE, f"connection to {link.name} lost before the confirm: {evidence}")
-        return confirm(Outcome.UNSURE, f"no confirm from {link.name} within {timeout_s:g} s{blocked}")
+            return confirm(Outcome.INDETERMINATE, f"connection to {link.name} lost before the confirm: {evidence}")
+        return confirm(Outcome.INDETERMINATE, f"no confirm from {link.name} within {timeout_s:g} s{blocked}")
 
     def _connected(self, deadline_s: float) -> AmqpLink:
         """The current link if it is still open, or one to another node. Raises the last failure at the deadline."""

@@ -31,14 +31,14 @@ class QuorumQueues:
             known = self._management.find("queues", vhost, queue) or {}
             if refusal.code not in _NO_SUCH_CALL or known.get("type") != "quorum":
                 raise
-        silence = Unreachable(f"No node tells the members of {queue}.")
+        unreachable = Unreachable(f"No node tells the members of {queue}.")
         for node in self._nodes:
             command = ("rabbitmq-queues", "quorum_status", queue, "--vhost", vhost, "--formatter", "json")
             try:
                 return read_quorum_status(self._execute(node, command, {})[1])
             except Unreachable as error:
-                silence = error
-        raise silence
+                unreachable = error
+        raise unreachable
 
     def grow(self) -> tuple[str, ...]:
         """Add the missing members of every quorum queue, as ``rabbitmq-queues grow`` does; returns the changed queues.

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
+from sim.clock import Clock
 from sim.errors import Refused, Unreachable
 from sim.plan.model import ServerSpec
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
+from sim.servers.rabbitmq.client import RabbitCluster
+from sim.servers.rabbitmq.plan import imported_queues
 from sim.servers.readiness import PortLookup, Probe, greeting, reason_of, staged
+from sim.waiting import wait_until
 
 _TIMEOUT_S = 2.0
+_CLUSTER_DEADLINE_S = 90.0
 _HELLO = b"AMQP\x00\x00\x09\x01"
 
 
@@ -28,6 +33,15 @@ def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, 
 def _is_amqp(answer: bytes) -> bool:
     """A method frame on channel 0: ``connection.start``."""
     return answer[:3] == b"\x01\x00\x00"
+
+
+def wait_for_cluster(broker: RabbitCluster, nodes: Sequence[ServerSpec], clock: Clock) -> None:
+    """Wait until every node sees all others running and every quorum queue has a replica on each node."""
+    wait_until(cluster_probe(broker), "the broker cluster is complete", clock, deadline_s=_CLUSTER_DEADLINE_S)
+    # The first node imports the definitions while it is alone, so their queues have a replica only there.
+    grown = grown_probe(broker, imported_queues(nodes[0]))
+    what = "every quorum queue has a replica on every node"
+    wait_until(grown, what, clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.5)
 
 
 def cluster_probe(broker: BrokerCluster) -> Probe:

@@ -53,7 +53,7 @@ class RedisAccess:
         errors = [answer for answer in answers if isinstance(answer, Exception)]
         if errors or not found:
             raise RigError(
-                f"{self.name} does not tell what {user} may run.",
+                f"{self.name} does not report which commands {user} may run.",
                 evidence=str(errors[0]) if errors else "its command table says nothing of keys, as before Redis 7",
             )
         return {name: answer == "OK" for name, answer in zip(found, answers, strict=True)}

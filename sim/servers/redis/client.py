@@ -32,7 +32,9 @@ class RedisServer:
         return redis_ping(self.name, self._endpoint(), password)
 
     def version(self) -> str:
+        """Raises Unreachable until the server has loaded its data, although INFO alone is answered before."""
         with self._client() as client:
+            client.ping()
             return str(client.info("server")["redis_version"])
 
     def config(self, *names: str) -> Mapping[str, str]:
@@ -122,7 +124,7 @@ class RedisSession:
                 pipe.get(key)
             answers = pipe.execute()
         if list(answers[1::2]) != list(values.values()):
-            raise Refused(f"{self._name} gave back other values than it was given.", "OTHER")
+            raise Refused(f"{self._name} returned other values than were written.", "OTHER")
 
     def close(self) -> None:
         self._client.close()

@@ -43,13 +43,13 @@ class FakeRedisUser:
     """
 
     flags: frozenset[str]
-    password: str
+    passwords: frozenset[str]
     keys: frozenset[str]
     commands: tuple[str, ...]
 
     @classmethod
     def new(cls) -> Self:
-        return cls(frozenset({"off"}), "", frozenset(), ("-@all",))
+        return cls(frozenset({"off"}), frozenset(), frozenset(), ("-@all",))
 
     def after(self, rules: Iterable[str]) -> FakeRedisUser:
         user: FakeRedisUser = self
@@ -63,7 +63,9 @@ class FakeRedisUser:
         if rule in _FLAGS:
             return replace(self, flags=self.flags - _FLAGS[rule] | {rule})
         if rule.startswith(">"):
-            return replace(self, password=rule[1:], flags=self.flags - {"nopass"})
+            return replace(self, passwords=self.passwords | {rule[1:]}, flags=self.flags - {"nopass"})
+        if rule.startswith("<") or rule == "resetpass":
+            return replace(self, passwords=frozenset() if rule == "resetpass" else self.passwords - {rule[1:]})
         if rule.startswith("~"):
             return replace(self, keys=self.keys | {rule})
         commands = (rule,) if rule in {"+@all", "-@all"} else (*self.commands, rule)
@@ -209,7 +211,7 @@ class FakeCacheSession:
         for key, value in values.items():
             self._server.set(key, value)
             if self._server.get(key) != value:
-                raise Refused(f"{self._server.name} gave back another value.", "OTHER")
+                raise Refused(f"{self._server.name} returned another value.", "OTHER")
 
     def close(self) -> None:
         """No connection to close."""

@@ -14,7 +14,7 @@ from sim.servers.redis.permission_probes import ON_ALL, CacheAcl
 _DEFAULT = "default"
 _SAFE = frozenset({"SCAN", "RANDOMKEY", "DBSIZE", "CLUSTER", "PUBSUB", "PUBLISH", "SCRIPT", "MEMORY", "EVAL"})
 """Commands on the whole server that are not in the categories @dangerous and @admin."""
-_ON_ALL = frozenset(deed.command[0] for deed in ON_ALL) - {"EVAL"}
+_ON_ALL = frozenset(attempt.command[0] for attempt in ON_ALL) - {"EVAL"}
 _DANGEROUS = _ON_ALL - _SAFE
 _CATEGORIES: Mapping[str, frozenset[str]] = {
     "@dangerous": _DANGEROUS,
@@ -39,13 +39,13 @@ class FakeCacheAccess:
         found = known.get(user or _DEFAULT)
         if password is None and "nopass" not in known[_DEFAULT].flags:
             return tuple(Answer(accepted=False, code="NOAUTH", message="Authentication required.") for _ in commands)
-        if found is None or ("nopass" not in found.flags and password is not None and found.password != password):
+        if found is None or ("nopass" not in found.flags and password is not None and password not in found.passwords):
             return (Answer(accepted=False, code="WRONGPASS", message="invalid username-password pair"),)
         return tuple(_tried(found, command) for command in commands)
 
     def users(self) -> Mapping[str, CacheAcl]:
         return {
-            name: CacheAcl(user.flags, user.keys, user.commands, 0 if "nopass" in user.flags else 1)
+            name: CacheAcl(user.flags, user.keys, user.commands, 0 if "nopass" in user.flags else len(user.passwords))
             for name, user in self._known().items()
         }
 
@@ -68,7 +68,8 @@ class FakeCacheAccess:
         known = self._known().get(user)
         if known is None:
             raise Refused(f"{self.name} has no user {user}.", "NOUSER")
-        return ("reset", *sorted(known.flags), f">{known.password}", *sorted(known.keys), *known.commands)
+        passwords = (f">{password}" for password in sorted(known.passwords))
+        return ("reset", *sorted(known.flags), *passwords, *sorted(known.keys), *known.commands)
 
     def _known(self) -> Mapping[str, FakeRedisUser]:
         self._processes.require(self.name)
@@ -78,7 +79,7 @@ class FakeCacheAccess:
         state = self._state
         open_to_all = state.any_password or state.password is None
         flags = frozenset({"on", "nopass"} if open_to_all else {"on"})
-        return FakeRedisUser(flags, state.password or "", frozenset({"~*"}), ("+@all",))
+        return FakeRedisUser(flags, frozenset({state.password or ""}), frozenset({"~*"}), ("+@all",))
 
     def _set_default(self, rules: Sequence[str]) -> None:
         """The password comes from the configuration; only whether one is required is modelled."""

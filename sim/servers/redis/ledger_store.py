@@ -23,7 +23,7 @@ class RedisLedgerStore:
         except Refused as refusal:
             return OperationResult(id, Outcome.FAILED, f"{refusal.what} {refusal.evidence}")
         except SimError as error:
-            return OperationResult(id, Outcome.UNSURE, f"{error.what} {error.evidence}")
+            return OperationResult(id, Outcome.INDETERMINATE, f"{error.what} {error.evidence}")
         return OperationResult(id, Outcome.OK)
 
     def begin(self, id: str) -> bool:  # noqa: A002, ARG002 - the entry's name; a SET cannot be left incomplete

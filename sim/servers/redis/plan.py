@@ -15,7 +15,7 @@ _CONFIG = "/etc/redis/sim.conf"
 _USUAL_PORT = 6379
 
 
-def plan_cache(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_redis(draft: Draft) -> tuple[ServerSpec, ...]:
     """The one Redis instance, or nothing when the topology has no cache."""
     return (_server(draft, draft.topology.cache),) if draft.topology.cache else ()
 

@@ -109,7 +109,7 @@ def _every(draft: Draft, deployment: str) -> dict[str, str]:
 
 
 def _traces(draft: Draft, owner: Gateway | Service) -> dict[str, str]:
-    """Nothing where this stack collects no traces, or none of this service."""
+    """Empty where this stack collects no traces, or none from this service."""
     endpoint = otlp_endpoint(draft)
     if not (endpoint and owner.tracing):
         return {}
@@ -156,7 +156,7 @@ def _bucket(draft: Draft, service: Service) -> dict[str, str]:
     host = service_fqdn(store.name, store.namespace, topology.cluster_domain)
     return {
         "AWS_ENDPOINT_URL": f"http://{host}:{store.api_port}",
-        # In place of the ingress: this machine reaches the pod's address, as pods do, but does not know its name.
+        # Instead of the ingress: this machine can reach the pod's address, as pods can, but cannot resolve its name.
         "AWS_URL": f"http://{draft.object_store_address}:{store.api_port}",
         "AWS_ACCESS_KEY_ID": user.name,
         "AWS_SECRET_ACCESS_KEY": f"${{{user.secret_key_secret}}}",

@@ -69,7 +69,7 @@ def plan_services(draft: Draft) -> tuple[ServerSpec, ...]:
         draft.add_deviation(
             "service",
             f"the environment's CPU limit ({format_cpu(draft.environment.limits.cpu_cores or 0)}) is not applied",
-            "a start would take as many times longer; --limits environment applies it",
+            "CPU throttling would slow its start as much; --limits environment applies it",
             "4",
         )
     planned: list[ServerSpec] = []
@@ -111,7 +111,7 @@ def _called(draft: Draft, key: str, service: Service) -> tuple[str, ...]:
 
 
 def _used(topology: Topology, service: Service) -> tuple[str, ...]:
-    """The servers it depends on. Starting after them leaves them the CPU time it would spend waiting."""
+    """The servers it depends on. It starts after them, so that its retries take no CPU time from them."""
     used: list[str] = []
     if service.database:
         used.append(topology.databases[service.database].deployment)
@@ -134,7 +134,7 @@ def _pods(
     section: str,
     start_cost_cpu_s: float = _START_COST_CPU_S,
 ) -> tuple[ServerSpec, ...]:
-    """The pods of one Deployment, one per replica. Only stand-ins run confined; a real image runs unchanged."""
+    """The pods of one Deployment, one per replica. Only stand-ins get a restricted security context."""
     real: ResolvedImage | None = draft.images.get(deployment)
     limits = _limits(draft)
     namespace = draft.environment.namespace

@@ -1,7 +1,7 @@
-"""Hands the requests that were refused to Fail2Ban, in a file that both containers of the pod see.
+"""Passes the log lines of refused requests to Fail2Ban, in a file that both containers of the pod share.
 
-Traefik writes its access log either to standard output, where everybody looks for it, or to a file. So it writes to a
-pipe, and awk copies each line to standard output and some of them to the file, which begins anew before it gets large.
+Traefik writes its access log either to standard output, where logs are collected, or to a file. So it writes to a
+pipe, and awk copies each line to standard output and some of them to the file, which is truncated at 4 MB.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _AWK = """\
     fflush("{refused}")
 }}
 """
-# Traefik would wait for ever for room in a pipe that nobody reads.
+# awk is restarted: Traefik would block on a full pipe without a reader.
 _COMMAND = """\
 test -p {pipe} || mkfifo {pipe}
 while :; do busybox awk -f {program} < {pipe}; sleep 1; done &

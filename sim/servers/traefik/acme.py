@@ -21,8 +21,8 @@ AUTHORITY_SECRET: Final = secret_name(ACME_SERVER, "authority")
 
 RESOLVER: Final = "acme"
 _AUTHORITY_FILE = "/etc/traefik/acme-server.pem"
-# In memory, so that a restarted Traefik opens a new account: the ACME server forgets all accounts when it restarts.
-_STORAGE = "/dev/shm/acme.json"  # noqa: S108 - the container's own
+# In memory, so that a restarted Traefik opens a new account: the ACME server loses all accounts when it restarts.
+STORAGE: Final = "/dev/shm/acme.json"  # noqa: S108 - the container's own
 
 
 def certified_hosts(draft: Draft) -> tuple[str, ...]:
@@ -38,15 +38,19 @@ def authority_file() -> FileSpec:
     return FileSpec(_AUTHORITY_FILE, f"${{{AUTHORITY_SECRET}}}")
 
 
+def directory(draft: Draft) -> str:
+    """The URL of the ACME directory on the pod network."""
+    return f"https://{draft.names(ACME_SERVER, NAMESPACE)[-1]}:{DIRECTORY_PORT}/dir"
+
+
 def resolvers(draft: Draft) -> dict[str, Any]:
     """Certificates of an hour or less are checked every minute, and renewed when 20 minutes are left."""
-    server = draft.names(ACME_SERVER, NAMESPACE)[-1]
     return {
         RESOLVER: {
             "acme": {
-                "caServer": f"https://{server}:{DIRECTORY_PORT}/dir",
+                "caServer": directory(draft),
                 "caCertificates": [_AUTHORITY_FILE],
-                "storage": _STORAGE,
+                "storage": STORAGE,
                 "keyType": "EC256",
                 "certificatesDuration": 1,
                 "httpChallenge": {"entryPoint": PLAIN},

@@ -1,4 +1,4 @@
-"""Who answered a request: the gateway, or Traefik itself, whose own answers are these few."""
+"""Tells whether the gateway or Traefik itself answered a request. The names are stored in histories."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ OWN_ANSWERS: Mapping[str, tuple[int, bytes]] = {
 
 
 def answered_by(reply: HttpReply) -> str:
-    """One of the names above. The gateway's own errors are documents and never look like Traefik's."""
+    """One of the names above. The gateway's own errors are JSON and never look like Traefik's."""
     if not reply.answered:
         return NOBODY
     return next((who for who, own in OWN_ANSWERS.items() if own == (reply.status, reply.body)), GATEWAY)

@@ -1,4 +1,4 @@
-"""The ingress' certificate, issued by a local authority that is made for one stack and whose key is then forgotten."""
+"""The ingress' certificate, issued by a local authority that is generated per stack and whose key is discarded."""
 
 from __future__ import annotations
 

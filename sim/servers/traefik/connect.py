@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
+from sim.servers.traefik.acme import STORAGE
 from sim.servers.traefik.certificate import authority_of
 from sim.servers.traefik.client import TraefikServer
 
@@ -11,4 +12,6 @@ from sim.servers.traefik.client import TraefikServer
 def client(stack: Connector, server: ServerSpec) -> TraefikServer:
     ports = {port.name: stack.port(server, port.name) for port in server.ports}
     authority = authority_of(stack.secret(server, "certificate_secret"))
-    return TraefikServer(server.name, server.facts["host"], ports, authority)
+    return TraefikServer(
+        server.name, server.facts["host"], ports, authority, lambda: stack.execute(server.name, ("cat", STORAGE), {})[1]
+    )

@@ -10,8 +10,9 @@ from urllib.parse import urlsplit
 from sim.errors import Unreachable
 from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.http_protocol import SILENCE, HttpReply
-from sim.servers.ingress_protocol import Handshake
+from sim.servers.ingress_protocol import Handshake, StoredCertificate
 from sim.servers.traefik.answers import (
     BREAKER,
     NO_ROUTE,
@@ -43,13 +44,13 @@ class IngressBugs:
     certificate_names: tuple[str, ...] = ()  # other names than the host's
     serves_any_host: bool = False
     no_redirect: bool = False
-    believes_clients: bool = False  # passes on the address that a client gives itself
+    trusts_forwarded_for: bool = False  # passes on the address that a client forges
     no_health_checks: bool = False
     no_circuit_breaker: bool = False
     breaker_stays_open: bool = False
     no_rate_limit: bool = False
     one_limit_for_all: bool = False
-    forgets_routes: bool = False  # a restart loses them
+    loses_routes: bool = False  # a restart loses them
     loses_log_lines: bool = False
 
 
@@ -95,12 +96,23 @@ class FakeIngress:
         del authority  # there is one
         return self.sites[host]
 
+    def acme_certificate(self) -> StoredCertificate:
+        """None: the platform's own host has a certificate of the stack's authority."""
+        return StoredCertificate()
+
+    def presents_revoked(self) -> bool:
+        return any(site.is_reported_revoked() for site in self.sites.values())
+
+    def monitor_metrics(self) -> str:
+        """The certificate monitor's page."""
+        return "".join(site.monitor_metrics() for site in self.sites.values())
+
     def has_expired(self) -> bool:
-        """Whether it shows a certificate that is over."""
+        """Whether it presents an expired certificate."""
         return any(site.valid_for_s() <= 0 for site in self.sites.values())
 
     def certificate_metrics(self) -> str:
-        """When each certificate ends, as Prometheus scrapes it."""
+        """When each certificate expires, as Prometheus scrapes it."""
         valid_for_s = {self.host: _YEAR_S, **{host: site.valid_for_s() for host, site in self.sites.items()}}
         now_s = self.processes.clock.now_s()
         return "".join(f'{NOT_AFTER}{{sans="{host}"}} {now_s + left_s}\n' for host, left_s in valid_for_s.items())
@@ -124,7 +136,7 @@ class FakeIngress:
         return replace(reply, latency_s=clock.now_s() - began_s)
 
     def _routed(self, request: FakeRequest) -> HttpReply:
-        forgotten = self.bugs.forgets_routes and self.processes[self.name].starts > 1
+        forgotten = self.bugs.loses_routes and self.processes[self.name].starts > 1
         host = request.headers.get("Host", self.host)
         if forgotten or not self._has_route(host, request.path):
             return _own(NO_ROUTE)
@@ -153,7 +165,7 @@ class FakeIngress:
 
     def _client(self, request: FakeRequest) -> str:
         claimed = request.headers.get("X-Forwarded-For", "")
-        return claimed if claimed and self.bugs.believes_clients else request.address
+        return claimed if claimed and self.bugs.trusts_forwarded_for else request.address
 
     def _has_route(self, host: str, path: str) -> bool:
         if host != self.host and not self.bugs.serves_any_host:
@@ -163,7 +175,7 @@ class FakeIngress:
         return not paths or any(plain == known or (known != "/" and plain.startswith(known)) for known in paths)
 
     def _gets_requests(self, pod: str) -> bool:
-        """A pod that stops answering is found out by the next health check, one that is back at once."""
+        """A pod that stops answering is marked down by the next health check; one that recovers is used at once."""
         if self.bugs.no_health_checks or self.processes.answers(pod):
             return True
         return self.processes.clock.now_s() - self.processes[pod].down_since_s < _CHECKED_S
@@ -210,6 +222,10 @@ class FakeVisitor:
     ) -> HttpReply:
         return self.ingress.answer(FakeRequest(self.address, self.tls, method, path, headers or {}, timeout_s))
 
+    def send(self, path: str, *, timeout_s: float = 10.0) -> Callable[[], HttpReply]:
+        reply = self.request("GET", path, timeout_s=timeout_s)
+        return lambda: reply
+
     def close(self) -> None:
         """No connection is open."""
 
@@ -217,3 +233,7 @@ class FakeVisitor:
 def _own(who: str) -> HttpReply:
     status, body = OWN_ANSWERS[who]
     return HttpReply(status, 0.0, body=body)
+
+
+def page(scrape: Scrape) -> str:
+    return process_page(scrape) + scrape.ingresses[scrape.server].certificate_metrics()

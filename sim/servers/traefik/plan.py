@@ -1,4 +1,4 @@
-"""Traefik: ends TLS in front of the gateway and routes to its pods (section 3, layer 2)."""
+"""Traefik: terminates TLS in front of the gateway and routes to its pods (section 3, layer 2)."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def plan_traefik(draft: Draft) -> tuple[ServerSpec, ...]:
         app=name,
         hostname=pod_name(name),
         address=draft.next_address(),
-        # The ACME server comes to the host that it is asked to certify.
+        # The ACME server must resolve this host for its HTTP challenge.
         aliases=(*draft.names(name, namespace), *certified),
         image=draft.images[KIND],
         command=access_log.command(_CONFIGURATION) if watched else ("traefik", f"--configFile={_CONFIGURATION}"),
@@ -87,13 +87,13 @@ def plan_traefik(draft: Draft) -> tuple[ServerSpec, ...]:
 
 
 def metrics_port(draft: Draft) -> int:
-    """Where Prometheus is told to find the metrics."""
+    """The port in the topology's scrape job for the ingress."""
     jobs = draft.topology.monitoring.prometheus.scrape_jobs
     return next((job.port for job in jobs if job.target == "ingress"), _METRICS_PORT)
 
 
 def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> str:
-    """The load balancer in front of Traefik (layer 1) may say whom it speaks for; here this machine takes its place."""
+    """The load balancer in front of Traefik (layer 1) may send PROXY headers; here the host takes its place."""
 
     def entry_point(port: int) -> dict[str, Any]:
         return {

@@ -1,4 +1,4 @@
-"""What Traefik does with requests, in its own words: the same in its configuration file and in Kubernetes manifests."""
+"""Traefik's routing rules and middlewares, shared by its configuration file and the Kubernetes manifests."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from sim.topology.model import Ingress
 PLAIN, SECURE = "web", "websecure"
 """The entry points, as Traefik's Helm chart calls them."""
 TLS_OPTIONS = {"sniStrict": True}
-"""No certificate for whoever asks for a host that has none."""
+"""Refuse the handshake for an unknown host instead of presenting a default certificate."""
 REDIRECT = "https-redirect"
 BREAKER = "circuit-breaker"
 RATE_LIMIT = "rate-limit"
 
 # Open: a circuit breaker is documented without figures. It counts 502 alone, Traefik's answer where no gateway takes a
-# connection: a gateway answers 504 for one silent service, which must not close the way to all others. One dead
+# connection: a gateway answers 504 for one silent service, which must not cut off all the others. One dead
 # gateway of two or three must not either, hence more than half. A few seconds keep no restarted gateway waiting.
 _BREAKER = {
     "expression": "ResponseCodeRatio(502, 503, 0, 600) > 0.50",

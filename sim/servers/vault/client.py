@@ -35,12 +35,12 @@ class VaultServer:
         return VaultSession(self.call, token)
 
     def initialise(self) -> VaultSession:
-        """Initialise and unseal a new server; returns a session of its first administrator."""
-        made = self.call("PUT", "sys/init", "", {"secret_shares": 1, "secret_threshold": 1}).json()
-        key = str(made["keys"][0])
+        """Initialise and unseal a new server; returns a session with its root token."""
+        created = self.call("PUT", "sys/init", "", {"secret_shares": 1, "secret_threshold": 1}).json()
+        key = str(created["keys"][0])
         self._keep_key(key)
         self.call("PUT", "sys/unseal", "", {"key": key}).json()
-        return self.session(made["root_token"])
+        return self.session(created["root_token"])
 
 
 class VaultSession:
@@ -50,24 +50,24 @@ class VaultSession:
         self._call = call
         self._token = token
 
-    def ask(self, method: str, path: str, body: Any = None) -> Any:
-        """The answer's document, None for one without. Raises Refused for any error."""
+    def request(self, method: str, path: str, body: Any = None) -> Any:
+        """The response's JSON, None if it has no body. Raises Refused for any error."""
         answer = self._call(method, path, self._token, body)
         return None if answer.status == _NO_CONTENT else answer.json()
 
     def read(self, path: str) -> Mapping[str, str]:
-        found: Mapping[str, str] = self.ask("GET", f"{ENTRIES}/data/{path}")["data"]["data"]
+        found: Mapping[str, str] = self.request("GET", f"{ENTRIES}/data/{path}")["data"]["data"]
         return found
 
     def write(self, path: str, properties: Mapping[str, str]) -> int:
-        return int(self.ask("POST", f"{ENTRIES}/data/{path}", {"data": dict(properties)})["data"]["version"])
+        return int(self.request("POST", f"{ENTRIES}/data/{path}", {"data": dict(properties)})["data"]["version"])
 
     def names(self, folder: str) -> tuple[str, ...]:
-        return tuple(self.ask("LIST", f"{ENTRIES}/metadata/{folder}")["data"]["keys"])
+        return tuple(self.request("LIST", f"{ENTRIES}/metadata/{folder}")["data"]["keys"])
 
     def set_policy(self, service: str, paths: Iterable[str]) -> None:
         rules = "".join(f'path "{ENTRIES}/data/{path}" {{ capabilities = ["read"] }}\n' for path in paths)
-        self.ask("PUT", f"sys/policies/acl/{service}", {"policy": rules})
+        self.request("PUT", f"sys/policies/acl/{service}", {"policy": rules})
 
     def seal(self) -> None:
-        self.ask("PUT", "sys/seal")
+        self.request("PUT", "sys/seal")

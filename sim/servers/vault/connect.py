@@ -7,9 +7,11 @@ from typing import Any
 from sim.errors import RigError
 from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
+from sim.servers.vault import setup
 from sim.servers.vault.client import VaultServer
 from sim.servers.vault.plan import KEY_FILE
 from sim.servers.web import HttpAnswer, http_request
+from sim.topology.model import Topology
 
 _TIMEOUT_S = 15.0
 _KEEP = f'umask 077 && printf \'{{"key": "%s"}}\' "$KEY" > {KEY_FILE}'
@@ -30,3 +32,7 @@ def client(stack: Connector, server: ServerSpec) -> VaultServer:
             raise RigError(f"{server.name} cannot keep its unseal key.", evidence=output[-300:])
 
     return VaultServer(server.name, call, keep_key)
+
+
+def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
+    setup.set_up(client(stack, server), topology, stack.secrets, stack.clock)

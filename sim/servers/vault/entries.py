@@ -1,12 +1,12 @@
 """What the secrets store holds: one entry for each credential (section 10), and the services that may read it.
 
 The document shows ``database/mysql`` with ``root_password``, ``username`` and ``password``. Here each database has an
-entry of its own (C10). Its root password is apart, because a policy opens whole entries.
+entry of its own (C10). Its root password has a separate one, because a policy grants access to whole entries.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from sim.plan.access import broker_users, bucket_users, cache_users
@@ -47,6 +47,21 @@ def entries(topology: Topology) -> tuple[Entry, ...]:
     )
 
 
+def all_entries(topology: Topology, secret_names: Iterable[str]) -> tuple[Entry, ...]:
+    """:func:`entries`, and one that no service may read with the stack's other secrets: the servers' own accounts."""
+    elsewhere = {*secrets_in(topology), *store_keys(topology)}
+    others = {name.lower(): f"${{{name}}}" for name in secret_names if name not in elsewhere}
+    return (*entries(topology), *([Entry("servers/administration", others)] if others else []))
+
+
+def store_keys(topology: Topology) -> frozenset[str]:
+    """The names of the secrets that open the store, and so cannot be kept in it."""
+    vault = topology.security.vault
+    return frozenset(
+        (*map(login_secret, deployment_names(topology)), *([operator_secret(vault.name)] if vault else []))
+    )
+
+
 def database_entry(deployment: str) -> str:
     """The path of a database's login."""
     return f"database/{deployment}"
@@ -64,8 +79,8 @@ def operator_secret(server: str) -> str:
 
 def secrets_in(topology: Topology) -> tuple[str, ...]:
     """The names of all secrets that the store holds, and of those that open it for a service."""
-    held = (name for entry in entries(topology) for name in entry.secrets)
-    return tuple(dict.fromkeys((*held, *map(login_secret, deployment_names(topology)))))
+    stored = (name for entry in entries(topology) for name in entry.secrets)
+    return tuple(dict.fromkeys((*stored, *map(login_secret, deployment_names(topology)))))
 
 
 def _login(user: str, secret: str) -> Mapping[str, str]:
@@ -81,7 +96,7 @@ def _databases(topology: Topology) -> Iterator[Entry]:
 
 
 def _tokens(topology: Topology) -> Iterator[Entry]:
-    """The key that signs tokens belongs to two: auth signs with it, and the gateway checks."""
+    """The token key has two readers: auth signs with it, and the gateway verifies."""
     signer = topology.services.get(AUTH)
     signers = (signer.name,) if signer else ()
     yield Entry("tokens/jwt", {"secret": f"${{{TOKEN_SECRET}}}"}, (topology.gateway.name, *signers))

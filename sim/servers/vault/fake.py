@@ -17,16 +17,17 @@ from sim.servers.web import HttpAnswer
 _RULE = re.compile(r'path "([^"]+)"')
 _DATA, _FOLDERS = f"{ENTRIES}/data/", f"{ENTRIES}/metadata/"
 _OPERATOR = "operator"
-_FOR_ANYBODY = frozenset({LOGIN, "sys/init", "sys/unseal"})
+_UNAUTHENTICATED = frozenset({LOGIN, "sys/init", "sys/unseal"})
 
 
 @dataclass(slots=True)
-class Flaws:
+class InjectedBugs:
     """Each switch turns on one fault that a check must detect."""
 
     logs_no_refusals: bool = False
     logs_secrets: bool = False
-    stays_sealed: bool = False  # also after a new start
+    ignores_wildcards: bool = False
+    stays_sealed: bool = False  # even after a restart
 
 
 @dataclass(slots=True)
@@ -39,7 +40,7 @@ class FakeVault:
 
     spec: ServerSpec
     processes: FakeProcesses
-    flaws: Flaws = field(default_factory=Flaws)
+    bugs: InjectedBugs = field(default_factory=InjectedBugs)
     sealed: bool = True
     tokens: dict[str, str] = field(default_factory=dict)
     policies: dict[str, list[str]] = field(default_factory=dict)
@@ -49,29 +50,30 @@ class FakeVault:
 
     def __call__(self, method: str, path: str, token: str, body: Any) -> HttpAnswer:
         self.processes.require(self.spec.name)
-        self._wake()
+        self._unseal_after_restart()
         if self.sealed and path not in {"sys/init", "sys/unseal"}:
             return _answer(503, "Vault is sealed")
         service = str(body["role_id"]) if path == LOGIN else self.tokens.get(token, "")
-        if service == _OPERATOR or path in _FOR_ANYBODY or self._may(service, method, path):
-            answer = self._done(method, path, token, body)
+        if service == _OPERATOR or path in _UNAUTHENTICATED or self._is_allowed(service, method, path):
+            answer = self._handle(method, path, token, body)
         else:
             answer = _answer(403, "permission denied")
         self._log(service, path, answer)
         return answer
 
-    def _wake(self) -> None:
-        """It unseals itself when it starts."""
+    def _unseal_after_restart(self) -> None:
         starts = self.processes[self.spec.name].starts
-        if starts != self._starts and not self.flaws.stays_sealed:
+        if starts != self._starts and not self.bugs.stays_sealed:
             self.sealed = False
         self._starts = starts
 
-    def _may(self, service: str, method: str, path: str) -> bool:
+    def _is_allowed(self, service: str, method: str, path: str) -> bool:
         """No policy here allows more than reading."""
-        return method == "GET" and any(fnmatchcase(path, rule) for rule in self.policies.get(service, ()))
+        rules = self.policies.get(service, ())
+        matches = path in rules if self.bugs.ignores_wildcards else any(fnmatchcase(path, rule) for rule in rules)
+        return method == "GET" and matches
 
-    def _done(self, method: str, path: str, token: str, body: Any) -> HttpAnswer:
+    def _handle(self, method: str, path: str, token: str, body: Any) -> HttpAnswer:
         if path == LOGIN:
             return self._log_in(body["role_id"], body["secret_id"])
         if path.startswith(_DATA):
@@ -79,7 +81,7 @@ class FakeVault:
         if path.startswith(_FOLDERS):
             names = [name for name in self.entries if name.startswith(path.removeprefix(_FOLDERS))]
             return _answer(200, {"data": {"keys": names}})
-        return _answer(200, self._administered(path, token, body))
+        return _answer(200, self._administer(path, token, body))
 
     def _log_in(self, service: str, secret_id: str) -> HttpAnswer:
         if self.logins.get(service) != secret_id:
@@ -94,7 +96,7 @@ class FakeVault:
             versions.append(body["data"])
         return _answer(200, {"data": {"version": len(versions), "data": versions[-1]}})
 
-    def _administered(self, path: str, token: str, body: Any) -> Mapping[str, Any]:
+    def _administer(self, path: str, token: str, body: Any) -> Mapping[str, Any]:
         match path.split("/"):
             case ["sys", "init"]:
                 self.tokens["first"] = _OPERATOR
@@ -113,20 +115,20 @@ class FakeVault:
 
     def _log(self, service: str, path: str, answer: HttpAnswer) -> None:
         refused = answer.status >= 400
-        if refused and self.flaws.logs_no_refusals:
+        if refused and self.bugs.logs_no_refusals:
             return
         line = {
             "type": "response",
             "auth": {"metadata": {"role_name": service}},
             "request": {"path": path},
-            "response": answer.text if self.flaws.logs_secrets else "hmac-sha256:…",
+            "response": answer.text if self.bugs.logs_secrets else "hmac-sha256:…",
             **({"error": "permission denied"} if refused else {}),
         }
         self.processes.write(self.spec.name, json.dumps(line))
 
 
 def _answer(status: int, document: Mapping[str, Any] | str) -> HttpAnswer:
-    """Text is an error's."""
+    """A string is an error message."""
     content = {"errors": [document]} if isinstance(document, str) else document
     return HttpAnswer("the modelled Vault", status, json.dumps(content).encode())
 

@@ -12,7 +12,7 @@ from sim.servers.vault.entries import operator_secret, secrets_in
 KIND: Final = "vault"
 NAMESPACE: Final = "vault"
 """Open: the document names none; Vault's own chart takes this one."""
-# Without the parameter an uninitialised server would answer 501, and nobody could initialise what is never ready.
+# Without the parameter an uninitialised server would answer 501, never become ready, and so never be set up.
 HEALTH: Final = "/v1/sys/health?uninitcode=200"
 KEY_FILE: Final = "/vault/unseal.json"
 
@@ -20,7 +20,7 @@ _CONFIGURATION: Final = "/etc/vault/server.hcl"
 _USUAL_PORT: Final = 8200
 _PROGRAMS: Final = {"openbao": "bao"}
 _CLUSTER_PORT: Final = 8201
-# A node alone need not wait for others before it leads.
+# performance_multiplier shortens the Raft election, which a single node also waits for.
 _SETTINGS: Final = """\
 storage "raft" {{
   path = "/vault/file"
@@ -36,7 +36,7 @@ api_addr = "http://127.0.0.1:{port}"
 cluster_addr = "https://127.0.0.1:{cluster_port}"
 log_format = "json"
 """
-# What only one of them knows: OpenBao takes no audit device by its API, and Vault none from its configuration.
+# OpenBao enables audit devices only in its configuration, Vault only through its API.
 _OWN_SETTINGS: Final = {
     "bao": 'audit "file" "stdout" {\n  options { file_path = "stdout" }\n}\n',
     "vault": "disable_mlock = true\n",
@@ -57,7 +57,7 @@ def plan_vault(draft: Draft) -> tuple[ServerSpec, ...]:
             documented.section,
         )
     draft.add_deviation(
-        name, "it unseals itself when it starts", "its key lies beside it, not with a key service", documented.section
+        name, "it unseals itself when it starts", "its key is stored in its container, not in a KMS", documented.section
     )
     program = _PROGRAMS.get(image.software, image.software)
     settings = _SETTINGS.format(name=name, port=port, cluster_port=_CLUSTER_PORT) + _OWN_SETTINGS.get(program, "")

@@ -30,7 +30,7 @@ Country = Annotated[
 
 
 class AddressForm(msgspec.Struct, frozen=True, kw_only=True):
-    """An address as somebody types it."""
+    """An address as the user typed it."""
 
     recipient: Recipient
     line1: StreetLine
@@ -41,13 +41,13 @@ class AddressForm(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class NewAddress(AddressForm, frozen=True, kw_only=True):
-    """``default`` makes it the one to deliver to; a customer's first address is that by itself."""
+    """``default`` makes it the default delivery address; a customer's first address always is."""
 
     default: bool = False
 
 
 class AddressChanges(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What is to be different; the address is validated as a whole afterwards."""
+    """The fields to change; the whole address is validated afterwards."""
 
     recipient: Recipient | UnsetType = UNSET
     line1: StreetLine | UnsetType = UNSET

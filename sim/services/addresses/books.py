@@ -6,10 +6,10 @@ import re
 import uuid
 from typing import Final
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.events import PostalAddress
 from sim.services.contract.problem import Problem, not_found
 from sim.services.contract.shop import Address
+from sim.services.framework.service import Row, Transaction
 
 LARGEST_BOOK: Final = 100
 _SELECT: Final = (

@@ -9,10 +9,10 @@ from msgspec import UNSET
 from sim.services.addresses import books
 from sim.services.addresses.api import ROUTES, AddressChanges, Addresses, AddressForm
 from sim.services.addresses.normalising import InvalidAddress, normalised
-from sim.services.chassis.service import Call, Reply, Service
 from sim.services.contract.events import PostalAddress
 from sim.services.contract.problem import Problem, invalid
 from sim.services.contract.shop import Address
+from sim.services.framework.service import Call, Reply, Service
 
 
 def _list(call: Call) -> Addresses:

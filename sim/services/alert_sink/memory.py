@@ -14,22 +14,22 @@ _HELP: Mapping[str, str] = {
     LIMIT: "Memory limit for the container.",
 }
 _UNLIMITED_BYTES = 1 << 60
-"""Version 1 has no word for no limit, only a number larger than any memory."""
+"""Cgroup version 1 shows no limit as a number larger than any memory."""
 
 
 def groups(container: str) -> tuple[str, str]:
-    """Where the control group of a container is, by its full id, below the root of a hierarchy."""
+    """The possible paths of a container's control group, by its full id, below the root of a hierarchy."""
     return f"docker/{container}", f"system.slice/docker-{container}.scope"
 
 
 def read_working_set_bytes(group: Path) -> int:
-    """Raises OSError, ValueError or KeyError when the group does not say."""
+    """Raises OSError, ValueError or KeyError when the group cannot be read."""
     used_bytes = int(_read(group, "memory.current", "memory.usage_in_bytes"))
     return working_set_bytes(used_bytes, counters((group / "memory.stat").read_text()))
 
 
 def read_limit_bytes(group: Path) -> int:
-    """0 without a limit. Raises OSError or ValueError when the group does not say."""
+    """0 without a limit. Raises OSError or ValueError when the group cannot be read."""
     text = _read(group, "memory.max", "memory.limit_in_bytes").strip()
     return 0 if text == "max" or int(text) > _UNLIMITED_BYTES else int(text)
 
@@ -49,7 +49,7 @@ def counters(text: str) -> Mapping[str, int]:
 
 
 def memory_metrics(root: Path, containers: Mapping[str, Mapping[str, str]]) -> str:
-    """A metrics page with both for each container: id → labels. One that does not run is not there."""
+    """A metrics page with usage and limit of each container (id → labels). Stopped containers are left out."""
     found = {container: next(_measured(root, container), None) for container in containers}
     page = []
     for place, (name, text) in enumerate(_HELP.items()):
@@ -59,7 +59,7 @@ def memory_metrics(root: Path, containers: Mapping[str, Mapping[str, str]]) -> s
 
 
 def labelled(labels: Mapping[str, str]) -> str:
-    """The labels as a metrics page has them behind a metric's name."""
+    """The labels in Prometheus' text format."""
     written = ",".join(f'{name}="{value}"' for name, value in labels.items())
     return f"{{{written}}}"
 

@@ -44,12 +44,17 @@ class Restarts:
         self._watched = False
 
     def text(self) -> str:
-        if not self._watched:
-            return _HELP
+        counts = self.counts()
         return _HELP + "".join(
-            f"{METRIC}{labelled({**labels, 'uid': container})} {max(0, self._starts[container] - 1)}\n"
+            f"{METRIC}{labelled({**labels, 'uid': container})} {counts[container]}\n"
             for container, labels in self.containers().items()
+            if container in counts
         )
+
+    def counts(self) -> Mapping[str, int]:
+        """Container id → restarts; empty while the control groups are not watched."""
+        known = self.containers() if self._watched else {}
+        return {container: max(0, self._starts[container] - 1) for container in known}
 
     def containers(self) -> Mapping[str, Mapping[str, str]]:
         """The stack's containers: id → ``namespace``, ``pod`` and ``container``."""

@@ -3,7 +3,7 @@
 SMTP on 1025 for ``<receiver>@sink.local``; HTTP on 8080: ``POST /slack/<receiver>``, ``POST /webhook/<receiver>``,
 ``GET /deliveries?alert=NAME`` (one for each alert of a message), ``GET /messages?alert=NAME`` (with their text),
 ``GET /healthz``, ``GET /metrics`` (how often containers of the stack restarted), ``GET /metrics/cadvisor`` (what memory
-they use). Runs alone in its container and needs only the standard library and aiosmtpd.
+they use), and the Kubernetes API for kube-state-metrics. Needs only the standard library and aiosmtpd.
 """
 
 from __future__ import annotations
@@ -13,18 +13,22 @@ import signal
 import sys
 import threading
 from collections import deque
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
-from urllib.parse import parse_qs, unquote, urlsplit
+from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
 
+from sim.services.alert_sink.kubernetes_api import PATHS, KubernetesApi
 from sim.services.alert_sink.memory import memory_metrics
 from sim.services.alert_sink.messages import Message, read_mail, read_slack, read_webhook
+from sim.services.alert_sink.pod_state import ContainerStates
 from sim.services.alert_sink.restarts import GROUPS, Restarts
 
-VERSION = "1.2.0"
+VERSION = "1.3.0"
 HTTP_PORT = 8080
 SMTP_PORT = 1025
 MAIL_DOMAIN = "sink.local"
@@ -114,12 +118,13 @@ READERS = {"slack": read_slack, "webhook": read_webhook}
 
 
 class Handler(BaseHTTPRequestHandler):
-    """One HTTP request; ``deliveries`` and ``restarts`` are set by :func:`http_handler`."""
+    """One HTTP request; ``deliveries``, ``restarts`` and ``kubernetes`` are set by :func:`http_handler`."""
 
     protocol_version = "HTTP/1.1"
     timeout = _IDLE_CONNECTION_S
     deliveries: Deliveries
     restarts: Restarts
+    kubernetes: KubernetesApi
 
     def do_GET(self) -> None:
         url = urlsplit(self.path)
@@ -132,6 +137,12 @@ class Handler(BaseHTTPRequestHandler):
         elif url.path in {"/deliveries", "/messages"}:
             read = self.deliveries.of if url.path == "/deliveries" else self.deliveries.messages_about
             self._answer(HTTPStatus.OK, read(parse_qs(url.query).get("alert", [None])[0]))
+        elif url.path in PATHS:
+            status, found = self.kubernetes.get(url.path, dict(parse_qsl(url.query)))
+            if isinstance(found, Mapping):
+                self._answer(status, found)
+            else:
+                self._stream(found)
         else:
             self._answer(HTTPStatus.NOT_FOUND, {"error": "no such path"})
 
@@ -164,6 +175,16 @@ class Handler(BaseHTTPRequestHandler):
     def _answer(self, status: HTTPStatus, document: Any) -> None:
         self._send(status, json.dumps(document).encode(), "application/json")
 
+    def _stream(self, documents: Iterable[Any]) -> None:
+        """One JSON document a line, until they end or the client disconnects."""
+        self.send_response(HTTPStatus.OK)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Connection", "close")
+        self.end_headers()
+        with suppress(OSError):
+            for document in documents:
+                self.wfile.write(json.dumps(document).encode() + b"\n")
+
     def _send(self, status: HTTPStatus, body: bytes, content_type: str) -> None:
         self.send_response(status)
         self.send_header("Content-Type", content_type)
@@ -184,6 +205,7 @@ def http_handler(to: Deliveries, counted: Restarts) -> type[Handler]:
     class Bound(Handler):
         deliveries = to
         restarts = counted
+        kubernetes = KubernetesApi(ContainerStates(counted).read)
 
     return Bound
 

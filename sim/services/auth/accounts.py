@@ -9,9 +9,9 @@ from typing import Final
 
 from sim.services.auth import passwords
 from sim.services.auth.api import Account, RoleDetail, User
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.access import ADMINISTRATOR
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Row, Transaction
 
 GUARD: Final = "api"
 
@@ -67,8 +67,8 @@ def lock(tx: Transaction, user_id: str) -> None:
     tx.row("SELECT id FROM users WHERE id = %s FOR UPDATE", user_id)
 
 
-def join(tx: Transaction, user_id: str, role: str) -> None:
-    """Give a new user their first role, without taking the lock that :func:`give` needs."""
+def add_first_role(tx: Transaction, user_id: str, role: str) -> None:
+    """Give a new user their first role, without taking the lock that :func:`set_roles` needs."""
     tx.execute(
         "INSERT INTO model_has_roles (role_id, model_id) SELECT id, %s FROM roles WHERE name = %s AND guard_name = %s",
         user_id,
@@ -143,7 +143,7 @@ def _user(row: Row) -> User:
     )
 
 
-def give(tx: Transaction, user_id: str, roles: Collection[str]) -> None:
+def set_roles(tx: Transaction, user_id: str, roles: Collection[str]) -> None:
     """Replace the user's roles. Raises Problem 422 for unknown roles, 409 for removing the last administrator."""
     # Lock the role first, so that two administrators cannot remove each other at the same time.
     tx.row("SELECT id FROM roles WHERE name = %s FOR UPDATE", ADMINISTRATOR)

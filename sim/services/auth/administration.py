@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from sim.services.auth import accounts, remembered, sessions
+from sim.services.auth import account_cache, accounts, sessions
 from sim.services.auth.api import Account, RevocationList, RoleList, UserPage
-from sim.services.chassis.service import Call, Reply
+from sim.services.framework.service import Call, Reply
 
 
 def list_users(call: Call) -> UserPage:
@@ -25,7 +25,7 @@ def set_roles(call: Call) -> Reply:
     with call.context.transaction() as tx:
         accounts.lock(tx, call.path["user_id"])
         before = accounts.existing(tx, call.path["user_id"])
-        accounts.give(tx, before.user_id, call.body.roles)
+        accounts.set_roles(tx, before.user_id, call.body.roles)
         after = accounts.existing(tx, before.user_id)
         # An access token contains its user's permissions and is valid for up to a quarter of an hour, so it is revoked
         # when a role is removed. An added role can wait for the next refresh.
@@ -35,7 +35,7 @@ def set_roles(call: Call) -> Reply:
             token_ids = sessions.live_access_tokens(tx, before.user_id, now)
         reply = tx.answer(after)
     # The accounts cached for these tokens still have the old roles.
-    remembered.forget(call.context.cache, token_ids)
+    account_cache.forget(call.context.cache, token_ids)
     return reply
 
 

@@ -33,7 +33,7 @@ class Refresh(msgspec.Struct, frozen=True):
 
 
 class Tokens(msgspec.Struct, frozen=True):
-    """``access_token`` is a JWT good for ``expires_in`` seconds; ``refresh_token`` is good for one use."""
+    """``access_token`` is a JWT valid for ``expires_in`` seconds; ``refresh_token`` can be used once."""
 
     access_token: str
     refresh_token: str
@@ -50,7 +50,7 @@ class User(msgspec.Struct, frozen=True):
 
 
 class Account(msgspec.Struct, frozen=True):
-    """A user with all they may do, by their roles or directly."""
+    """A user with all their permissions, from roles or granted directly."""
 
     user_id: str
     email: str

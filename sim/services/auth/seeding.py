@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 
 from sim.services.auth import accounts, passwords
 from sim.services.auth.accounts import GUARD, NewUser
-from sim.services.chassis.service import Context, Transaction
 from sim.services.contract.access import ADMINISTRATOR, CUSTOMER, PERMISSIONS, ROLES
+from sim.services.framework.service import Context, Transaction
 
 
 def prepare(context: Context) -> None:
@@ -52,4 +52,4 @@ def _first_administrator(tx: Transaction, email: str, password: str) -> None:
     accounts.create(tx, administrator, datetime.now(UTC))
     user = tx.row("SELECT id FROM users WHERE email = %s FOR SHARE", email)
     if user is not None:
-        accounts.give(tx, user["id"], [CUSTOMER, ADMINISTRATOR])
+        accounts.set_roles(tx, user["id"], [CUSTOMER, ADMINISTRATOR])

@@ -7,8 +7,8 @@ from typing import Final
 
 from sim.services.auth import administration, api, sessions, signing_in
 from sim.services.auth.seeding import prepare
-from sim.services.chassis.service import Context, PeriodicTask, Service
 from sim.services.contract.environment import AUTH_ONLY, WITH_TOKENS
+from sim.services.framework.service import Context, PeriodicTask, Service
 
 
 def purge(context: Context) -> None:

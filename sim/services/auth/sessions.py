@@ -12,8 +12,8 @@ from typing import Any, Final
 from sim.services.auth import accounts
 from sim.services.auth.api import Account, Revocation, Tokens
 from sim.services.auth.tokens import TokenSettings, access_token, refresh_token, token_hash
-from sim.services.chassis.service import Transaction
 from sim.services.contract.events import SessionRevoked
+from sim.services.framework.service import Transaction
 
 PURGED_AT_ONCE: Final = 1000
 

@@ -9,16 +9,16 @@ from __future__ import annotations
 import uuid
 from datetime import UTC, datetime
 
-from sim.services.auth import accounts, passwords, remembered, sessions
+from sim.services.auth import account_cache, accounts, passwords, sessions
 from sim.services.auth.accounts import NewUser
 from sim.services.auth.api import Account, Tokens
 from sim.services.auth.sessions import Refused
 from sim.services.auth.throttle import Throttle
 from sim.services.auth.tokens import LEEWAY, TokenSettings
-from sim.services.chassis.service import Call, Reply
 from sim.services.contract.access import CUSTOMER
 from sim.services.contract.events import UserRegistered
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Call, Reply
 
 
 def register(call: Call) -> Reply:
@@ -26,7 +26,7 @@ def register(call: Call) -> Reply:
     with call.context.transaction() as tx:
         if not accounts.create(tx, user, datetime.now(UTC)):
             raise Problem(409, "There is an account with this e-mail address.")
-        accounts.join(tx, user.user_id, CUSTOMER)
+        accounts.add_first_role(tx, user.user_id, CUSTOMER)
         tx.emit("user.registered", UserRegistered(user_id=user.user_id, email=user.email, name=user.name))
         return tx.answer(accounts.existing(tx, user.user_id))
 
@@ -43,7 +43,7 @@ def login(call: Call) -> Tokens:
         account = accounts.existing(tx, user_id)
         issued = sessions.open_session(tx, TokenSettings.of(call.context.settings), account, now)
     throttle.forget()
-    remembered.remember(call.context.cache, issued.token_id, issued.account)
+    account_cache.remember(call.context.cache, issued.token_id, issued.account)
     return issued.tokens
 
 
@@ -53,9 +53,9 @@ def refresh(call: Call) -> Tokens:
         issued = sessions.rotate(tx, settings, call.body.refresh_token, call.message_id, now)
     if isinstance(issued, Refused):
         # After the commit, so that a session revoked for a second use stays revoked.
-        remembered.forget(call.context.cache, issued.revoked)
+        account_cache.forget(call.context.cache, issued.revoked)
         raise Problem(401, "This refresh token is not good any more. Sign in again.")
-    remembered.remember(call.context.cache, issued.token_id, issued.account)
+    account_cache.remember(call.context.cache, issued.token_id, issued.account)
     return issued.tokens
 
 
@@ -67,19 +67,19 @@ def logout(call: Call) -> Reply:
         if token_id not in token_ids:  # valid signature, but no session in this database
             sessions.revoke_token(tx, token_id, now + TokenSettings.of(call.context.settings).ttl + LEEWAY)
         reply = tx.answer(None)
-    remembered.forget(call.context.cache, [token_id, *token_ids])
+    account_cache.forget(call.context.cache, [token_id, *token_ids])
     return reply
 
 
 def me(call: Call) -> Account:
     token_id = call.caller.token_id
-    account = remembered.recall(call.context.cache, token_id)
+    account = account_cache.recall(call.context.cache, token_id)
     if account is None:
         with call.context.transaction() as tx:
             account = accounts.load(tx, call.caller.user_id)
             if account is None or sessions.is_revoked(tx, token_id):
                 raise Problem(401, "This session has ended. Sign in again.")
-        remembered.remember(call.context.cache, token_id, account)
+        account_cache.remember(call.context.cache, token_id, account)
     return account
 
 
@@ -89,7 +89,7 @@ def change_me(call: Call) -> Reply:
         tx.execute("UPDATE users SET name = %s, updated_at = %s WHERE id = %s", call.body.name, now, user_id)
         token_ids = sessions.live_access_tokens(tx, user_id, now)
         reply = tx.answer(accounts.existing(tx, user_id))
-    remembered.forget(call.context.cache, token_ids)
+    account_cache.forget(call.context.cache, token_ids)
     return reply
 
 
@@ -105,5 +105,5 @@ def change_password(call: Call) -> Reply:
         kept = sessions.session_of(tx, caller.token_id)
         token_ids = sessions.revoke(tx, sessions.others(tx, caller.user_id, kept), now)
         reply = tx.answer(None)
-    remembered.forget(call.context.cache, token_ids)
+    account_cache.forget(call.context.cache, token_ids)
     return reply

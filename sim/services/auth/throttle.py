@@ -14,8 +14,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
-from sim.services.chassis.service import Cache, CacheGone
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Cache, CacheGone
 
 FAILURES: Final = 5
 WINDOW_S: Final = 60

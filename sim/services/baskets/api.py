@@ -15,7 +15,7 @@ MAX_QUANTITY: Final = 999
 
 
 class ItemQuantity(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """How many there shall be, not how many more."""
+    """The new total quantity, not an increment."""
 
     quantity: Quantity
 
@@ -26,7 +26,7 @@ class GuestLine(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class GuestBasket(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What somebody collected before they signed in."""
+    """The lines that a guest collected before signing in."""
 
     lines: Annotated[tuple[GuestLine, ...], Meta(max_length=MAX_LINES)]
 
@@ -39,7 +39,7 @@ class LeftOut(msgspec.Struct, frozen=True):
 
 
 class Merged(msgspec.Struct, frozen=True):
-    """``left_out`` are the guest's lines that could not be taken over."""
+    """``left_out`` are the guest's lines that could not be added."""
 
     basket: Basket
     left_out: tuple[LeftOut, ...]

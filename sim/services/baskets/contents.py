@@ -12,9 +12,9 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID, uuid5
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.events import PricedLine
 from sim.services.contract.shop import Basket, Product
+from sim.services.framework.service import Row, Transaction
 
 _BASKETS: Final = UUID("5f0c4d2e-6c0d-5b0a-9a53-0d3c1f6f7b11")
 _CONTENTS: Final = (

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.baskets import api, hearing, shopping
-from sim.services.chassis.service import Service
+from sim.services.baskets import api, event_handlers, shopping
 from sim.services.contract.shop import SHOW_BASKET
+from sim.services.framework.service import Service
 
 SERVICE: Final = Service(
     key="baskets",
@@ -18,7 +18,7 @@ SERVICE: Final = Service(
         api.EMPTY.name: shopping.empty,
         api.MERGE.name: shopping.merge,
     },
-    events={"order.placed": hearing.on_order_placed, "product.changed": hearing.on_product_changed},
+    events={"order.placed": event_handlers.on_order_placed, "product.changed": event_handlers.on_product_changed},
     migrations="sim.services.baskets.migrations",
     uses_cache=True,
 )

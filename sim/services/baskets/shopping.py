@@ -8,11 +8,11 @@ from typing import Final
 
 import msgspec
 
-from sim.services.baskets import api, contents, copies
+from sim.services.baskets import api, basket_cache, contents
 from sim.services.baskets.contents import State, basket_id_of
-from sim.services.chassis.service import Call, Reply, Transaction
 from sim.services.contract.problem import Problem, not_found
 from sim.services.contract.shop import SHOW_PRODUCT, Basket, Product
+from sim.services.framework.service import Call, Reply, Transaction
 
 _SKU: Final = re.compile("[A-Z0-9][A-Z0-9-]{0,39}")
 
@@ -24,11 +24,11 @@ def show(call: Call) -> Basket | msgspec.Raw:
         head = contents.head(tx, basket_id)
         if head is None:
             return contents.empty(basket_id)
-        found = copies.find(cache, basket_id, head["version"], head["updated_at"])
+        found = basket_cache.find(cache, basket_id, head["version"], head["updated_at"])
         if found:
             return msgspec.Raw(found)
         state = contents.read(tx, basket_id)
-    return msgspec.Raw(copies.keep(cache, state))
+    return msgspec.Raw(basket_cache.keep(cache, state))
 
 
 def put_item(call: Call) -> Reply:
@@ -48,7 +48,7 @@ def put_item(call: Call) -> Reply:
             contents.count_change(tx, (basket_id,))
         state = contents.read(tx, basket_id, current=True)
         reply = tx.answer(state.basket)
-    copies.keep(call.context.cache, state)
+    basket_cache.keep(call.context.cache, state)
     return reply
 
 
@@ -56,7 +56,7 @@ def delete_item(call: Call) -> Reply:
     with call.context.transaction() as tx:
         state = _without(tx, call.caller.user_id, (call.path["sku"],))
         reply = tx.answer(state.basket)
-    copies.keep(call.context.cache, state)
+    basket_cache.keep(call.context.cache, state)
     return reply
 
 
@@ -65,7 +65,7 @@ def empty(call: Call) -> Reply:
         basket_id = contents.lock(tx, call.caller.user_id)
         state = _without(tx, call.caller.user_id, contents.quantities(tx, basket_id))
         reply = tx.answer(None, 204)
-    copies.keep(call.context.cache, state)
+    basket_cache.keep(call.context.cache, state)
     return reply
 
 
@@ -81,7 +81,7 @@ def merge(call: Call) -> Reply:
         left_out = _take_over(tx, basket_id, wanted, products)
         state = contents.read(tx, basket_id, current=True)
         reply = tx.answer(api.Merged(state.basket, left_out))
-    copies.keep(call.context.cache, state)
+    basket_cache.keep(call.context.cache, state)
     return reply
 
 

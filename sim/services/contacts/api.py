@@ -17,7 +17,7 @@ Line = Annotated[str, Meta(min_length=1, max_length=200, pattern=SINGLE_LINE)]
 
 
 class SendForm(msgspec.Struct, frozen=True):
-    """``website`` is a field people do not see and robots fill in: such a form is thanked for and thrown away."""
+    """``website`` is a honeypot, hidden from people: a form that fills it gets the usual answer and is discarded."""
 
     name: Line
     email: Email
@@ -28,7 +28,7 @@ class SendForm(msgspec.Struct, frozen=True):
 
 
 class Receipt(msgspec.Struct, frozen=True):
-    """All a stranger learns of the form they sent."""
+    """The answer to a submitted form; it reveals nothing else."""
 
     form_id: str
     topic: Topic

@@ -6,11 +6,11 @@ import uuid
 from datetime import UTC, datetime
 from typing import Final
 
-from sim.services.chassis.service import Call, Reply, Row, Service, Transaction
 from sim.services.contacts import api
 from sim.services.contacts.api import Form, FormPage, Receipt
 from sim.services.contract.events import NotificationRequested, TicketRequested
 from sim.services.contract.problem import not_found
+from sim.services.framework.service import Call, Reply, Row, Service, Transaction
 
 TEMPLATE: Final = "contact-received"
 

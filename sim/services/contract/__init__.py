@@ -1,1 +1,1 @@
-"""What a service, ours or the real one, promises to the others: data only, nothing that connects."""
+"""The contract that every service follows, stand-in or real: data only, without drivers."""

@@ -36,7 +36,7 @@ ROLES: Final[Mapping[str, tuple[str, ...]]] = {
 
 
 class Identity(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Who calls, as the gateway verified it; sent to services in the request's ``identity`` header as JSON."""
+    """The caller, as verified by the gateway; sent to services in the request's ``identity`` header as JSON."""
 
     user_id: str
     email: str

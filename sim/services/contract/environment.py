@@ -1,4 +1,4 @@
-"""The environment variables a service's container is given, by what it uses: the Laravel names of each setting.
+"""The environment variables of a service's container, grouped by dependency, under their Laravel names.
 
 Kubernetes gives them from ConfigMaps and Secrets; a plan gives them with ``${SECRET}`` placeholders.
 """
@@ -29,7 +29,7 @@ EVERY_SERVICE: Final[Mapping[str, str]] = {
 NEIGHBOURS: Final[Mapping[str, str]] = {
     "SERVICES": "every service's key=deployment name, comma-separated: whom to ask, and who hears of events",
 }
-"""Given to every service; one that asks nobody has no use for it, and without it the document's names hold."""
+"""Set for every service; only needed to call others, and the documented names are the default."""
 WITH_DATABASE: Final[Mapping[str, str]] = {
     "DB_HOST": "its own MySQL",
     "DB_PORT": "MySQL port",
@@ -71,7 +71,7 @@ WITH_TRACES: Final[Mapping[str, str]] = {
     "OTEL_EXPORTER_OTLP_PROTOCOL": "http/protobuf",
     "OTEL_SERVICE_NAME": "under which its spans are found: the deployment name",
 }
-"""Given where the platform collects traces, and optional. OpenTelemetry's other variables are an operator's to set."""
+"""Optional; set where the platform collects traces. An operator may set OpenTelemetry's other variables."""
 BROKER_SERVICE_ONLY: Final[Mapping[str, str]] = {
     "SERVICES": "every service's key=deployment name, comma-separated: whose queues to declare",
 }

@@ -1,4 +1,4 @@
-"""What services tell each other: every event, its exchange, who says it, who listens, and what it carries."""
+"""The catalogue of events: each event's exchange, publisher, subscribers and payload."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import msgspec
 
 ExchangeType = Literal["direct", "topic", "fanout", "headers"]
 GATEWAY: Final = "gateway"
-"""Among subscribers, whose names are services' keys otherwise."""
+"""The gateway's name among subscribers; all other subscribers are service keys."""
 
 
 class Line(msgspec.Struct, frozen=True):
-    """Some of one product."""
+    """A quantity of one product."""
 
     sku: str
     quantity: int
@@ -65,7 +65,7 @@ class StockCommitted(msgspec.Struct, frozen=True):
 
 
 class StockRefused(msgspec.Struct, frozen=True):
-    """The reservation had lapsed and the stock is gone: the order cannot stand."""
+    """The reservation had expired and the stock is gone: the order must be cancelled."""
 
     order_id: str
     reason: str
@@ -127,14 +127,14 @@ class UserRegistered(msgspec.Struct, frozen=True):
 
 
 class SessionRevoked(msgspec.Struct, frozen=True):
-    """An access token that must not be honoured any more, until it expires by itself (Unix seconds)."""
+    """An access token that must be rejected until it expires (Unix seconds)."""
 
     token_id: str
     expires_at_s: int
 
 
 class ProductChanged(msgspec.Struct, frozen=True):
-    """``version`` is the product's: whoever has seen a newer one leaves this aside."""
+    """``version`` is the product's: a subscriber that has seen a newer one ignores this event."""
 
     sku: str
     name: str
@@ -155,8 +155,8 @@ class SiteChanged(msgspec.Struct, frozen=True):
 class EventType:
     """``attributes`` are AMQP headers a headers exchange matches by; elsewhere the routing key is the name.
 
-    ``subscribers`` are service keys, and :data:`GATEWAY`: a fanout reaches every events queue, and who is not listed
-    there acknowledges it unread.
+    ``subscribers`` are service keys, and :data:`GATEWAY`: a fanout reaches every events queue, and a service that is
+    not listed acknowledges it without processing it.
     """
 
     name: str
@@ -167,7 +167,7 @@ class EventType:
     attributes: Mapping[str, str] = field(default_factory=dict)
 
     def has_subscriber(self, services: Container[str]) -> bool:
-        """Whether any subscriber is among ``services`` (keys); the gateway always is there."""
+        """Whether any subscriber is among ``services`` (keys); the gateway always exists."""
         return any(subscriber == GATEWAY or subscriber in services for subscriber in self.subscribers)
 
 

@@ -1,4 +1,4 @@
-"""Errors as RFC 9457 problem details, raised by a handler and answered as they are."""
+"""Errors as RFC 9457 problem details: raised by a handler and sent as its reply."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ from typing import Any
 
 
 class Problem(Exception):  # noqa: N818 - RFC 9457's own noun
-    """An answer that is not 2xx; the transaction rolls back. ``extra`` stands beside title, status and detail."""
+    """An answer that is not 2xx; the transaction rolls back.
+
+    ``extra`` has members in addition to title, status and detail.
+    """
 
     def __init__(
         self, status: int, detail: str, *, kind: str = "about:blank", retry_after_s: float | None = None, **extra: Any
@@ -33,7 +36,7 @@ class Problem(Exception):  # noqa: N818 - RFC 9457's own noun
 def invalid(detail: str, reasons: Mapping[str, str]) -> Problem:
     """422, with each wrong field (``lines[0].quantity``) and its reason in ``errors``.
 
-    ``detail`` beside ``reason`` is the name that some services gave it first.
+    ``detail`` repeats ``reason``, under the name that some services used before.
     """
     errors = [{"field": field, "reason": reason, "detail": reason} for field, reason in reasons.items()]
     return Problem(422, detail, errors=errors)
@@ -44,5 +47,5 @@ def not_found(what: str) -> Problem:
 
 
 def unavailable(what: str, retry_after_s: float = 2.0) -> Problem:
-    """A dependency is gone and is being reconnected to."""
+    """A dependency is down; the service is reconnecting."""
     return Problem(503, f"{what} cannot be reached at the moment.", retry_after_s=retry_after_s)

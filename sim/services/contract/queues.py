@@ -10,12 +10,12 @@ from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.events import EVENTS, ExchangeType
 
 DELIVERY_LIMIT: Final = 5
-"""Deliveries of one message before it is a dead letter: poison is set aside, a crash is survived."""
+"""Deliveries before a message is dead-lettered: enough to survive a crash, and a bound for poison messages."""
 
 
 @dataclass(frozen=True, slots=True)
 class BindingSpec:
-    """``exchange`` is a type; the document's name for it is the topology's (``RABBITMQ_EXCHANGE_*``)."""
+    """``exchange`` is the exchange's type; its name comes from ``RABBITMQ_EXCHANGE_*``."""
 
     exchange: ExchangeType
     routing_key: str
@@ -53,7 +53,7 @@ def dead_letter_queue(deployment: str) -> str:
 
 
 def broadcasts_queue(pod: str) -> str:
-    """Of one gateway pod: every replica must hear a broadcast, so they share no queue. Declared by the pod itself."""
+    """The queue of one gateway pod, declared by the pod itself: every replica must receive each broadcast."""
     return f"{pod}.broadcasts"
 
 
@@ -65,7 +65,8 @@ def service_queues(deployments: Mapping[str, str]) -> tuple[QueueSpec, ...]:
 def _queues(key: str, deployment: str) -> Iterable[QueueSpec]:
     yield QueueSpec(requests_queue(deployment), deployment, (BindingSpec("direct", deployment),))
     if key not in SERVICE_MODULES:
-        # Only its own image knows what it subscribes to: it is sent every event, and acknowledges the others.
+        # An unknown service's subscriptions are not known: it gets every event, and acknowledges those it does not
+        # need.
         yield QueueSpec(events_queue(deployment), deployment, (BindingSpec("topic", "#"), BindingSpec("fanout", "")))
         return
     heard = [event for event in EVENTS if key in event.subscribers]
@@ -77,6 +78,6 @@ def _queues(key: str, deployment: str) -> Iterable[QueueSpec]:
         if event.exchange == "headers" and event.attributes not in seen:
             seen.append(event.attributes)
             bindings.append(BindingSpec("headers", "", {"x-match": "all", **event.attributes}))
-    # A broadcast reaches every queue of events, as documented; who does not care acknowledges it.
+    # Every events queue is bound to the fanout exchange; services just acknowledge broadcasts they do not need.
     bindings.append(BindingSpec("fanout", ""))
     yield QueueSpec(events_queue(deployment), deployment, tuple(bindings))

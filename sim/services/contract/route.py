@@ -22,11 +22,11 @@ class Route:
     """``path`` is relative to ``/api/<service key>``: ``/{sku}`` of products is ``/api/products/{sku}``.
 
     The collection itself is the empty path (``/api/products``). Where two routes match, the one with fewer parameters
-    is meant. ``name`` (``products.show``) is the OpenAPI operation and the key of its handler. ``access`` is PUBLIC,
+    wins. ``name`` (``products.show``) is the OpenAPI operation and the key of its handler. ``access`` is PUBLIC,
     SIGNED_IN, INTERNAL or the permission a token must carry. ``takes`` and ``query`` are the msgspec Structs of the
     JSON body and of the query string, ``answers`` that of the 2xx body (None: no body). ``problems`` are the error
     statuses of its own, beside those every route may answer (see :data:`EVERYWHERE`). ``creates``: 201 in place of
-    ``status`` where there was nothing yet. ``light`` handlers touch no server and are answered on the event loop
+    ``status`` when the resource did not exist. ``light`` handlers touch no server and are answered on the event loop
     itself. ``subtree``: it also answers every path below its own that no other route does, which is its parameter
     ``below``.
     """
@@ -57,7 +57,7 @@ class Route:
 
     @property
     def generality(self) -> tuple[bool, int]:
-        """Of the routes that match a path, the one with the least is meant."""
+        """Of the routes that match a path, the one with the lowest value wins."""
         return self.subtree, len(self.parameters)
 
     @property
@@ -67,7 +67,7 @@ class Route:
 
     @property
     def changes(self) -> bool:
-        """Whether it may change anything; such a call is remembered by its message id and not done twice."""
+        """Whether it may change data; such a call is recorded by its message id and never processed twice."""
         return self.method not in {"GET", "HEAD"}
 
 

@@ -1,4 +1,4 @@
-"""Routes services call on each other over the broker, and what they carry; each stands in its service's own table."""
+"""Routes that services call on each other over the broker, and their bodies; each is also in its service's table."""
 
 from __future__ import annotations
 
@@ -23,7 +23,6 @@ Identifier = Annotated[
     ),
 ]
 Quantity = Annotated[int, Meta(ge=1, le=999)]
-Currency = Annotated[str, Meta(pattern="^[A-Z]{3}" + END, description="ISO 4217", examples=["EUR"])]
 
 
 class Product(msgspec.Struct, frozen=True):
@@ -45,7 +44,7 @@ class Product(msgspec.Struct, frozen=True):
 
 
 class ReserveStock(msgspec.Struct, frozen=True):
-    """The same ``reservation_id`` again answers the same reservation."""
+    """Idempotent: the same ``reservation_id`` returns the same reservation."""
 
     reservation_id: Identifier
     lines: Annotated[tuple[Line, ...], Meta(min_length=1, max_length=100)]
@@ -114,4 +113,4 @@ ASKS: Final[Mapping[str, tuple[Route, ...]]] = {
     "baskets": (SHOW_PRODUCT,),
     "orders": (SHOW_BASKET, SHOW_ADDRESS, RESERVE_STOCK, RELEASE_STOCK),
 }
-"""Service key → whom it asks: nobody else has the right to publish requests."""
+"""Service key → the services that it calls. No other service has the permission to publish requests."""

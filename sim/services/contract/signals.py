@@ -1,4 +1,4 @@
-"""The four golden signals under the names that dashboards and alerts ask for, on every ``/metrics`` page."""
+"""The metric names of the four golden signals, which every ``/metrics`` page has for dashboards and alerts."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ TRAFFIC: Final = "traffic"
 LATENCY: Final = "latency"
 SATURATION: Final = "saturation"
 ERRORS_LABEL: Final = "status"
-"""The label of the traffic by which errors are told apart."""
+"""The label of the traffic metric that identifies errors."""
 
 SERVICE_SIGNALS: Final[Mapping[str, str]] = {
     TRAFFIC: "service_requests_total",

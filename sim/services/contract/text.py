@@ -1,4 +1,4 @@
-"""Text as clients may send it: what the schemas of several services bound and forbid.
+"""Constraints on text fields, shared by the schemas of several services.
 
 Python's ``$`` also matches before a last line feed, which no column expects: hence the look-ahead, which JavaScript,
 the dialect of JSON Schema, reads the same way.
@@ -12,7 +12,7 @@ import msgspec
 
 END: Final = r"$(?!\n)"
 SINGLE_LINE: Final = r"^[^\s\x00-\x1f\x7f][^\x00-\x1f\x7f]*" + END
-"""Not blank, no control characters: may stand in a heading of an e-mail."""
+"""Not blank, no control characters: safe in an e-mail header."""
 
 Email = Annotated[
     str,

@@ -11,7 +11,7 @@ from sim.services.contract.events import Line, PostalAddress
 from sim.services.contract.route import PUBLIC, SIGNED_IN, Route
 from sim.services.contract.shop import Identifier
 from sim.services.contract.text import END
-from sim.services.deliveries.moves import Moved, State
+from sim.services.deliveries.states import Moved, State
 
 
 class Movement(msgspec.Struct, frozen=True):
@@ -26,7 +26,7 @@ class Movement(msgspec.Struct, frozen=True):
 class Delivery(msgspec.Struct, frozen=True):
     """``reason`` says why it is ``refused`` or ``cancelled``; such a delivery may have neither carrier nor code.
 
-    ``recalled`` says why a parcel already on its way is wanted back: its order was cancelled too late to stop it.
+    ``recalled`` is why a shipped parcel is recalled: its order was cancelled too late to stop it.
     """
 
     delivery_id: str
@@ -64,7 +64,7 @@ class Deliveries(msgspec.Struct, frozen=True):
 
 
 class Tracking(msgspec.Struct, frozen=True):
-    """What anybody with the code may know: nobody's name, address or order. ``movements`` carry no notes."""
+    """Public to anyone with the code: no name, address or order. ``movements`` have no notes."""
 
     tracking_code: str
     carrier: str
@@ -74,7 +74,7 @@ class Tracking(msgspec.Struct, frozen=True):
 
 
 class DeliveriesQuery(msgspec.Struct, frozen=True):
-    """``user`` is for who may see everybody's; ``after`` is the ``next`` of the page before."""
+    """``user`` needs the permission to see all deliveries; ``after`` is the ``next`` of the page before."""
 
     limit: Annotated[int, Meta(ge=1, le=100)] = 20
     after: Annotated[str, Meta(pattern="^[0-9]{1,18}" + END)] | None = None

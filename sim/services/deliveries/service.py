@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from sim.services.chassis.service import Call, Event, Reply, Row, Service, Transaction
 from sim.services.contract.events import (
     DeliveryCreated,
     DeliveryMoved,
@@ -17,7 +16,8 @@ from sim.services.contract.problem import Problem, not_found
 from sim.services.deliveries import shipments
 from sim.services.deliveries.api import ROUTES, Deliveries, Delivery, Tracking
 from sim.services.deliveries.carriers import carrier_for
-from sim.services.deliveries.moves import IllegalMove, can_cancel, move
+from sim.services.deliveries.states import IllegalMove, can_cancel, move
+from sim.services.framework.service import Call, Event, Reply, Row, Service, Transaction
 
 _MANAGE: Final = "deliveries.manage"
 _IDENTIFIER: Final = re.compile("[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
@@ -88,19 +88,19 @@ def _on_order_placed(event: Event, tx: Transaction) -> None:
     if carrier is None:
         reason = f"No carrier serves {placed.address.country}."
         if shipments.refuse(tx, placed, reason) is None:
-            _say_cancelled_before(tx, placed.order_id)
+            _refuse_if_cancelled(tx, placed.order_id)
             return
         tx.emit("delivery.refused", DeliveryRefused(placed.order_id, reason))
         event.context.log("info", "delivery refused", order_id=placed.order_id, country=placed.address.country)
         return
     made = shipments.create(tx, placed, carrier)
     if made is None:
-        _say_cancelled_before(tx, placed.order_id)
+        _refuse_if_cancelled(tx, placed.order_id)
         return
     tx.emit("delivery.created", DeliveryCreated(placed.order_id, made["delivery_id"], made["tracking_code"]))
 
 
-def _say_cancelled_before(tx: Transaction, order_id: str) -> None:
+def _refuse_if_cancelled(tx: Transaction, order_id: str) -> None:
     """If the order was cancelled before it arrived here, emit ``delivery.refused``, which other services wait for."""
     row = shipments.lock_order(tx, order_id)
     if row is not None and row["state"] == "cancelled":

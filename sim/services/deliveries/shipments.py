@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.events import Line, OrderPlaced, PostalAddress, PricedLine
 from sim.services.deliveries.api import Delivery, DeliverySummary, Movement, Tracking
 from sim.services.deliveries.carriers import Carrier, tracking_code
+from sim.services.framework.service import Row, Transaction
 
 _NAMESPACE: Final = uuid.UUID("5d4b3f0e-52f6-4f0f-9d0b-6b0a7a5c1e11")
 _LONGEST_REASON: Final = 500

@@ -13,11 +13,11 @@ from email.utils import formatdate
 from functools import lru_cache
 from typing import Any, Final, TypeAlias
 
-from sim.services.chassis.logs import Logs
-from sim.services.chassis.span_conventions import http_request
-from sim.services.chassis.spans import SpanKind, is_recorded, record
-from sim.services.chassis.tracing import tracing
 from sim.services.contract.problem import Problem
+from sim.services.framework.logs import Logs
+from sim.services.framework.span_conventions import http_request
+from sim.services.framework.spans import SpanKind, is_recorded, record
+from sim.services.framework.tracing import tracing
 from sim.services.gateway.answers import SECURITY_HEADERS, Answer, problem_answer
 from sim.services.gateway.bodies import ClientGone
 from sim.services.gateway.exchange import Exchange, begin

@@ -11,13 +11,13 @@ from uuid import uuid4
 import msgspec
 
 from sim.services.auth.api import LIST_REVOCATIONS, RevocationList
-from sim.services.chassis.amqp import Channel
-from sim.services.chassis.backoff import Backoff
-from sim.services.chassis.caller import Caller, Unavailable, Unsure
-from sim.services.chassis.link import Link, Log
-from sim.services.chassis.tracing import background_trace
 from sim.services.contract.events import SessionRevoked
 from sim.services.contract.queues import broadcasts_queue
+from sim.services.framework.amqp import Channel
+from sim.services.framework.backoff import Backoff
+from sim.services.framework.caller import Caller, Unavailable, Unsure
+from sim.services.framework.link import Link, Log
+from sim.services.framework.tracing import background_trace
 from sim.services.gateway.revocations import Revocations
 
 _EVENT: Final = "session.revoked"

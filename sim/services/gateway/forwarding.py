@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from sim.services.chassis.caller import Caller, RawReply, TimedOut, Unavailable, Unsure
-from sim.services.chassis.tracing import Trace
+from sim.services.framework.caller import Caller, RawReply, TimedOut, Unavailable, Unsure
+from sim.services.framework.tracing import Trace
 from sim.services.gateway.circuits import Circuit, CircuitPermit, State
 from sim.services.gateway.refusals import Refusal
 
@@ -18,7 +18,7 @@ _BUSY_RETRY_S: Final = 1.0
 _UNROUTABLE_RETRY_S: Final = 2.0
 _RECONNECTION_S: Final = 2.0
 _LOOK_AGAIN_S: Final = 0.02
-_TROUBLE: Final = frozenset({503, 504})
+_CIRCUIT_FAILURES: Final = frozenset({503, 504})
 """Statuses of a service's own answers that count as failures for its circuit breaker."""
 
 
@@ -33,7 +33,7 @@ class Destination:
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ServiceRequest:
     """A request to a service; ``safe`` to send twice, because it changes nothing."""
 
     method: str
@@ -57,7 +57,7 @@ class Forwarder:
         self._max_in_flight = max_in_flight
         self.destinations = destinations
 
-    async def ask(self, service: str, question: Question) -> RawReply:
+    async def ask(self, service: str, question: ServiceRequest) -> RawReply:
         """Forward a request. Raises Refusal 503 or 504. Cancelling this frees the slot."""
         destination = self.destinations[service]
         if not self._caller.is_ready:
@@ -89,13 +89,13 @@ class Forwarder:
             raise
         finally:
             destination.in_flight -= 1
-        if reply.status in _TROUBLE:
+        if reply.status in _CIRCUIT_FAILURES:
             destination.circuit.failed(permit)
         else:
             destination.circuit.succeeded(permit)
         return reply
 
-    async def _outcome(self, destination: Destination, question: Question, permit: CircuitPermit) -> RawReply:
+    async def _outcome(self, destination: Destination, question: ServiceRequest, permit: CircuitPermit) -> RawReply:
         deadline_s = time.monotonic() + self._timeout_s
         try:
             return await self._put(destination, question, self._timeout_s, permit)
@@ -109,7 +109,7 @@ class Forwarder:
             raise _answer_lost(destination) from None
 
     async def _put(
-        self, destination: Destination, question: Question, timeout_s: float, permit: CircuitPermit
+        self, destination: Destination, question: ServiceRequest, timeout_s: float, permit: CircuitPermit
     ) -> RawReply:
         try:
             return await self._caller.ask(

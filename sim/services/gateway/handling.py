@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Final
 from uuid import uuid4
 
-from sim.services.chassis.caller import RawReply
 from sim.services.contract.route import PUBLIC, SIGNED_IN, Route
+from sim.services.framework.caller import RawReply
 from sim.services.gateway.answers import (
     API_POLICY,
     JSON_TYPE,
@@ -25,7 +25,7 @@ from sim.services.gateway.client_disconnect import while_connected
 from sim.services.gateway.clients import Clients, network_of
 from sim.services.gateway.exchange import Exchange
 from sim.services.gateway.fieldsets import narrowed, offered_fields, split_fields
-from sim.services.gateway.forwarding import Forwarder, Question
+from sim.services.gateway.forwarding import Forwarder, ServiceRequest
 from sim.services.gateway.idempotency import checked_key, message_id
 from sim.services.gateway.rates import RateLimit
 from sim.services.gateway.refusals import Refusal
@@ -38,8 +38,8 @@ from sim.services.gateway.tokens import (
     Verifier,
     bearer_token,
     lacks,
-    not_honoured,
     sign_in_first,
+    token_refusal,
 )
 
 _CONTENT_TYPE = re.compile(r"[\w.+-]{1,80}/[\w.+-]{1,80}(;[\w .=\"+-]{1,80})?", re.ASCII)
@@ -64,7 +64,7 @@ class RequestAuthenticator:
             verified = self._verified(exchange)
         except InvalidToken as why:
             self._count(exchange, f"a:{network_of(exchange.client)}")
-            raise not_honoured(str(why)) from None
+            raise token_refusal(str(why)) from None
         if verified is None:
             self._count(exchange, f"a:{network_of(exchange.client)}")
         else:
@@ -121,7 +121,7 @@ class Api:
         _authorise(match.route, verified)
         query, fields = split_fields(checked_query(exchange.scope["query_string"]), self._offered[match.route.name])
         body = await self._body(exchange, match.route, receive) if exchange.has_body else b""
-        question = Question(
+        question = ServiceRequest(
             method=match.route.method,
             path=match.path,
             query=query,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from sim.services.chassis.caller import Caller
-from sim.services.chassis.link import Link
+from sim.services.framework.caller import Caller
+from sim.services.framework.link import Link
 from sim.services.gateway.answers import NO_STORE, Answer, json_answer
 from sim.services.gateway.broadcasts import Broadcasts
 from sim.services.gateway.forwarding import Forwarder

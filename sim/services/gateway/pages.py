@@ -20,7 +20,7 @@ from sim.services.gateway.exchange import Exchange
 DOCS_PATH: Final = "/docs"
 OPENAPI_PATH: Final = "/openapi.json"
 ADDRESS: Final = "http://gateway.invalid"
-"""Stands for the gateway's address in a page that is written once; :func:`served_at` puts the real one in its place."""
+"""Placeholder for the gateway's address in a page that is rendered once; :func:`served_at` replaces it."""
 _HOST: Final = re.compile(rb"[A-Za-z0-9._-]+(:[0-9]{1,5})?|\[[0-9a-fA-F:.]+\](:[0-9]{1,5})?")
 
 _STYLE: Final = """
@@ -120,7 +120,7 @@ def _parameter(parameter: Mapping[str, Any]) -> str:
 
 
 def _curl(method: str, path: str, operation: Mapping[str, Any], document: Mapping[str, Any]) -> str:
-    """The request as a command to paste; ``$TOKEN`` is left to whoever signs in."""
+    """The request as a curl command; the reader sets ``$TOKEN``."""
     components = document["components"]["schemas"]
     for parameter in operation["parameters"]:
         if parameter.get("in") == "path":

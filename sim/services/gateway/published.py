@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from importlib import import_module
 
 from sim.services.catalogue import SERVICE_MODULES
-from sim.services.chassis.ping import ping_route
 from sim.services.contract.route import Route
+from sim.services.framework.ping import ping_route
 from sim.services.plain import api as plain
 
 

@@ -15,15 +15,15 @@ from typing import Any, Final
 
 import uvloop
 
-from sim.services.chassis.caller import Caller
-from sim.services.chassis.http import listening, pages
-from sim.services.chassis.link import Link
-from sim.services.chassis.logs import Logs
-from sim.services.chassis.metrics import Metrics
-from sim.services.chassis.settings import SettingsInvalid
-from sim.services.chassis.span_export import exporting_spans
 from sim.services.contract.message import GATEWAY
 from sim.services.contract.route import Route
+from sim.services.framework.caller import Caller
+from sim.services.framework.http import listening, pages
+from sim.services.framework.link import Link
+from sim.services.framework.logs import Logs
+from sim.services.framework.metrics import Metrics
+from sim.services.framework.settings import SettingsInvalid
+from sim.services.framework.span_export import exporting_spans
 from sim.services.gateway.answers import json_answer
 from sim.services.gateway.app import App, Page
 from sim.services.gateway.broadcasts import Broadcasts
@@ -67,15 +67,15 @@ def main() -> None:
         for mistake in error.mistakes:
             sys.stderr.write(f"{mistake}\n")
         raise SystemExit(_BAD_INPUT) from None
-    chassis = settings.chassis
-    logs = Logs(chassis.service, chassis.pod, chassis.log_level)
+    framework = settings.framework
+    logs = Logs(framework.service, framework.pod, framework.log_level)
     logs.adopt_library_logs()
-    with exporting_spans(os.environ, chassis.service, chassis.pod, logs.log):
+    with exporting_spans(os.environ, framework.service, framework.pod, logs.log):
         uvloop.run(_serve(settings, logs))
 
 
 async def _serve(settings: GatewaySettings, logs: Logs) -> None:
-    chassis = settings.chassis
+    framework = settings.framework
     assembled = assemble(settings, logs)
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
@@ -85,17 +85,17 @@ async def _serve(settings: GatewaySettings, logs: Logs) -> None:
     assembled.link.start()
     metrics_app = pages({"/metrics": assembled.metrics.page})
     async with (
-        listening(metrics_app, chassis.http_host, chassis.metrics_port),
+        listening(metrics_app, framework.http_host, framework.metrics_port),
         listening(
             assembled.app,
-            chassis.http_host,
-            chassis.http_port,
+            framework.http_host,
+            framework.http_port,
             drain_s=_DRAIN_S,
             keep_alive_s=_KEEP_ALIVE_S,
             protocol=BoundedProtocol,
         ),
     ):
-        logs.log("info", "listening", port=chassis.http_port, services=len(settings.services))
+        logs.log("info", "listening", port=framework.http_port, services=len(settings.services))
         await stop.wait()
         assembled.health.draining = True
         logs.log("info", "stopping")
@@ -105,19 +105,19 @@ async def _serve(settings: GatewaySettings, logs: Logs) -> None:
 
 def assemble(settings: GatewaySettings, logs: Logs) -> Assembled:
     """Create and connect the parts; this opens no connection or socket yet. Needs a running event loop."""
-    chassis = settings.chassis
+    framework = settings.framework
     random = Random()  # noqa: S311 - jitter
     metrics = Metrics()
     counts = GatewayMetrics(metrics)
-    link = Link(chassis.broker, name=chassis.pod, log=logs.log, random=random)
-    caller = Caller(link, chassis.broker.direct, GATEWAY)
+    link = Link(framework.broker, name=framework.pod, log=logs.log, random=random)
+    caller = Caller(link, framework.broker.direct, GATEWAY)
     revocations = Revocations(time.time)
     broadcasts = Broadcasts(
         link,
-        Caller(link, chassis.broker.direct, f"{GATEWAY}.internal"),
+        Caller(link, framework.broker.direct, f"{GATEWAY}.internal"),
         revocations,
-        pod=chassis.pod,
-        exchange=chassis.broker.fanout,
+        pod=framework.pod,
+        exchange=framework.broker.fanout,
         auth=settings.services.get("auth", ""),
         log=logs.log,
         random=random,
@@ -137,7 +137,7 @@ def assemble(settings: GatewaySettings, logs: Logs) -> Assembled:
     )
     routes = published_routes(settings.services)
     api = Api(routes, authenticator, forwarder, max_body_bytes=settings.max_body_bytes)
-    health = Health(chassis.service, chassis.pod, link, caller, forwarder, broadcasts, revocations)
+    health = Health(framework.service, framework.pod, link, caller, forwarder, broadcasts, revocations)
     for key, destination in destinations.items():
         metrics.watch(counts.in_flight, partial(_in_flight, destination), service=key)
     metrics.watch(counts.revoked, lambda: len(revocations))

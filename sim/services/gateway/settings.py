@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import ip_network
 
-from sim.services.chassis.settings import Reader, Settings, read_settings
+from sim.services.framework.settings import Reader, Settings, read_settings
 
 
 @dataclass(frozen=True, slots=True)
 class GatewaySettings:
     """``services`` maps keys to deployment names. ``rate_limit_per_s`` 0 means no limit."""
 
-    chassis: Settings
+    framework: Settings
     jwt_secret: str = field(repr=False)
     jwt_issuer: str
     jwt_audience: str
@@ -28,10 +28,10 @@ class GatewaySettings:
 
 def read_gateway_settings(environment: Mapping[str, str]) -> GatewaySettings:
     """Raises SettingsInvalid. TRUSTED_PROXIES may be empty: X-Forwarded-For is then ignored."""
-    chassis = read_settings(environment)
+    framework = read_settings(environment)
     reader = Reader(environment)
     settings = GatewaySettings(
-        chassis=chassis,
+        framework=framework,
         jwt_secret=reader.text("JWT_SECRET"),
         jwt_issuer=reader.text("JWT_ISSUER"),
         jwt_audience=reader.text("JWT_AUDIENCE"),

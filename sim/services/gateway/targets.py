@@ -6,7 +6,7 @@ import re
 from typing import Final
 from urllib.parse import quote, unquote_to_bytes
 
-from sim.services.chassis.router import LONGEST_PATH
+from sim.services.framework.router import LONGEST_PATH
 from sim.services.gateway.refusals import Refusal
 
 LONGEST_QUERY: Final = 8192

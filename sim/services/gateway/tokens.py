@@ -123,7 +123,7 @@ def sign_in_first() -> Refusal:
     )
 
 
-def not_honoured(why: str) -> Refusal:
+def token_refusal(why: str) -> Refusal:
     """Also on public routes: a client that sends a token expects to be recognised, not treated as anonymous."""
     challenge = f'Bearer realm="{REALM}", error="invalid_token", error_description="{why}"'
     return Refusal(

@@ -20,7 +20,7 @@ class BindingView(msgspec.Struct, frozen=True):
 
 
 class QueueView(msgspec.Struct, frozen=True):
-    """A queue of a service, with what is sent there and where its dead letters go."""
+    """A queue of a service, with its bindings and its dead-letter queue."""
 
     name: str
     service: str
@@ -44,7 +44,7 @@ class Depths(msgspec.Struct, frozen=True):
 
 
 class DeadLetterView(msgspec.Struct, frozen=True):
-    """``body`` is the text as it came, cut at 2,000 characters, or null where it is no UTF-8."""
+    """``body`` is the unchanged text, cut at 2,000 characters, or null when it is not UTF-8."""
 
     message_id: str
     queue: str
@@ -65,7 +65,7 @@ class ListDeadLetters(msgspec.Struct, frozen=True):
 
 
 class Requeue(msgspec.Struct, frozen=True):
-    """Which ones, or null for all. At least once: what a requeued message does twice, its consumer's inbox forgives."""
+    """The message ids, or null for all. Delivery is at least once: the consumer's inbox discards duplicates."""
 
     message_ids: Annotated[tuple[Annotated[str, Meta(max_length=255)], ...], Meta(max_length=1000)] | None = None
 

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Final
 
-from sim.services.chassis.service import Call, Context, DeadLetter, Service
 from sim.services.contract.queues import DELIVERY_LIMIT, dead_letter_queue, service_queues
+from sim.services.framework.service import Call, Context, DeadLetter, Service
 from sim.services.messages_broker import api
 from sim.services.messages_broker.api import BindingView, DeadLetterView, Depth, QueueView
 

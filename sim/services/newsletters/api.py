@@ -24,7 +24,7 @@ CampaignState = Literal["draft", "sending", "sent"]
 
 
 class NewSubscriber(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """``topics`` are what to write about; none means everything."""
+    """``topics`` to subscribe to; none means all."""
 
     email: Email
     name: Annotated[str, Meta(max_length=120, pattern=r"^[^\x00-\x1f\x7f]*" + END)] = ""
@@ -33,7 +33,7 @@ class NewSubscriber(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 
 
 class Invitation(msgspec.Struct, frozen=True):
-    """The same whoever it is: what is known of an address is told to that address alone."""
+    """The same answer for every address, so that it does not reveal who is subscribed."""
 
     detail: str
 
@@ -81,7 +81,7 @@ class TemplateForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class TemplateSummary(msgspec.Struct, frozen=True, kw_only=True):
-    """``html_url`` is where the bucket has it, null until it could be put there."""
+    """``html_url`` is its URL in the bucket, null until it has been uploaded."""
 
     name: str
     version: int
@@ -115,7 +115,7 @@ class Templates(msgspec.Struct, frozen=True):
 
 
 class Segment(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Who is meant: confirmed subscribers, of a topic (those who named none want all) or a language or both."""
+    """The recipients: confirmed subscribers, filtered by topic (no topic counts as all), by language, or both."""
 
     topic: Topic | None = None
     locale: Locale | None = None
@@ -127,7 +127,7 @@ class NewCampaign(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
 
 class Campaign(msgspec.Struct, frozen=True, kw_only=True):
-    """``recipients`` are those meant: until it is sending, as of now; ``sent`` are the mails written."""
+    """``recipients`` is the segment's size, as of now until sending starts; ``sent`` counts the mails written."""
 
     campaign_id: str
     template: str

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from sim.services.chassis.service import Call, Context, Reply, Row, Transaction
 from sim.services.contract.problem import invalid, not_found
+from sim.services.framework.service import Call, Context, Reply, Row, Transaction
 from sim.services.newsletters import mails, templates
 from sim.services.newsletters.api import Campaign, NewCampaign, Segment
 

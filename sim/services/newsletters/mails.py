@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import msgspec
 
-from sim.services.chassis.service import Call, Event, Row, Transaction
 from sim.services.contract.events import NotificationRequested, NotificationSent, SiteChanged, UserRegistered
+from sim.services.framework.service import Call, Event, Row, Transaction
 from sim.services.newsletters import placeholders, templates
 from sim.services.newsletters.api import Mail, MailQuery, Mails
 from sim.services.newsletters.builtin import WELCOME

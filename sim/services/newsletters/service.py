@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.chassis.service import PeriodicTask, Service
+from sim.services.framework.service import PeriodicTask, Service
 from sim.services.newsletters import campaigns, mails, subscribers, templates
 from sim.services.newsletters.api import ROUTES
 

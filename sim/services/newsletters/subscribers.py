@@ -7,8 +7,8 @@ import uuid
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from sim.services.chassis.service import Call, Reply, Row, Transaction
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Call, Reply, Row, Transaction
 from sim.services.newsletters import mails, templates
 from sim.services.newsletters.api import (
     Invitation,

@@ -6,8 +6,8 @@ import re
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from sim.services.chassis.service import Bucket, Call, Context, Reply, Row, Transaction
 from sim.services.contract.problem import Problem, invalid, not_found
+from sim.services.framework.service import Bucket, Call, Context, Reply, Row, Transaction
 from sim.services.newsletters import placeholders
 from sim.services.newsletters.api import Template, TemplateForm, Templates, TemplateSummary
 from sim.services.newsletters.builtin import BUILT_IN

@@ -17,14 +17,14 @@ Reason = Annotated[str, Meta(max_length=200)]
 
 
 class Checkout(msgspec.Struct, frozen=True):
-    """``expected_total_cents`` is what the customer was shown: another price today is 409, and nothing is bought."""
+    """``expected_total_cents`` is what the customer was shown: if the price has changed, 409 and no order."""
 
     address_id: Identifier
     expected_total_cents: Annotated[int, Meta(ge=0, le=1_000_000_000_000)] | None = None
 
 
 class SagaStep(msgspec.Struct, frozen=True):
-    """``at`` is when it took this status."""
+    """``at`` is when the step got this status."""
 
     step: Step
     status: Status
@@ -33,7 +33,7 @@ class SagaStep(msgspec.Struct, frozen=True):
 
 
 class OrderDelivery(msgspec.Struct, frozen=True):
-    """``state`` is ``created`` or the furthest the parcel is known to have come."""
+    """``state`` is ``created`` or the latest known state of the parcel."""
 
     delivery_id: str
     tracking_code: str | None
@@ -41,7 +41,7 @@ class OrderDelivery(msgspec.Struct, frozen=True):
 
 
 class Order(msgspec.Struct, frozen=True):
-    """``settled``: nothing is waited for any more. ``version`` counts its changes."""
+    """``settled``: no step is pending. ``version`` counts its changes."""
 
     order_id: str
     number: int
@@ -80,7 +80,7 @@ class Orders(msgspec.Struct, frozen=True):
 
 
 class StuckOrder(msgspec.Struct, frozen=True):
-    """``waits_for`` are the steps nobody answered yet, ``since`` the last time anything moved."""
+    """``waits_for`` are the unanswered steps, ``since`` the time of the last change."""
 
     order_id: str
     number: int
@@ -97,7 +97,7 @@ class StuckOrders(msgspec.Struct, frozen=True):
 
 
 class HistoryEntry(msgspec.Struct, frozen=True):
-    """What was heard or asked; ``before`` and ``after`` are equal where the order's state did not change."""
+    """An event or a request; ``before`` and ``after`` are equal where the order's state did not change."""
 
     name: str
     before: State | None
@@ -108,14 +108,14 @@ class HistoryEntry(msgspec.Struct, frozen=True):
 
 
 class History(msgspec.Struct, frozen=True):
-    """Oldest first, and all of it."""
+    """The complete history, oldest first."""
 
     items: tuple[HistoryEntry, ...]
     next: None = None
 
 
 class OrdersQuery(msgspec.Struct, frozen=True):
-    """``user`` is for who may see everybody's; ``after`` is the ``next`` of the page before."""
+    """``user`` needs the permission to see all orders; ``after`` is the ``next`` of the page before."""
 
     limit: Annotated[int, Meta(ge=1, le=100)] = 20
     after: Annotated[str, Meta(pattern="^[0-9]{1,18}" + END)] | None = None
@@ -124,7 +124,7 @@ class OrdersQuery(msgspec.Struct, frozen=True):
 
 
 class StuckQuery(msgspec.Struct, frozen=True):
-    """``older_than_s`` without anything moving."""
+    """``older_than_s``: the least time without a change."""
 
     limit: Annotated[int, Meta(ge=1, le=100)] = 20
     older_than_s: Annotated[int, Meta(ge=0, le=31_536_000)] = 60
@@ -135,7 +135,7 @@ class Cancellation(msgspec.Struct, frozen=True):
 
 
 class StateChange(msgspec.Struct, frozen=True):
-    """Only an order's own steps confirm it; staff take it from there."""
+    """Only the saga confirms an order; staff set the later states."""
 
     state: State
     reason: Reason = ""

@@ -10,8 +10,6 @@ from __future__ import annotations
 import uuid
 from typing import Final
 
-from sim.services.chassis.outcomes import Contention
-from sim.services.chassis.service import Call, Context, Reply
 from sim.services.contract.access import Identity
 from sim.services.contract.events import Line, PostalAddress
 from sim.services.contract.problem import Problem, invalid
@@ -25,6 +23,8 @@ from sim.services.contract.shop import (
     Reservation,
     ReserveStock,
 )
+from sim.services.framework.outcomes import Contention
+from sim.services.framework.service import Call, Context, Reply
 from sim.services.orders import ledger, views
 from sim.services.orders.api import Checkout
 from sim.services.orders.ledger import NewOrder

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.access import Identity
 from sim.services.contract.events import (
     DeliveryCreated,
@@ -19,6 +18,7 @@ from sim.services.contract.events import (
 )
 from sim.services.contract.problem import Problem
 from sim.services.contract.shop import Basket
+from sim.services.framework.service import Row, Transaction
 from sim.services.orders import saga
 from sim.services.orders.saga import Emission, OrderEvent, Outcome, Saga, advance, awaiting
 
@@ -106,7 +106,9 @@ def lock(tx: Transaction, order_id: str) -> Row | None:
     return tx.row("SELECT * FROM orders WHERE order_id = %s FOR UPDATE", order_id)
 
 
-def happen(tx: Transaction, row: Row, name: str, happening: OrderEvent, *, actor: str, detail: str = "") -> Outcome:
+def apply_event(
+    tx: Transaction, row: Row, name: str, happening: OrderEvent, *, actor: str, detail: str = ""
+) -> Outcome:
     """Apply an event to the (locked) order, and emit what the saga returns. Raises IllegalTransition."""
     before = _saga(tx, row)
     outcome = advance(before, happening)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.chassis.service import Call, Context, Event, PeriodicTask, Reply, Service, Transaction
 from sim.services.contract.events import NotificationSent
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Call, Context, Event, PeriodicTask, Reply, Service, Transaction
 from sim.services.orders import ledger, views
 from sim.services.orders.api import ROUTES, Cancellation, Orders, OrdersQuery, StateChange, StuckOrders, StuckQuery
 from sim.services.orders.checkout import checkout
@@ -63,7 +63,7 @@ def _change(call: Call, name: str, request: OrderEvent, detail: str) -> Reply:
         found = ledger.lock(tx, order_id) if views.is_identifier(order_id) else None
         row = views.visible(found, call.caller, MANAGE)
         try:
-            ledger.happen(tx, row, name, request, actor=call.caller.user_id, detail=detail)
+            ledger.apply_event(tx, row, name, request, actor=call.caller.user_id, detail=detail)
         except IllegalTransition as illegal:
             raise Problem(409, str(illegal), state=row["state"]) from illegal
         return tx.answer(views.read(tx, ledger.lock(tx, order_id) or row))
@@ -79,7 +79,7 @@ def _on_event(event: Event, tx: Transaction) -> None:
         event.context.log("debug", "event of no order here", event=event.name, order_id=order_id)
         return
     detail = getattr(payload, "reason", "") or getattr(payload, "state", "")
-    outcome = ledger.happen(tx, row, event.name, payload, actor=event.publisher, detail=detail)
+    outcome = ledger.apply_event(tx, row, event.name, payload, actor=event.publisher, detail=detail)
     if outcome.saga.state != row["state"]:
         event.context.log("info", f"order {outcome.saga.state}", order_id=order_id, because=event.name)
 

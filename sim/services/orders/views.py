@@ -12,10 +12,10 @@ from typing import Final
 
 import msgspec
 
-from sim.services.chassis.service import CacheGone, Call, Context, Row, Transaction
 from sim.services.contract.access import Identity
 from sim.services.contract.events import PostalAddress, PricedLine
 from sim.services.contract.problem import not_found
+from sim.services.framework.service import CacheGone, Call, Context, Row, Transaction
 from sim.services.orders.api import (
     History,
     HistoryEntry,

@@ -12,7 +12,7 @@ from sim.services.contract.shop import Identifier
 
 
 class StartPayment(msgspec.Struct, frozen=True):
-    """For one of the caller's orders; ``method`` as the provider will know it."""
+    """A payment for one of the caller's orders; ``method`` is the payment provider's name for it."""
 
     order_id: Identifier
     method: Annotated[str, Meta(min_length=1, max_length=40)]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NoReturn
 
-from sim.services.chassis.service import Call, Service
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Call, Service
 from sim.services.payments import api
 
 

@@ -12,9 +12,9 @@ _BODILESS: Final = frozenset({"GET", "DELETE"})
 
 
 class About(msgspec.Struct, frozen=True):
-    """What a plain stand-in says of itself.
+    """A generic stand-in's description.
 
-    ``database`` is its schema and ``starts`` how many starts are written there; both are null without a database.
+    ``database`` is its schema and ``starts`` the number of starts recorded there; both are null without a database.
     """
 
     service: str

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from sim.services.chassis.service import Call, Context, Service
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import Call, Context, Service
 from sim.services.plain import api
 from sim.services.plain.api import About
 

@@ -55,7 +55,10 @@ class Flows:
         return []
 
     def _on_event(self, made: socket.socket, began_s: float, timeout_s: float) -> Answer:
-        while time.monotonic() < began_s + timeout_s:
+        expired = False
+        while not expired:
+            # Read once more after the timeout: an answer that came while this process was stalled was not dropped.
+            expired = time.monotonic() >= began_s + timeout_s
             try:
                 said = made.recv(2048)
             except OSError as error:

@@ -33,9 +33,9 @@ def is_sku(text: str) -> bool:
 
 
 class CatalogueQuery(msgspec.Struct, frozen=True):
-    """``q`` are words of the name and the description, each of which may be the beginning of one.
+    """``q`` are words or word prefixes of the name and the description.
 
-    ``off_sale`` shows what is no longer sold, too, to whoever may change it.
+    ``off_sale`` includes products that are no longer sold; it needs the permission to change products.
     """
 
     q: Annotated[str, Meta(max_length=100)] = ""
@@ -91,7 +91,7 @@ class CategoryList(msgspec.Struct, frozen=True):
 
 
 class ProductDraft(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A product comes with no stock: that is received, and so accounted for."""
+    """A new product has no stock: stock is added by a recorded movement."""
 
     sku: Sku
     name: Name
@@ -103,7 +103,7 @@ class ProductDraft(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class ProductChange(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What is left out stays. With ``version``, 409 when somebody else changed the product since it was read."""
+    """Omitted fields stay unchanged. With ``version``, 409 when the product was changed since it was read."""
 
     name: Name | UnsetType = UNSET
     description: Description | UnsetType = UNSET
@@ -130,7 +130,7 @@ class StockQuery(msgspec.Struct, frozen=True):
 
 
 class StockMovement(msgspec.Struct, frozen=True):
-    """``reference`` is the order's id, or the user's who adjusted."""
+    """``reference`` is the order's id, or the id of the user who adjusted the stock."""
 
     quantity: int
     kind: str

@@ -8,9 +8,9 @@ from typing import Any, Final
 
 import msgspec
 
-from sim.services.chassis.service import Call, Row
 from sim.services.contract.problem import Problem
-from sim.services.products import api, freshness, search
+from sim.services.framework.service import Call, Row
+from sim.services.products import api, catalogue_cache, search
 from sim.services.products.catalogue import known_sku, read
 from sim.services.products.search import Cursor, Order
 
@@ -38,7 +38,7 @@ def list_products(call: Call) -> msgspec.Raw:
     if query.off_sale and not (call.identity and call.identity.may("products.write")):
         raise Problem(403, "Products off sale are shown only to those who may change them.")
     question = msgspec.json.encode(query)
-    return msgspec.Raw(freshness.listing(call.context.cache, question, lambda: _page(call, query)))
+    return msgspec.Raw(catalogue_cache.listing(call.context.cache, question, lambda: _page(call, query)))
 
 
 def show(call: Call) -> msgspec.Raw:
@@ -48,7 +48,7 @@ def show(call: Call) -> msgspec.Raw:
         with call.context.transaction() as tx:
             return msgspec.json.encode(read(tx, sku, call.context.bucket))
 
-    return msgspec.Raw(freshness.product(call.context.cache, sku, load))
+    return msgspec.Raw(catalogue_cache.product(call.context.cache, sku, load))
 
 
 def categories(call: Call) -> msgspec.Raw:
@@ -64,7 +64,7 @@ def categories(call: Call) -> msgspec.Raw:
         return msgspec.json.encode(api.CategoryList(items, following))
 
     question = b"categories" + msgspec.json.encode(query)
-    return msgspec.Raw(freshness.listing(call.context.cache, question, load))
+    return msgspec.Raw(catalogue_cache.listing(call.context.cache, question, load))
 
 
 def _page(call: Call, query: api.CatalogueQuery) -> bytes:

@@ -7,18 +7,18 @@ from typing import Any, Final
 import msgspec
 from pymysql.err import IntegrityError
 
-from sim.services.chassis.service import Bucket, Call, Reply, Row, Transaction
 from sim.services.contract.events import ProductChanged
 from sim.services.contract.problem import Problem, invalid, not_found
 from sim.services.contract.shop import Product
-from sim.services.products import api, freshness
+from sim.services.framework.service import Bucket, Call, Reply, Row, Transaction
+from sim.services.products import api, catalogue_cache
 
 _DUPLICATE_KEY: Final = 1062
 _NO_PARENT: Final = 1452
 _PRODUCT: Final = (
     "SELECT p.*, s.on_hand - s.reserved AS available FROM products p JOIN stock s ON s.sku = p.sku WHERE p.sku = %s"
 )
-_TOLD: Final = frozenset({"name", "unit_price_cents", "on_sale"})
+_REPLICATED_COLUMNS: Final = frozenset({"name", "unit_price_cents", "on_sale"})
 """Columns that other services keep a copy of."""
 
 
@@ -76,7 +76,7 @@ def create(call: Call) -> Reply:
             raise _refusal(error, taken=f"The SKU {draft.sku} is taken.") from None
         tx.execute("INSERT INTO stock (sku) VALUES (%s)", draft.sku)
         reply = tx.answer(read(tx, draft.sku, call.context.bucket), 201)
-        freshness.outdate(call.context.cache, (draft.sku,), lists=True)
+        catalogue_cache.outdate(call.context.cache, (draft.sku,), lists=True)
     return reply
 
 
@@ -116,14 +116,14 @@ def create_category(call: Call) -> Reply:
         except IntegrityError as error:
             raise _refusal(error, taken="A category of this slug or name exists.") from None
         reply = tx.answer(api.Category(draft.slug, draft.name, 0), 201)
-        freshness.outdate(call.context.cache, (), lists=True)
+        catalogue_cache.outdate(call.context.cache, (), lists=True)
     return reply
 
 
 def touch(call: Call, tx: Transaction, sku: str) -> None:
     """Increment the product's version for a change outside its own row, such as an image."""
     tx.execute("UPDATE products SET version = version + 1, updated_at = UTC_TIMESTAMP(6) WHERE sku = %s", sku)
-    freshness.outdate(call.context.cache, (sku,), lists=True)
+    catalogue_cache.outdate(call.context.cache, (sku,), lists=True)
 
 
 def _changes(wanted: api.ProductChange, row: Row) -> dict[str, Any]:
@@ -145,7 +145,7 @@ def _apply(call: Call, tx: Transaction, row: Row, changes: dict[str, Any]) -> No
     except IntegrityError as error:
         raise _refusal(error, taken="The product exists.") from None
     touch(call, tx, row["sku"])
-    if _TOLD & changes.keys():
+    if _REPLICATED_COLUMNS & changes.keys():
         now = {**row, **changes}
         tx.emit(
             "product.changed",

@@ -11,8 +11,8 @@ import re
 from typing import Final
 from uuid import uuid4
 
-from sim.services.chassis.service import Call, Reply
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Call, Reply
 from sim.services.products import api
 from sim.services.products.catalogue import known_sku, locked, touch
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.chassis.service import Call, Reply, Row, Transaction
 from sim.services.contract.problem import Problem, not_found
-from sim.services.products import api, search, shelf
+from sim.services.framework.service import Call, Reply, Row, Transaction
+from sim.services.products import api, search, stock
 from sim.services.products.catalogue import known_sku
 from sim.services.products.search import Cursor
 
@@ -43,7 +43,7 @@ def adjust(call: Call) -> Reply:
     wanted: api.StockChange = call.body
     sku = known_sku(call.path["sku"])
     with call.context.transaction() as tx:
-        done = shelf.adjust(tx, sku, wanted.change, wanted.reason, call.caller.user_id)
+        done = stock.adjust(tx, sku, wanted.change, wanted.reason, call.caller.user_id)
         row = _level(tx, sku, lock=True)
         if not done:
             raise Problem(
@@ -53,7 +53,7 @@ def adjust(call: Call) -> Reply:
                 reserved=row["reserved"],
             )
         reply = tx.answer(api.StockLevel(sku, row["on_hand"], row["reserved"], row["on_hand"] - row["reserved"]))
-        shelf.outdate(tx, call.context, {sku: wanted.change})
+        stock.outdate(tx, call.context, {sku: wanted.change})
     return reply
 
 

@@ -11,21 +11,21 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
-from sim.services.chassis.service import Call, Context, Reply, Row, Transaction
 from sim.services.contract.events import PricedLine
 from sim.services.contract.problem import Problem
 from sim.services.contract.shop import Reservation, ReserveStock
-from sim.services.products import shelf
+from sim.services.framework.service import Call, Context, Reply, Row, Transaction
+from sim.services.products import stock
 from sim.services.products.api import is_sku
-from sim.services.products.shelf import Shortage
+from sim.services.products.stock import Shortage
 
 _EXPIRED_AT_ONCE: Final = 200
 
 
 def reserve(call: Call) -> Reply:
     wanted: ReserveStock = call.body
-    _refuse_nonsense(wanted)
-    quantities = shelf.totals(wanted.lines)
+    _validate_lines(wanted)
+    quantities = stock.totals(wanted.lines)
     with call.context.transaction() as tx:
         goods = _goods(tx, quantities)
         # When many customers want the last items, most are refused here, without a lock.
@@ -38,7 +38,7 @@ def reserve(call: Call) -> Reply:
                 raise Problem(409, f"The order of this reservation is {state}.")
             case _:
                 reservation = _hold(tx, wanted, quantities, goods)
-                shelf.outdate(tx, call.context, {sku: -quantity for sku, quantity in quantities.items()})
+                stock.outdate(tx, call.context, {sku: -quantity for sku, quantity in quantities.items()})
         return tx.answer(reservation, 201)
 
 
@@ -115,16 +115,16 @@ def read_lines(tx: Transaction, reservation_id: str) -> tuple[PricedLine, ...]:
 
 
 def _let_go(tx: Transaction, context: Context, reservation_id: str, state: str) -> None:
-    held = shelf.totals(read_lines(tx, reservation_id))
-    shelf.give_back(tx, held)
+    held = stock.totals(read_lines(tx, reservation_id))
+    stock.give_back(tx, held)
     become(tx, reservation_id, state)
-    shelf.outdate(tx, context, held)
+    stock.outdate(tx, context, held)
 
 
 def _again(tx: Transaction, wanted: ReserveStock, quantities: Mapping[str, int], *, prolong: bool) -> Reservation:
     """Repeat the answer to a repeated request; extend the reservation if its time is over but it is still held."""
     lines = read_lines(tx, wanted.reservation_id)
-    if shelf.totals(lines) != quantities:
+    if stock.totals(lines) != quantities:
         raise Problem(409, "This reservation holds something else.")
     if prolong:
         tx.execute(
@@ -152,7 +152,7 @@ def _hold(
         for sku, quantity in quantities.items()
     )
     write_lines(tx, wanted.reservation_id, lines)
-    _refuse_shortages(shelf.hold(tx, quantities))
+    _refuse_shortages(stock.hold(tx, quantities))
     return Reservation(wanted.reservation_id, lines, "EUR", _expiry(tx, wanted.reservation_id))
 
 
@@ -202,7 +202,7 @@ def _refuse_shortages(shortages: Sequence[Shortage]) -> None:
         )
 
 
-def _refuse_nonsense(wanted: ReserveStock) -> None:
+def _validate_lines(wanted: ReserveStock) -> None:
     """Check what the contract's types do not, since any client with access to the queue can send a request."""
     for line in wanted.lines:
         if not is_sku(line.sku) or not 1 <= line.quantity <= 999:

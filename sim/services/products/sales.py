@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.services.chassis.service import Event, Transaction
 from sim.services.contract.events import OrderCancelled, OrderPlaced, PricedLine, StockCommitted, StockRefused
-from sim.services.products import shelf
+from sim.services.framework.service import Event, Transaction
+from sim.services.products import stock
 from sim.services.products.reservations import become, lock, read_lines, write_lines
 
 
@@ -13,7 +13,7 @@ def on_order_placed(event: Event, tx: Transaction) -> None:
     order: OrderPlaced = event.payload
     match lock(tx, order.order_id)["state"]:
         case "held":
-            shelf.sell_held(tx, shelf.totals(read_lines(tx, order.order_id)), order.order_id)
+            stock.sell_held(tx, stock.totals(read_lines(tx, order.order_id)), order.order_id)
             become(tx, order.order_id, "sold")
             tx.emit("stock.committed", StockCommitted(order.order_id))
         case "new" | "released" | "expired":
@@ -27,17 +27,17 @@ def on_order_cancelled(event: Event, tx: Transaction) -> None:
     order: OrderCancelled = event.payload
     state = lock(tx, order.order_id)["state"]
     if state in {"held", "sold"}:
-        quantities = shelf.totals(read_lines(tx, order.order_id))
+        quantities = stock.totals(read_lines(tx, order.order_id))
         if state == "held":
-            shelf.give_back(tx, quantities)
+            stock.give_back(tx, quantities)
         else:
-            shelf.restock(tx, quantities, order.order_id, f"order cancelled: {order.reason}")
-        shelf.outdate(tx, event.context, quantities)
+            stock.restock(tx, quantities, order.order_id, f"order cancelled: {order.reason}")
+        stock.outdate(tx, event.context, quantities)
     become(tx, order.order_id, "cancelled")
 
 
 def _sell_late(event: Event, tx: Transaction, order: OrderPlaced) -> None:
-    quantities = shelf.totals(order.lines)
+    quantities = stock.totals(order.lines)
     unknown = [sku for sku in quantities if not tx.row("SELECT sku FROM products WHERE sku = %s", sku)]
     if unknown:
         _refuse(tx, order.order_id, f"no such product: {', '.join(unknown)}")
@@ -51,12 +51,12 @@ def _sell_late(event: Event, tx: Transaction, order: OrderPlaced) -> None:
             for sku, quantity in quantities.items()
         ],
     )
-    shortages = shelf.sell_free(tx, quantities, order.order_id)
+    shortages = stock.sell_free(tx, quantities, order.order_id)
     if shortages:
         _refuse(tx, order.order_id, f"sold out meanwhile: {', '.join(shortage.sku for shortage in shortages)}")
         return
     become(tx, order.order_id, "sold")
-    shelf.outdate(tx, event.context, {sku: -quantity for sku, quantity in quantities.items()})
+    stock.outdate(tx, event.context, {sku: -quantity for sku, quantity in quantities.items()})
     tx.emit("stock.committed", StockCommitted(order.order_id))
 
 

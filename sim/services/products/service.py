@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.chassis.service import PeriodicTask, Service
 from sim.services.contract.shop import RELEASE_STOCK, RESERVE_STOCK, SHOW_PRODUCT
+from sim.services.framework.service import PeriodicTask, Service
 from sim.services.products import api, browse, catalogue, images, inventory, reservations, sales
 
 _EXPIRY_EVERY_S: Final = 5.0

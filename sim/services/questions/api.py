@@ -15,7 +15,7 @@ Category = Annotated[str, Meta(max_length=60, pattern=SLUG, examples=["delivery"
 
 
 class QuestionBody(msgspec.Struct, frozen=True):
-    """Lower ``position`` stands first."""
+    """Questions are sorted by ``position``, lowest first."""
 
     slug: Annotated[str, Meta(max_length=100, pattern=SLUG, examples=["delivery-times"])]
     category: Category

@@ -7,8 +7,8 @@ from typing import Final
 
 from pymysql.err import IntegrityError
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Row, Transaction
 from sim.services.questions.api import CategoryCount, Question, QuestionBody
 
 COLUMNS: Final = (

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from typing import Final
 
-WORDS: Final = 10
+MAX_TERMS: Final = 10
 _WORD = re.compile(r"[^\W_]+")
 
 
 def boolean_query(text: str) -> str:
-    """Matches any of the words, also as a prefix; empty when the text has no words.
+    """A query for any of the first words, each as a prefix; empty when the text has no words.
 
     Only letters and digits are kept, so no boolean-mode operator remains that could cause a syntax error.
     """
-    return " ".join(f"{word}*" for word in _WORD.findall(text)[:WORDS])
+    return " ".join(f"{word}*" for word in _WORD.findall(text)[:MAX_TERMS])

@@ -6,8 +6,8 @@ import uuid
 from datetime import UTC, datetime
 from typing import Final
 
-from sim.services.chassis.service import Call, Reply, Service
 from sim.services.contract.problem import not_found
+from sim.services.framework.service import Call, Reply, Service
 from sim.services.questions import api, faq
 from sim.services.questions.api import CategoryList, Question, QuestionPage
 from sim.services.questions.search import boolean_query

@@ -40,7 +40,7 @@ class NewMessage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class TicketChanges(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """``assignee`` is the user id of who sees to it, null for nobody."""
+    """``assignee`` is the user id of the responsible staff member, null for none."""
 
     state: State | UnsetType = UNSET
     assignee: Identifier | UnsetType | None = UNSET

@@ -7,8 +7,8 @@ import uuid
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from sim.services.chassis.service import Bucket, Call, Reply, Row, Transaction
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Bucket, Call, Reply, Row, Transaction
 from sim.services.sav import tickets
 from sim.services.sav.api import MOST_ATTACHMENTS, Attachment, Download, NewAttachment, Upload
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.services.chassis.service import Call, Event, Reply, Service, Transaction
 from sim.services.contract.events import NotificationRequested, TicketRequested
+from sim.services.framework.service import Call, Event, Reply, Service, Transaction
 from sim.services.sav import attachments, tickets
 from sim.services.sav.api import MANAGE, ROUTES, Ticket, Tickets
 

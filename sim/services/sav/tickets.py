@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from msgspec import UNSET
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.access import Identity
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Row, Transaction
 from sim.services.sav import states
 from sim.services.sav.api import MANAGE, Attachment, Message, NewTicket, Ticket, TicketChanges, TicketQuery
 from sim.services.sav.api import TicketSummary as Summary

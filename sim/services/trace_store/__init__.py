@@ -1,1 +1,1 @@
-"""Stands in for Jaeger where its image cannot be had: OTLP over HTTP in, the core of its query API out."""
+"""A stand-in for Jaeger where its image is not available: receives OTLP over HTTP and serves the core query API."""

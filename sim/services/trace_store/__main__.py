@@ -9,7 +9,7 @@ from typing import Final
 
 import uvloop
 
-from sim.services.chassis.http import listening
+from sim.services.framework.http import listening
 from sim.services.trace_store.endpoints import collector, query
 from sim.services.trace_store.store import TraceStore
 

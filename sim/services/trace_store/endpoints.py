@@ -1,4 +1,4 @@
-"""Two ASGI applications over one store: the exporters' port, and the port that Jaeger's query API has."""
+"""Two ASGI applications over one store: the OTLP collector and Jaeger's query API."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from urllib.parse import parse_qs
 
 import msgspec
 
-from sim.services.chassis.http import Answer, App
+from sim.services.framework.http import Answer, App
 from sim.services.trace_store.jaeger import trace_document
 from sim.services.trace_store.otlp import LARGEST_BYTES, Malformed, read_spans, unpacked
 from sim.services.trace_store.store import Search, TraceStore
@@ -21,7 +21,7 @@ _TRACE_ID: Final = re.compile(r"[0-9a-f]{1,32}")
 _DURATION: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)(us|µs|ms|s|m)")
 _UNITS_NS: Final = {"us": 1e3, "µs": 1e3, "ms": 1e6, "s": 1e9, "m": 60e9}
 _MOST_TRACES: Final = 1500
-"""What Jaeger's own page asks for at most."""
+"""The highest limit that Jaeger's UI requests."""
 
 
 def collector(store: TraceStore) -> App:

@@ -1,4 +1,4 @@
-"""Keeps spans in memory, up to a number of bytes. The oldest traces make room, each as a whole."""
+"""Keeps spans in memory, up to a number of bytes. Beyond that the oldest traces are dropped whole."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 MOST_BYTES: Final = 32 * 2**20
 _OWN_BYTES: Final = 400
-"""What a span costs beside its encoded form, measured."""
+"""The measured memory overhead of a span beyond its encoded form."""
 
 
 class StoredSpan(NamedTuple):
@@ -29,7 +29,7 @@ class StoredSpan(NamedTuple):
 
 
 class Search(NamedTuple):
-    """Traces with a span that matches all of it."""
+    """Finds traces with a span that matches all conditions."""
 
     service: str
     operation: str = ""

@@ -43,7 +43,7 @@ class SiteBody(msgspec.Struct, frozen=True):
 
 
 class SiteChanges(msgspec.Struct, frozen=True):
-    """What is left out stays; ``hosts`` and ``settings`` are replaced as a whole."""
+    """Omitted fields stay unchanged; ``hosts`` and ``settings`` are replaced as a whole."""
 
     name: Name | UnsetType = UNSET
     locale: Locale | UnsetType = UNSET

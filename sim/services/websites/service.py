@@ -6,9 +6,9 @@ import re
 from datetime import UTC, datetime
 from typing import Final
 
-from sim.services.chassis.service import Call, Context, Reply, Service, Transaction
 from sim.services.contract.events import SiteChanged
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Call, Context, Reply, Service, Transaction
 from sim.services.websites import api, sites
 from sim.services.websites.api import Site, SiteBody, SitePage
 

@@ -7,8 +7,8 @@ from datetime import datetime
 
 import msgspec
 
-from sim.services.chassis.service import Row, Transaction
 from sim.services.contract.problem import Problem, not_found
+from sim.services.framework.service import Row, Transaction
 from sim.services.websites.api import Site, SiteBody, SiteChanges
 
 COLUMNS = (

@@ -20,15 +20,13 @@ import requests
 
 from sim.runtime.pod_containers import filled
 from sim.runtime.stack import LiveStack
-from sim.services.chassis.database import Database
-from sim.services.chassis.service import Event, Transaction
-from sim.services.chassis.settings import DatabaseSettings
-from sim.services.chassis.transaction import SqlTransaction
 from sim.services.contract import message
 from sim.services.contract.route import Route
-
-_TIMEOUT_S = 20.0
-_DEADLINE_S = 20.0
+from sim.services.framework.database import Database
+from sim.services.framework.service import Event, Transaction
+from sim.services.framework.settings import DatabaseSettings
+from sim.services.framework.transaction import SqlTransaction
+from tests.docker.deadlines import DEADLINE_S
 
 
 @dataclass(frozen=True)
@@ -67,7 +65,7 @@ class Shop:
         headers = {"Authorization": f"Bearer {token}"} if token else {}
         got = eventually(
             lambda: self.session.request(
-                method, f"{self.url}/api/{path}", json=body, headers=headers, params=query, timeout=_TIMEOUT_S
+                method, f"{self.url}/api/{path}", json=body, headers=headers, params=query, timeout=DEADLINE_S
             ),
             lambda answer: answer.status_code != 429,
         )
@@ -140,14 +138,14 @@ class Shop:
                         message.METHOD: route.method,
                         message.PATH: path or route.path,
                         message.QUERY: "",
-                        message.DEADLINE: int((time.time() + _DEADLINE_S) * 1000),
+                        message.DEADLINE: int((time.time() + DEADLINE_S) * 1000),
                     },
                 )
                 payload = b"" if body is None else msgspec.json.encode(body)
                 channel.basic_publish(
                     given["RABBITMQ_EXCHANGE_DIRECT"], f"{route.service}-service", payload, properties
                 )
-            deadline_s = time.monotonic() + _DEADLINE_S
+            deadline_s = time.monotonic() + DEADLINE_S
             while len(answers) < len(bodies) and time.monotonic() < deadline_s:
                 connection.process_data_events(0.2)
         return [answers[str(number)] for number in range(len(bodies))]
@@ -194,7 +192,7 @@ def emitted(tx: Transaction) -> list[tuple[str, dict[str, Any]]]:
     return [(row["event"], json.loads(row["body"])) for row in tx.rows("SELECT * FROM outbox ORDER BY 1")]
 
 
-def eventually(look: Callable[[], Any], enough: Callable[[Any], bool], deadline_s: float = _DEADLINE_S) -> Any:
+def eventually(look: Callable[[], Any], enough: Callable[[Any], bool], deadline_s: float = DEADLINE_S) -> Any:
     """What is seen once it is enough. Fails with what was seen last."""
     until_s = time.monotonic() + deadline_s
     while True:

@@ -8,9 +8,9 @@ import sys
 
 from sim.runtime.stack import LiveStack
 from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 
 _ALERT = "RabbitMQBacklog"
-_TOLD_S = 30.0
 _TIMEOUT_S = 180
 
 
@@ -25,7 +25,7 @@ def test_the_mail_of_an_alert_is_shown_as_text(platform: LiveStack) -> None:
     sink = platform.servers.alert_sink()
     manager.fire(_ALERT, "warning", {"queue": "orders"})
     try:
-        assert poll(lambda: sink.messages(_ALERT), platform.clock, deadline_s=_TOLD_S)
+        assert poll(lambda: sink.messages(_ALERT), platform.clock, deadline_s=DEADLINE_S)
     finally:
         manager.resolve(_ALERT, "warning", {"queue": "orders"})
     (mail,) = json.loads(_alerts(platform, _ALERT, "--last", "1", "--json").stdout)["messages"]

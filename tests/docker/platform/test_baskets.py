@@ -7,7 +7,7 @@ import uuid
 import pytest
 
 from sim.runtime.stack import LiveStack
-from sim.services.baskets import hearing
+from sim.services.baskets import event_handlers
 from sim.services.baskets.contents import count_change, lock, put, quantities
 from sim.services.contract.events import OrderPlaced, PostalAddress, PricedLine, ProductChanged
 from sim.services.contract.shop import Product
@@ -141,20 +141,24 @@ def test_what_was_added_after_the_order_stays(shop: Shop) -> None:
         ordered = (PricedLine("A", "A", 2, 100), PricedLine("B", "B", 1, 100))
         address = PostalAddress("R", "1 rue X", "75002", "Paris", "FR")
         order = OrderPlaced(str(uuid.uuid4()), "u", "u@example.com", basket, 2, ordered, address, 300, "EUR")
-        hearing.on_order_placed(event("order.placed", order), tx)
+        event_handlers.on_order_placed(event("order.placed", order), tx)
         assert quantities(tx, basket) == {"A": 1, "C": 1}
         assert ("basket.cleared", {"order_id": order.order_id, "basket_id": basket}) in emitted(tx)
 
         for version, price, expected in ((4, 1, 100), (7, 250, 250), (6, 2, 250)):
-            hearing.on_product_changed(
+            event_handlers.on_product_changed(
                 event("product.changed", ProductChanged("A", "A", price, on_sale=True, version=version)), tx
             )
             row = tx.row("SELECT unit_price_cents FROM basket_lines WHERE basket_id = %s AND sku = 'A'", basket)
             assert row is not None
             assert row["unit_price_cents"] == expected
-        hearing.on_product_changed(event("product.changed", ProductChanged("A", "A", 1, on_sale=False, version=6)), tx)
+        event_handlers.on_product_changed(
+            event("product.changed", ProductChanged("A", "A", 1, on_sale=False, version=6)), tx
+        )
         assert "A" in quantities(tx, basket)
-        hearing.on_product_changed(event("product.changed", ProductChanged("A", "A", 1, on_sale=False, version=8)), tx)
+        event_handlers.on_product_changed(
+            event("product.changed", ProductChanged("A", "A", 1, on_sale=False, version=8)), tx
+        )
         assert quantities(tx, basket) == {"C": 1}
         head = tx.row("SELECT version FROM baskets WHERE basket_id = %s", basket)
         assert head is not None

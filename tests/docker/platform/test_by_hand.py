@@ -8,18 +8,26 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
+from sim.runtime import labels
+from sim.runtime.stack import LiveStack
 
 _MANUAL = Path(__file__).parents[3] / "sim" / "services" / "README.md"
-_TIMEOUT_S = 180
+_TIMEOUT_S = 600
 
 
-@pytest.mark.usefixtures("platform")
-def test_the_shop_works_by_hand(tmp_path: Path) -> None:
+def _client_from_image(platform: LiveStack, kind: str, program: str) -> str:
+    """A shell function that runs the server image's own client on the host's network, as if it were installed."""
+    image = platform.plan.of_kind(kind)[0].image.reference
+    run = f"docker run --rm --network host --label {labels.STACK}={platform.id} --entrypoint {program} {image}"
+    return f'{program}() {{ {run} "$@"; }}'
+
+
+def test_the_shop_works_by_hand(platform: LiveStack, tmp_path: Path) -> None:
     """Each command succeeds, and what a step shows is what the step before it did."""
     first, *blocks = re.findall(r"```sh\n(.*?)```", _MANUAL.read_text(encoding="utf-8"), re.DOTALL)
     assert first == "sim up\nsim seed\n"
-    script = "\n".join(["set -euo pipefail", "sim seed", *blocks])
+    clients = [_client_from_image(platform, "mysql", "mysql"), _client_from_image(platform, "redis", "redis-cli")]
+    script = "\n".join(["set -euo pipefail", *clients, "sim seed", *blocks])
     environment = {**os.environ, "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
     done = subprocess.run(
         ["bash", "-c", script],
@@ -34,5 +42,10 @@ def test_the_shop_works_by_hand(tmp_path: Path) -> None:
     assert (tmp_path / "knife.png").read_bytes()[:4] in {b"\x89PNG", b"\xff\xd8\xff\xe0", b"RIFF"}
     shown = done.stdout.partition("total_cents\n")[2]
     assert re.search(r"^[0-9a-f-]{36}\t\w+\t\d+$", shown, re.MULTILINE), done.stdout
-    logged = set(re.findall(r"^(\S+) +\{.*\"trace_id\"", shown, re.MULTILINE))
+    # Only up to the end of the trace: the search for warnings further down finds any service's, on a busy machine.
+    of_request = shown.partition("Log lines: sim logs --trace")[0]
+    logged = set(re.findall(r"^(\S+) +\{.*\"trace_id\"", of_request, re.MULTILINE))
     assert logged == {"api-gateway", "orders-service"}, done.stdout
+    assert "orders_user@%\nPONG\n" in shown, done.stdout
+    assert re.search(r"^\| orders-service\S* +\|$", shown, re.MULTILINE), done.stdout
+    assert "<Size>16</Size>" in (tmp_path / "attachments.xml").read_text(encoding="utf-8")

@@ -14,11 +14,18 @@ import redis
 import requests
 
 from sim.runtime.stack import LiveStack
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 
 
 def _sim(*words: str, stdin: str = "") -> str:
     done = subprocess.run(
-        [sys.executable, "-m", "sim", *words], check=False, capture_output=True, text=True, input=stdin, timeout=60
+        [sys.executable, "-m", "sim", *words],
+        check=False,
+        capture_output=True,
+        text=True,
+        input=stdin,
+        timeout=DEADLINE_S,
     )
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -60,7 +67,7 @@ def test_ordinary_clients_connect_with_the_printed_variables(platform: LiveStack
 def test_the_operator_signs_in_at_the_gateway(platform: LiveStack) -> None:
     given = json.loads(_sim("env", "--stack", platform.id, "--format", "json"))
     login = {"email": given["ADMIN_EMAIL"], "password": given["ADMIN_PASSWORD"]}
-    assert requests.post(f"{given['GATEWAY_URL']}/api/auth/login", json=login, timeout=10).status_code == 200
+    assert requests.post(f"{given['GATEWAY_URL']}/api/auth/login", json=login, timeout=DEADLINE_S).status_code == 200
 
 
 def test_a_shell_logs_in_and_takes_a_pipe(platform: LiveStack) -> None:
@@ -74,7 +81,17 @@ def test_one_request_is_followed_through_all_logs_by_its_trace(platform: LiveSta
     given = json.loads(_sim("env", "--stack", platform.id, "--format", "json"))
     trace = "0af7651916cd43dd8448eb211c80319c"
     header = {"traceparent": f"00-{trace}-b7ad6b7169203331-01"}
-    requests.get(f"{given['GATEWAY_URL']}/api/products?limit=1", headers=header, timeout=10)
-    lines = _sim("logs", "--stack", platform.id, "--trace", trace).splitlines()
-    assert {line.split()[0] for line in lines} >= {"api-gateway", "products-service"}
+    requests.get(f"{given['GATEWAY_URL']}/api/products?limit=1", headers=header, timeout=DEADLINE_S)
+
+    def whole(lines: list[str]) -> bool:
+        return {line.split()[0] for line in lines} >= {"api-gateway", "products-service"}
+
+    # A request is logged after it was answered.
+    lines = poll(
+        lambda: _sim("logs", "--stack", platform.id, "--trace", trace).splitlines(),
+        platform.clock,
+        deadline_s=DEADLINE_S,
+        satisfied=whole,
+    )
+    assert whole(lines), lines
     assert all(trace in line for line in lines)

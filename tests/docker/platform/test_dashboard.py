@@ -13,28 +13,29 @@ from contextlib import contextmanager
 import requests
 
 from sim.runtime.stack import LiveStack
+from tests.docker.deadlines import DEADLINE_S
 
 _PARTS = (
     "alerts",
     "board?board=ecommerce-infrastructure",
     "choices?board=ecommerce-mysql",
     "queues",
+    "network",
     "faults",
     "runs",
     "requests",
 )
-_DEADLINE_S = 60.0
 
 
 @contextmanager
-def _page(stack: LiveStack) -> Iterator[str]:
-    command = [sys.executable, "-m", "sim", "dashboard", "--stack", stack.id]
+def _page(stack: LiveStack, *options: str) -> Iterator[str]:
+    command = [sys.executable, "-m", "sim", "dashboard", "--stack", stack.id, *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     try:
         assert process.stdout is not None
         yield process.stdout.readline().split()[-1]
         process.send_signal(signal.SIGINT)
-        assert process.wait(20) == 0
+        assert process.wait(DEADLINE_S) == 0
     finally:
         process.kill()
         process.communicate()
@@ -42,9 +43,9 @@ def _page(stack: LiveStack) -> Iterator[str]:
 
 def _until(url: str, found: Callable[[str], object]) -> str:
     """The first answer that has it; fails with the last one."""
-    ends_s = time.monotonic() + _DEADLINE_S
+    ends_s = time.monotonic() + DEADLINE_S
     while True:
-        answer = requests.get(url, timeout=20)
+        answer = requests.get(url, timeout=DEADLINE_S)
         if answer.ok and found(answer.text):
             return answer.text
         assert time.monotonic() < ends_s, answer.text
@@ -60,8 +61,10 @@ def test_the_page_shows_the_stack_and_restarts_a_server(platform: LiveStack) -> 
         rows = _until(f"{url}parts/servers", lambda text: re.search(ready, text))
         gateway = platform.engine.endpoint(platform.plan.of_kind("gateway")[0].name, "http")
         assert f'href="http://{gateway}/docs"' in rows
-        assert requests.get(f"{url}logs/redis", timeout=20).text
+        assert requests.get(f"{url}logs/redis", timeout=DEADLINE_S).text
         origin = "/".join(url.split("/")[:3])
-        sent = requests.post(f"{url}actions/restart", {"target": "redis"}, headers={"origin": origin}, timeout=20)
+        sent = requests.post(
+            f"{url}actions/restart", {"target": "redis"}, headers={"origin": origin}, timeout=DEADLINE_S
+        )
         assert sent.status_code == 204
         _until(f"{url}parts/command", lambda text: "redis  ready after" in text and "done" in text)

@@ -5,7 +5,10 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 from scenarios import SCENARIOS
+from scenarios.observability import tracing
 from sim.clock import SystemClock
 from sim.failed_requests.evidence import read_failures, read_signals
 from sim.failed_requests.monitoring import record_signals
@@ -17,6 +20,7 @@ from sim.scenario import Evidence
 from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
 from sim.verdict import Status
+from tests.docker.deadlines import DEADLINE_S
 
 _NAME = "observability/tracing-failure"
 
@@ -25,8 +29,11 @@ def _printed(*words: str) -> str:
     return subprocess.run([sys.executable, "-m", "sim", *words], check=True, capture_output=True, text=True).stdout
 
 
-def test_a_failed_request_leads_to_its_trace_its_log_lines_and_the_boards(platform: LiveStack) -> None:
-    topology = parse_topology(platform.memory.topology, "the stack's topology")
+def test_a_failed_request_leads_to_its_trace_its_log_lines_and_the_boards(
+    platform: LiveStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tracing, "_ARRIVAL_S", DEADLINE_S)
+    topology = parse_topology(platform.saved.topology, "the stack's topology")
     scenario, clock, history = SCENARIOS[_NAME], SystemClock(), History()
     origin_s = clock.now_s()
     ScenarioRunner(topology, platform, clock, 21, history, origin_s).run([scenario], lambda *_: None)

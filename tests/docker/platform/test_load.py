@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -22,6 +21,7 @@ from sim.scenario import Evidence, Scenario
 from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
 from sim.verdict import Status
+from tests.docker.deadlines import DEADLINE_S
 
 pytestmark = pytest.mark.alone
 
@@ -34,15 +34,14 @@ _HANDLER = "return _encoded(handler(call), call.route)"
 _RECIPE = """FROM {base}
 LABEL {label}={stack}
 USER root
-RUN sed -i 's/{handler}/time.sleep(0.05); {handler}/' /srv/sim/services/chassis/requests.py \\
- && grep -q 'time.sleep(0.05)' /srv/sim/services/chassis/requests.py \\
- && rm -f /srv/sim/services/chassis/__pycache__/requests.*
+RUN sed -i 's/{handler}/time.sleep(0.05); {handler}/' /srv/sim/services/framework/requests.py \\
+ && grep -q 'time.sleep(0.05)' /srv/sim/services/framework/requests.py \\
+ && rm -f /srv/sim/services/framework/__pycache__/requests.*
 """
-_READY_S = 60.0
 
 
 def _played(stack: LiveStack, scenario: Scenario) -> tuple[ScenarioResult, tuple[Observation, ...]]:
-    topology = parse_topology(stack.memory.topology, "the stack's topology")
+    topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, history = SystemClock(), History()
     ScenarioRunner(topology, stack, clock, 1, history, clock.now_s()).run([scenario], lambda *_: None)
     images: dict[str, ResolvedImage] = {server.kind: server.image for server in stack.plan.servers}
@@ -59,23 +58,22 @@ def _sleeping(stack: LiveStack, service: str) -> Iterator[None]:
     client.images.build(fileobj=io.BytesIO(recipe.encode()), tag=tag, rm=True, forcerm=True)
     try:
         stack.control.replace(service, tag)
-        stack.wait_ready(service, deadline_s=_READY_S)
+        stack.wait_ready(service, deadline_s=DEADLINE_S)
         yield
     finally:
         stack.control.replace(service, "")
-        stack.wait_ready(service, deadline_s=_READY_S)
+        stack.wait_ready(service, deadline_s=DEADLINE_S)
         client.images.remove(tag, force=True)
 
 
 def test_fifty_milliseconds_of_sleep_in_one_service_are_found_by_name(platform: LiveStack) -> None:
     """At a rate that saturates nothing: its handlers take 50 ms, off the CPU, where the others take a few."""
     with _sleeping(platform, _SLEEPY):
-        time.sleep(1.0)  # its first requests pay for its caches
-        result, seen = _played(platform, knee(Ladder((12.0, 24.0), 6.0, refinements=0)))
+        result, seen = _played(platform, knee(Ladder((12.0,), 6.0, refinements=0)))
     slow = [line for line in result.evidence if line.startswith("cause: ") and "off the CPU" in line]
-    assert slow, (result.reason, result.evidence)
-    assert slow[0].startswith(f"cause: {_SLEEPY}: "), slow
-    assert f"{_SLEEPY} (slow by itself)" in next(line for line in result.evidence if line.startswith("named first"))
+    # Not necessarily first: a service in whose handler the machine stalled is named as well.
+    assert any(line.startswith(f"cause: {_SLEEPY}: ") for line in slow), (result.reason, result.evidence)
+    assert f"{_SLEEPY} (slow by itself)" in next(line for line in result.evidence if line.startswith("likely causes"))
     handled = [o.detail for o in seen if o.op == "handling" and o.target == _SLEEPY]
     assert all(float(detail["handling_ms"]) >= 50 for detail in handled)
 
@@ -84,8 +82,8 @@ def test_a_starved_database_is_named_and_a_sleeper_that_nobody_asks_is_not(platf
     """Its service's handlers wait, and the kernel says who held the database back; what no request meets slows none."""
     with _sleeping(platform, _UNASKED), _starved(platform, _STARVED):
         result, seen = _played(platform, knee(Ladder((12.0, 24.0), 6.0, refinements=0)))
-    named = next(line for line in result.evidence if line.startswith("named first"))
-    assert named.startswith(f"named first: {_STARVED} (CPU limit)"), result.evidence
+    named = next(line for line in result.evidence if line.startswith("likely causes"))
+    assert named.startswith(f"likely causes: {_STARVED} (CPU limit)"), result.evidence
     assert not [line for line in result.evidence if _UNASKED in line], result.evidence
     held = [o.detail for o in seen if o.op == "cores" and o.target == _STARVED]
     assert all(float(detail["throttled_share"]) >= 0.25 for detail in held), held
@@ -113,5 +111,5 @@ def test_limits_are_applied_for_real(platform: LiveStack, name: str) -> None:
     if result.fidelity == "stand-in":
         pytest.skip("another database stands in here: how much memory it needs is not MySQL's")
     assert result.verdict is Status.FAIL, result.evidence
-    assert "under development's 256Mi and 100m: killed for want of memory" in result.reason
+    assert "under development's 256Mi and 100m: OOM-killed" in result.reason
     assert len(result.evidence) >= 3

@@ -1,4 +1,4 @@
-"""Logs of real servers in Redis: whole, found soon, and none lost when something dies."""
+"""Logs of real servers in Redis: whole, found, and none lost when something dies."""
 
 from __future__ import annotations
 
@@ -8,17 +8,24 @@ from dataclasses import replace
 
 import pytest
 
+from scenarios.observability.checks import logs as log_checks
 from scenarios.observability.logs import SCENARIOS
 from sim.runtime.stack import LiveStack
 from sim.verdict import Status
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.test_order_controls import _played
 
 _BY_NAME = {scenario.name.partition("/")[2]: scenario for scenario in SCENARIOS}
 _SHORT_OUTAGE_S = 8.0
+_MARK = "wanted-by-grep"
+"""No digits: the ids and times in other tests' error lines may contain any."""
 
 
 @pytest.mark.parametrize("name", _BY_NAME)
-def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None:
+def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All but how soon lines are found, which a run measures: here any time within the scenario's wait will do."""
+    monkeypatch.setattr(log_checks, "FOUND_WITHIN_S", DEADLINE_S)
     scenario = _BY_NAME[name]
     if "outage_s" in scenario.parameters:
         scenario = replace(scenario, parameters={"outage_s": _SHORT_OUTAGE_S})
@@ -29,16 +36,16 @@ def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None
 def test_collected_lines_are_searched_from_the_command_line(platform: LiveStack) -> None:
     """A stack trace is found by any of its lines, and by the level that it stands for."""
     platform.servers.client("fluentbit").write(
-        "alert-sink", "Traceback (most recent call last):\n  a()\nKeyError: 7141\n"
+        "alert-sink", f"Traceback (most recent call last):\n  a()\nKeyError: {_MARK}\n"
     )
-    words = ("logs", "--collected", "--stack", platform.id, "--level", "error", "--grep", "7141")
+    words = ("logs", "--collected", "--stack", platform.id, "--level", "error", "--grep", _MARK)
 
     def found() -> str:
         done = subprocess.run(
-            [sys.executable, "-m", "sim", *words], check=True, capture_output=True, text=True, timeout=60
+            [sys.executable, "-m", "sim", *words], check=True, capture_output=True, text=True, timeout=DEADLINE_S
         )
         return done.stdout
 
-    lines = next((told for _ in range(10) if (told := found())), "").splitlines()
+    lines = poll(found, platform.clock, deadline_s=DEADLINE_S).splitlines()
     assert [line.split(maxsplit=1)[0] for line in lines] == ["alert-sink"] * 3
-    assert lines[-1].endswith("KeyError: 7141")
+    assert lines[-1].endswith(f"KeyError: {_MARK}")

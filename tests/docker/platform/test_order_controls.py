@@ -57,21 +57,17 @@ def _drill(name: str) -> Scenario:
 
 def _played(stack: LiveStack, scenario: Scenario, seed: int) -> ScenarioResult:
     """``seed`` differs between drills of one name: what one sold keeps its names on the stack."""
-    topology = parse_topology(stack.memory.topology, "the stack's topology")
+    topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, history = SystemClock(), History()
     ScenarioRunner(topology, stack, clock, seed, history, clock.now_s()).run([scenario], lambda *_: None)
     images: dict[str, ResolvedImage] = {server.kind: server.image for server in stack.plan.servers}
     return judge(scenario, Evidence(history.of(scenario.name), topology, stack.plan.environment, images))
 
 
-@pytest.fixture(autouse=True)
-def _no_patience(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is lost never settles: there is no use in waiting a minute and a half for it."""
-    monkeypatch.setattr(shop_drills, "_SETTLED_S", 8.0)
-
-
-def test_orders_announced_from_memory_are_lost_and_named(platform: LiveStack) -> None:
+def test_orders_announced_from_memory_are_lost_and_named(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
     """Killed between commit and publication without an outbox: accepted, and neither delivered nor sold."""
+    # What is lost never settles: wait only until the control has published all that the kill did not take.
+    monkeypatch.setattr(shop_drills, "_SETTLED_S", 20.0)
     with _started_as(platform, "orders-service", "announces_from_memory"):
         result = _played(platform, _drill("orders"), seed=1)
     assert result.verdict is Status.FAIL, (result.reason, result.evidence)

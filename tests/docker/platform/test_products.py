@@ -50,7 +50,7 @@ def on_hand(shop: Shop, token: str, sku: str) -> tuple[int, int]:
     return card["on_hand"], card["reserved"]
 
 
-def reservation(wanted: dict[str, int], keep_s: int = 60) -> ReserveStock:
+def reservation(wanted: dict[str, int], keep_s: int = 600) -> ReserveStock:
     return ReserveStock(str(uuid.uuid4()), tuple(Line(*line) for line in wanted.items()), keep_s)
 
 
@@ -216,12 +216,12 @@ def test_all_or_nothing_is_held(shop: Shop, admin: str) -> None:
 
 
 def test_what_is_not_bought_in_time_can_be_bought_again(shop: Shop, admin: str) -> None:
-    """A second's reservation lapses by itself, and the catalogue shows it."""
-    sku = shop.product(admin, stock=1)
-    assert shop.ask(RESERVE_STOCK, [reservation({sku: 1}, keep_s=1)])[0].status == 201
-    assert shop.call("GET", f"products/{sku}").document["available"] == 0
+    """A second's reservation lapses by itself, and the catalogue shows it; a longer one beside it stays."""
+    sku = shop.product(admin, stock=2)
+    held = shop.ask(RESERVE_STOCK, [reservation({sku: 1}, keep_s=keep_s) for keep_s in (600, 1)])
+    assert [answer.status for answer in held] == [201, 201]
     eventually(lambda: shop.call("GET", f"products/{sku}").document["available"], lambda available: available == 1)
-    assert on_hand(shop, admin, sku) == (1, 0)
+    assert on_hand(shop, admin, sku) == (2, 1)
 
 
 @pytest.fixture
@@ -239,7 +239,7 @@ def test_whatever_order_events_come_in_stock_is_sold_once_or_not_at_all(
 ) -> None:
     """Held, lapsed, gone meanwhile, cancelled before it was placed: on the real tables, rolled back afterwards."""
     sku = shop.product(admin, stock=5)
-    held = reservation({sku: 2}, keep_s=600)
+    held = reservation({sku: 2})
     assert shop.ask(RESERVE_STOCK, [held])[0].status == 201
     order, lapsed, gone, early = held.reservation_id, *(str(uuid.uuid4()) for _ in range(3))
     with shop.undone("products") as tx:

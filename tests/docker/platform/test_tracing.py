@@ -1,31 +1,38 @@
-"""Traces of real requests: whole, found soon, and broken where a service drops their context."""
+"""Traces of real requests: whole, found, and broken where a service drops their context."""
 
 from __future__ import annotations
 
 import json
 import subprocess
 import sys
-import time
 
 import pytest
 import requests
 
+from scenarios.observability import tracing
+from scenarios.observability.checks import tracing as tracing_checks
 from scenarios.observability.table import SCENARIOS
 from sim.runtime.stack import LiveStack
 from sim.verdict import Status
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.test_order_controls import _played, _started_as
 
 _BY_NAME = {scenario.name.partition("/")[2]: scenario for scenario in SCENARIOS}
 
 
 @pytest.mark.parametrize("name", ["tracing-order", "tracing-broken-context", "tracing-delay"])
-def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None:
+def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All but how soon spans are found, which a run measures."""
+    monkeypatch.setattr(tracing, "FOUND_WITHIN_S", DEADLINE_S)
+    monkeypatch.setattr(tracing, "_ARRIVAL_S", DEADLINE_S)
     result = _played(platform, _BY_NAME[name], seed=11)
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
-def test_a_silent_collector_fails_no_request(platform: LiveStack) -> None:
-    """Other tests may run beside it: then the noise may hide the ratio, and never makes it a failure."""
+def test_a_silent_collector_fails_no_request(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nor does one wait for it. A test beside this one may slow a window several times, a timeout far more."""
+    monkeypatch.setattr(tracing_checks, "MOST_SLOWER", 10.0)
     result = _played(platform, _BY_NAME["tracing-silent-collector"], seed=12)
     assert result.verdict is not Status.FAIL, (result.reason, result.evidence)
     assert result.numbers["slower"] > 0
@@ -40,19 +47,23 @@ def test_a_service_that_drops_the_context_is_named(platform: LiveStack) -> None:
 
 def test_a_trace_is_shown_by_its_id(platform: LiveStack, gateway_url: str) -> None:
     """An error's, too: the id stands in its body."""
-    answer = requests.get(f"{gateway_url}/api/products/NO-SUCH", timeout=10)
+    answer = requests.get(f"{gateway_url}/api/products/NO-SUCH", timeout=DEADLINE_S)
     assert answer.status_code == 404
     trace = answer.json()["trace_id"]
 
     def shown(*words: str) -> subprocess.CompletedProcess[str]:
         command = [sys.executable, "-m", "sim", "trace", "--stack", platform.id, *words]
-        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
+        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=DEADLINE_S)
 
-    deadline_s = time.monotonic() + 30
-    while (found := shown(trace)).returncode:
-        assert time.monotonic() < deadline_s, found.stderr
+    def services() -> list[str]:
+        done = shown(trace, "--json")
+        return [] if done.returncode else list(json.loads(done.stdout)["services"])
+
+    # Each service sends its spans by itself, so the first ones to arrive are not the whole trace.
+    whole = ["api-gateway", "products-service"]
+    assert poll(services, platform.clock, deadline_s=DEADLINE_S, satisfied=whole.__eq__) == whole
+    found = shown(trace)
     assert "products-service" in found.stdout
     assert f"sim logs --trace {trace}" in found.stdout
     assert max(map(len, found.stdout.splitlines())) <= 80
-    assert json.loads(shown(trace, "--json").stdout)["services"] == ["api-gateway", "products-service"]
     assert trace in shown().stdout

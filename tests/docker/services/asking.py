@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import secrets
-import subprocess
-import sys
 import time
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,12 +17,9 @@ import pika
 import pymysql
 import requests
 
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
-
-_UP_TIMEOUT_S = 300
-_DOWN_TIMEOUT_S = 120
-_ANSWER_S = 8.0
+from sim.runtime.stack import LiveStack
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.kept import kept_stack
 
 
 @dataclass(frozen=True)
@@ -68,7 +62,7 @@ class Stand:
             "method": method,
             "path": path,
             "query": urlencode(query or {}),
-            "deadline": int((time.time() + _ANSWER_S) * 1000),
+            "deadline": int((time.time() + DEADLINE_S) * 1000),
         }
         if who is not None:
             headers["identity"] = json.dumps(who)
@@ -84,7 +78,7 @@ class Stand:
                 headers=headers,
             ),
         )
-        end_s = time.monotonic() + _ANSWER_S + 2
+        end_s = time.monotonic() + DEADLINE_S
         while correlation not in self._replies:
             assert time.monotonic() < end_s, f"{service} does not answer {method} {path}"
             self.connection.process_data_events(time_limit=0.05)
@@ -107,14 +101,14 @@ class Stand:
             ),
         )
 
-    def until(self, what: str, condition: Callable[[], Any], *, within_s: float) -> Any:
+    def until(self, what: str, condition: Callable[[], Any]) -> Any:
         """The condition's first truthy value."""
-        end_s = time.monotonic() + within_s
+        end_s = time.monotonic() + DEADLINE_S
         while True:
             found = condition()
             if found:
                 return found
-            assert time.monotonic() < end_s, f"not within {within_s} s: {what}"
+            assert time.monotonic() < end_s, f"not within {DEADLINE_S:g} s: {what}"
             self.connection.process_data_events(time_limit=0.1)
 
     def follow(self, method: str, url: str, content: bytes = b"", **headers: str) -> requests.Response:
@@ -128,23 +122,35 @@ class Stand:
             f"http://{at.host}:{at.port}{path}",
             data=content,
             headers={"Host": parts.netloc, **headers},
-            timeout=10,
+            timeout=DEADLINE_S,
         )
 
     def execute(self, database: str, sql: str, rows: Sequence[Sequence[Any]]) -> None:
         """As the service's own user, each row in one transaction."""
+        with self._connect(database) as connection, connection.cursor() as cursor:
+            cursor.executemany(sql, rows)
+            connection.commit()
+
+    @contextmanager
+    def uncommitted(self, database: str, sql: str, row: Sequence[Any]) -> Iterator[None]:
+        """A row that is rolled back when the ``with`` ends: until then whoever writes the same key waits."""
+        with self._connect(database) as connection, connection.cursor() as cursor:
+            # Checking a foreign key would lock the row that it refers to as well.
+            cursor.execute("SET SESSION foreign_key_checks = 0")
+            cursor.execute(sql, row)
+            yield
+            connection.rollback()
+
+    def _connect(self, database: str) -> Any:
         server = self.stack.plan.server(database)
         at = self.stack.engine.endpoint(database, "mysql")
-        connection = pymysql.connect(
+        return pymysql.connect(
             host=at.host,
             port=at.port,
             user=server.facts["user"],
             password=self.stack.secrets[server.facts["password_secret"]],
             database=server.facts["schema"],
         )
-        with connection, connection.cursor() as cursor:
-            cursor.executemany(sql, rows)
-            connection.commit()
 
     def _heard(self, _channel: Any, _method: Any, properties: Any, body: bytes) -> None:
         decoded = json.loads(body) if body else None
@@ -155,27 +161,10 @@ class Stand:
 def standing(state: Path, *services: str) -> Iterator[Stand]:
     """The services and what they need, up until the ``with`` ends; the stack's files are kept in ``state``."""
     name = f"test-services-{secrets.token_hex(3)}"
-    before = os.environ.get("XDG_STATE_HOME")
-    os.environ["XDG_STATE_HOME"] = str(state)
-    try:
-        _sim("up", "--stack", name, "--only", ",".join(services), timeout_s=_UP_TIMEOUT_S)
-        stack = open_stack(connect(), name)
+    with kept_stack(state, name, "--only", ",".join(services)) as stack:
         node = stack.plan.of_kind("rabbitmq")[0]
         at = stack.engine.endpoint(node.name, "amqp")
         login = pika.PlainCredentials(node.facts["user"], stack.secrets[node.facts["password_secret"]])
         parameters = pika.ConnectionParameters(at.host, at.port, node.facts["vhost"], login, heartbeat=0)
         with pika.BlockingConnection(parameters) as connection:
             yield Stand(stack, connection)
-    finally:
-        _sim("down", "--stack", name, timeout_s=_DOWN_TIMEOUT_S)
-        if before is None:
-            del os.environ["XDG_STATE_HOME"]
-        else:
-            os.environ["XDG_STATE_HOME"] = before
-
-
-def _sim(*words: str, timeout_s: float) -> None:
-    done = subprocess.run(
-        [sys.executable, "-m", "sim", *words], check=False, capture_output=True, text=True, timeout=timeout_s
-    )
-    assert done.returncode == 0, f"sim {' '.join(words)} ended with {done.returncode}:\n{done.stdout}\n{done.stderr}"

@@ -18,7 +18,10 @@ import pymysql
 import requests
 
 from sim.services.contract.events import EVENT_BY_NAME
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.ports import free_port
 from tests.docker.services import gateway_stand
+from tests.docker.services.framework_stand import UNSYNCED
 from tests.docker.services.gateway_stand import START_S, Broker, Gateway, eventually
 from tests.docker.test_servers.conftest import Running, container
 
@@ -36,7 +39,7 @@ _SHAPE = "--no-defaults --user=root --secure-file-priv=NULL --innodb-buffer-pool
 _START = (
     "mkdir -p /var/run/mysqld && rm -rf /var/lib/mysql && mkdir -p /var/lib/mysql && "
     f"mysqld {_SHAPE} --initialize-insecure && "
-    f"exec mysqld {_SHAPE} --skip-log-bin --mysqlx=OFF --performance-schema=OFF --init-file=/run/init.sql"
+    f"exec mysqld {_SHAPE} {UNSYNCED} --skip-log-bin --mysqlx=OFF --performance-schema=OFF --init-file=/run/init.sql"
 )
 _REDIS = ("redis-server", "--requirepass", _CACHE_PASSWORD, "--protected-mode", "no", "--save", "")
 
@@ -142,9 +145,7 @@ def front(logs: Path) -> Iterator[Front]:
             stack.enter_context(_service(key, broker, mysql, redis, logs, SERVICES=services))
             for key in ("messages-broker", *KEYS)
         ]
-        gateway = stack.enter_context(
-            gateway_stand.gateway(broker, logs / "api-gateway.log", SERVICES=services, REQUEST_TIMEOUT_S="5")
-        )
+        gateway = stack.enter_context(gateway_stand.gateway(broker, logs / "api-gateway.log", SERVICES=services))
         eventually(lambda: all(_is_ready(url) for url in ready), START_S)
         yield Front(gateway, broker, mysql, redis)
 
@@ -171,7 +172,7 @@ def _refused(mysql: Running) -> str | None:
 @contextmanager
 def _service(key: str, broker: Broker, mysql: Running, redis: Running, logs: Path, **changes: str) -> Iterator[str]:
     """The address of its readiness."""
-    port = gateway_stand._free_port()
+    port = free_port()
     environment = {
         "PATH": os.environ["PATH"],
         "PYTHONPATH": str(Path.cwd()),
@@ -179,7 +180,7 @@ def _service(key: str, broker: Broker, mysql: Running, redis: Running, logs: Pat
         "HOSTNAME": f"{key}-service-test",
         "SERVICE_NAME": f"{key}-service",
         "HTTP_PORT": str(port),
-        "METRICS_PORT": str(gateway_stand._free_port()),
+        "METRICS_PORT": str(free_port()),
         "LOG_LEVEL": "info",
         "RABBITMQ_HOSTS": broker.running.address,
         "RABBITMQ_PORT": "5672",
@@ -226,11 +227,11 @@ def _service(key: str, broker: Broker, mysql: Running, redis: Running, logs: Pat
                 process.wait(15)
             except subprocess.TimeoutExpired:
                 process.kill()
-                process.wait(5)
+                process.wait(DEADLINE_S)
 
 
 def _is_ready(url: str) -> bool:
     try:
-        return requests.get(url, timeout=2).status_code == 200
+        return requests.get(url, timeout=DEADLINE_S).status_code == 200
     except requests.ConnectionError:
         return False

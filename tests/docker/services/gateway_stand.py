@@ -6,7 +6,6 @@ import json
 import os
 import secrets
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -25,6 +24,8 @@ import requests
 
 from sim.servers.rabbitmq.documented_policies import broker_policies
 from sim.topology.load import load_topology
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.ports import free_port
 from tests.docker.test_servers.conftest import Running, container
 
 SECRET = secrets.token_hex(24)
@@ -182,12 +183,12 @@ def service(at: Broker, name: str, behave: Behaviour) -> Iterator[Service]:
 
     thread = threading.Thread(target=serve, daemon=True)
     thread.start()
-    assert consuming.wait(10)
+    assert consuming.wait(DEADLINE_S)
     try:
         yield made
     finally:
         stop.set()
-        thread.join(10)
+        thread.join(DEADLINE_S)
 
 
 @dataclass
@@ -205,13 +206,13 @@ class Gateway:
         return f"http://127.0.0.1:{self.port}"
 
     def request(self, method: str, path: str, **options: Any) -> requests.Response:
-        return self.session.request(method, f"{self.url}{path}", timeout=20, **options)
+        return self.session.request(method, f"{self.url}{path}", timeout=DEADLINE_S, **options)
 
     def get(self, path: str, **options: Any) -> requests.Response:
         return self.request("GET", path, **options)
 
     def metrics(self) -> str:
-        return requests.get(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=5).text
+        return requests.get(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=DEADLINE_S).text
 
     def log_lines(self) -> list[dict[str, Any]]:
         """The whole ones: the last may be half written."""
@@ -229,13 +230,13 @@ class Gateway:
 
     def stop(self) -> int:
         self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(15)
+        return self.process.wait(DEADLINE_S)
 
 
 @contextmanager
 def gateway(at: Broker, log_path: Path, **changes: str) -> Iterator[Gateway]:
     """Ready when the ``with`` begins."""
-    port, metrics_port = _free_port(), _free_port()
+    port, metrics_port = free_port(), free_port()
     environment = {
         "PATH": os.environ["PATH"],
         "PYTHONPATH": str(Path.cwd()),
@@ -261,7 +262,7 @@ def gateway(at: Broker, log_path: Path, **changes: str) -> Iterator[Gateway]:
         "JWT_ISSUER": "auth-service",
         "JWT_AUDIENCE": "e-commerce",
         "SERVICES": "auth=auth-service,products=products-service,addresses=addresses-service",
-        "REQUEST_TIMEOUT_S": "1",
+        "REQUEST_TIMEOUT_S": "60",
         "MAX_IN_FLIGHT": "64",
         "MAX_BODY_BYTES": "65536",
         "RATE_LIMIT_PER_S": "0",
@@ -283,7 +284,7 @@ def gateway(at: Broker, log_path: Path, **changes: str) -> Iterator[Gateway]:
             yield made
         finally:
             process.kill()
-            process.wait(10)
+            process.wait(DEADLINE_S)
 
 
 def _is_ready(made: Gateway) -> bool:
@@ -295,7 +296,7 @@ def _is_ready(made: Gateway) -> bool:
         return False
 
 
-def eventually(condition: Callable[[], object], within_s: float = 10.0) -> None:
+def eventually(condition: Callable[[], object], within_s: float = DEADLINE_S) -> None:
     """Until it holds; fails the test when it never does."""
     deadline_s = time.monotonic() + within_s
     while not condition():
@@ -320,9 +321,3 @@ def token(user: str = "user-1", permissions: tuple[str, ...] = (), **changes: An
         **changes,
     }
     return {"Authorization": f"Bearer {jwt.encode(claims, SECRET, algorithm='HS256')}"}
-
-
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])

@@ -15,8 +15,9 @@ import docker
 import pymysql
 
 from sim.services.contract.events import EVENT_BY_NAME
-from tests.docker.services import chassis_stand, content_stand, gateway_stand
-from tests.docker.services.chassis_stand import Answer, Client, Process
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.services import content_stand, framework_stand, gateway_stand
+from tests.docker.services.framework_stand import Answer, Client, Process
 from tests.docker.services.gateway_stand import START_S, Asked, Broker, eventually
 from tests.docker.services.proxy import proxy
 from tests.docker.test_servers.conftest import Running, container
@@ -166,10 +167,16 @@ class Stand:
             if event == name and order_id in {payload.get("order_id"), payload.get("reference")}
         ]
 
+    def told_once(self, name: str, order_id: str) -> dict[str, Any]:
+        """The only such event. It leaves the outbox a moment after its cause can be seen."""
+        eventually(lambda: self.told(name, order_id))
+        (payload,) = self.told(name, order_id)
+        return payload
+
     def kill_orders(self) -> None:
         """At once, and without a word to anybody."""
         self.orders.process.kill()
-        self.orders.process.wait(10)
+        self.orders.process.wait(DEADLINE_S)
 
     def start_orders(self) -> None:
         self.orders = self.start("orders")
@@ -205,7 +212,7 @@ def standing(logs: Path) -> Iterator[Stand]:
         allow(broker, events=True)
         to_broker = stack.enter_context(proxy(lambda: (broker.running.address, 5672)))
         to_database = stack.enter_context(proxy(lambda: (mysql.address, 3306)))
-        base = chassis_stand.Stand(broker, mysql, (to_broker, to_broker), to_database, logs)
+        base = framework_stand.Stand(broker, mysql, (to_broker, to_broker), to_database, logs)
 
         # The others are not told who there is: the test plays those it has no process for.
         declared = ",".join(f"{each}={each}-service" for each in (*KEYS, "messages-broker"))

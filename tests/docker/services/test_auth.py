@@ -150,4 +150,4 @@ def test_without_redis_people_sign_in_all_the_same(front: Front) -> None:
         assert refused == [401] * 6
     finally:
         front.redis.container.unpause()
-    eventually(lambda: front.call("POST", "auth/login", wrong).status == 429, 30)
+    eventually(lambda: front.call("POST", "auth/login", wrong).status == 429)

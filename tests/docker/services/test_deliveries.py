@@ -59,7 +59,7 @@ def test_an_order_told_of_twice_has_one_delivery(shop: Stand) -> None:
     assert (made["state"], made["carrier"], made["destination"]["city"]) == ("created", "colissimo", "Paris")
     assert made["lines"] == [{"sku": "LAMP-1", "quantity": 2}]
     eventually(lambda: shop.client.depth("deliveries-service.events") == 0)
-    assert len(shop.told("delivery.created", order_id)) == 1
+    assert shop.told_once("delivery.created", order_id)
     assert shop.rows("deliveries", "SELECT COUNT(*) FROM deliveries WHERE order_id = %s", order_id) == [(1,)]
 
 
@@ -137,7 +137,7 @@ def test_a_cancellation_stops_what_has_not_left_and_recalls_what_has(shop: Stand
     recalled = delivery(shop, gone, me, lambda found: found["recalled"] is not None)
     assert recalled["state"] == "shipped"
     eventually(lambda: shop.client.depth("deliveries-service.events") == 0)
-    assert [each["state"] for each in shop.told("delivery.moved", staying)] == ["cancelled"]
+    assert shop.told_once("delivery.moved", staying)["state"] == "cancelled"
 
 
 def test_nobody_sees_anothers_delivery_and_staff_see_all(shop: Stand) -> None:

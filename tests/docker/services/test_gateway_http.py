@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import socket
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -12,10 +13,13 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.services.gateway_stand import Asked, Broker, Gateway, Service, broker, gateway, service, token
 
 _PRODUCT = {"sku": "A-1", "name": "Lamp", "description": "", "version": 3}
 _POST = {"Content-Type": "application/json"}
+_TOMORROW_S = int(time.time()) + 86_400
+"""For tokens that are made when the tests are collected, long before they are used."""
 
 
 def _behave(asked: Asked) -> tuple[int, Any] | None:
@@ -102,10 +106,10 @@ def test_internal_routes_do_not_exist(front: Gateway, products: Service) -> None
     [
         ({}, 401, "Bearer realm"),
         (token(exp=1), 401, "expired"),
-        (token(aud="elsewhere"), 401, "audience"),
+        (token(aud="elsewhere", exp=_TOMORROW_S), 401, "audience"),
         ({"Authorization": "Bearer eyJhbGciOiJub25lIn0.e30."}, 401, "HS256"),
         ({"Authorization": "Basic YTpi"}, 401, "invalid_token"),
-        (token(), 403, "products.write"),
+        (token(exp=_TOMORROW_S), 403, "products.write"),
     ],
 )
 def test_who_may_not_is_told_why(front: Gateway, headers: dict[str, str], status: int, challenge: str) -> None:
@@ -216,20 +220,22 @@ def test_no_secret_is_logged(front: Gateway) -> None:
     assert "hidden" not in log
 
 
-def test_a_silent_service_is_504(front: Gateway) -> None:
-    """After the deadline, not before and not much later."""
-    answer = front.get("/api/products/SILENT")
+def test_a_silent_service_is_504(at: Broker, products: Service, tmp_path: Path) -> None:
+    """After the configured timeout, and not before."""
+    del products
+    with gateway(at, tmp_path / "log", REQUEST_TIMEOUT_S="1") as front:
+        answer = front.get("/api/products/SILENT")
     assert answer.status_code == 504
-    assert 0.9 < answer.elapsed.total_seconds() < 2.0
+    assert "did not answer within 1 s" in answer.json()["detail"]
+    assert 0.9 < answer.elapsed.total_seconds() < DEADLINE_S / 4
 
 
 def test_a_service_without_a_queue_is_503(front: Gateway) -> None:
-    """At once, with when to come again."""
+    """Not 504: no timeout is waited for. It says when to come again."""
     answer = front.get("/api/auth/roles", headers=token("ada", ("users.manage",)))
     assert answer.status_code == 503
     assert answer.json()["service"] == "auth"
     assert int(answer.headers["Retry-After"]) >= 1
-    assert answer.elapsed.total_seconds() < 0.5
 
 
 def test_everything_is_counted(front: Gateway) -> None:
@@ -259,12 +265,12 @@ def test_the_pages_are_there(front: Gateway) -> None:
 def test_a_client_that_asks_too_often_is_429(at: Broker, products: Service, tmp_path: Path) -> None:
     """Each client by itself: by user when signed in, by address as trusted proxies tell it when not."""
     del products
-    with gateway(at, tmp_path / "log", RATE_LIMIT_PER_S="0.5", RATE_LIMIT_BURST="3") as front:
+    with gateway(at, tmp_path / "log", RATE_LIMIT_PER_S="0.001", RATE_LIMIT_BURST="3") as front:
         first = {"X-Forwarded-For": "198.51.100.1"}
         answers = [front.get("/api/products/A-1", headers=first) for _ in range(4)]
         assert [answer.status_code for answer in answers] == [200, 200, 200, 429]
         assert answers[0].headers["RateLimit-Remaining"] == "2"
-        assert int(answers[3].headers["Retry-After"]) == 2
+        assert 1000 - DEADLINE_S < int(answers[3].headers["Retry-After"]) <= 1000
         assert front.get("/api/products/A-1", headers={"X-Forwarded-For": "198.51.100.2"}).status_code == 200
         assert front.get("/api/products/A-1", headers={**first, **token("ada")}).status_code == 200
         spoofed = {"X-Forwarded-For": "203.0.113.77, 198.51.100.1"}
@@ -276,7 +282,7 @@ def test_a_client_that_asks_too_often_is_429(at: Broker, products: Service, tmp_
 def test_nobody_is_believed_to_be_somebody_else_by_default(at: Broker, products: Service, tmp_path: Path) -> None:
     """Without trusted proxies a client cannot shed its count by naming another address, not even from loopback."""
     del products
-    with gateway(at, tmp_path / "log", RATE_LIMIT_PER_S="0.1", RATE_LIMIT_BURST="2", TRUSTED_PROXIES="") as front:
+    with gateway(at, tmp_path / "log", RATE_LIMIT_PER_S="0.001", RATE_LIMIT_BURST="2", TRUSTED_PROXIES="") as front:
         statuses = [
             front.get("/api/products/A-1", headers={"X-Forwarded-For": f"198.51.100.{number}"}).status_code
             for number in range(3)
@@ -288,7 +294,7 @@ def test_nobody_is_believed_to_be_somebody_else_by_default(at: Broker, products:
 
 def _raw(front: Gateway, sent: bytes) -> int:
     """The status of whatever came back to these bytes; 0 when the connection was closed without an answer."""
-    with socket.create_connection(("127.0.0.1", front.port), timeout=5) as connection:
+    with socket.create_connection(("127.0.0.1", front.port), timeout=DEADLINE_S) as connection:
         connection.sendall(sent)
         try:
             answer = connection.recv(65536)

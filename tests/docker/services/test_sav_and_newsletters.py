@@ -53,7 +53,7 @@ def test_ticket_is_its_owners_and_the_staffs(stand: Stand) -> None:
     for text in ("We look into it", "Found it"):
         assert stand.ask(SAV, "POST", f"/{ticket}/messages", {"message": text}, who=STAFF).status == 201
     assert stand.ask(SAV, "GET", f"/{ticket}", who=owner).body["state"] == "pending"
-    stand.until("three mails", lambda: len(_mails(stand, reference=ticket)) == 3, within_s=10)
+    stand.until("three mails", lambda: len(_mails(stand, reference=ticket)) == 3)
     mails = _mails(stand, reference=ticket)
     assert sorted(mail["template"] for mail in mails) == ["ticket-answered", "ticket-answered", "ticket-received"]
     assert {mail["email"] for mail in mails} == {"ann@example.com"}
@@ -104,12 +104,10 @@ def test_tickets_go_on_without_the_bucket(stand: Stand) -> None:
     stand.until(
         "attachments again",
         lambda: stand.ask(SAV, "POST", f"/{ticket}/attachments", ANNOUNCED, who=owner).status == 201,
-        within_s=30,
     )
     url = stand.until(
         "the template in the bucket",
         lambda: stand.ask(MAIL, "GET", f"/templates/{name}", who=EDITOR).body["html_url"],
-        within_s=40,
     )
     assert stand.follow("GET", url).content == b"<p>{{name}}</p>"
 
@@ -123,7 +121,7 @@ def test_contact_form_opens_one_ticket_however_often_it_is_told(stand: Stand) ->
         stand.tell("ticket.requested", "headers", payload, message_id=message_id, headers={"audience": "support"})
     last = {**payload, "form_id": str(uuid.uuid4()), "email": f"last-{email}"}
     stand.tell("ticket.requested", "headers", last, headers={"audience": "support"})
-    stand.until("the mails", lambda: _mails(stand, email=email) and _mails(stand, email=f"last-{email}"), within_s=10)
+    stand.until("the mails", lambda: _mails(stand, email=email) and _mails(stand, email=f"last-{email}"))
     found = stand.ask(SAV, "GET", "", who=STAFF, query={"email": email}).body["items"]
     assert [(ticket["user_id"], ticket["subject"]) for ticket in found] == [(None, "Help")]
     assert len(_mails(stand, email=email)) == 1
@@ -168,16 +166,24 @@ def test_campaign_reaches_everybody_once_though_its_sender_is_killed(stand: Stan
     body = {"template": template, "segment": {"topic": topic, "locale": "pt"}}
     campaign = stand.ask(MAIL, "POST", "/campaigns", body, who=EDITOR).body
     place = f"/campaigns/{campaign['campaign_id']}"
-    assert stand.ask(MAIL, "POST", f"{place}/send", who=EDITOR).status == 202
-    begun = stand.until("some mails", lambda: stand.ask(MAIL, "GET", place, who=EDITOR).body["sent"], within_s=20)
-    assert begun < RECIPIENTS
-    stand.stack.engine.kill(MAIL)
+    # The last recipient's mail cannot be written meanwhile, so the campaign is unfinished however late the kill comes.
+    with stand.uncommitted(
+        f"{MAIL}-mysql",
+        "INSERT INTO messages (message_id, reference, template, template_version, email, sender, subject, text,"
+        " variables) VALUES (%s, %s, %s, 1, %s, '', '', '', '{}')",
+        (str(uuid.uuid4()), campaign["campaign_id"], template, rows[-1][1]),
+    ):
+        assert stand.ask(MAIL, "POST", f"{place}/send", who=EDITOR).status == 202
+        begun = stand.until("some mails", lambda: stand.ask(MAIL, "GET", place, who=EDITOR).body["sent"])
+        assert begun < RECIPIENTS
+        stand.stack.engine.kill(MAIL)
     stand.stack.engine.start(MAIL)
+    # A service that is slow to start answers 503 until it has its database.
+    stand.until("the sender is back", lambda: stand.ask(MAIL, "GET", place, who=EDITOR).status == 200)
     assert stand.ask(MAIL, "POST", f"{place}/send", who=EDITOR).status == 202
     done = stand.until(
         "all mails",
         lambda: body if (body := stand.ask(MAIL, "GET", place, who=EDITOR).body)["state"] == "sent" else None,
-        within_s=60,
     )
     assert (done["recipients"], done["sent"]) == (RECIPIENTS, RECIPIENTS)
     mails = _mails(stand, reference=campaign["campaign_id"])
@@ -195,13 +201,13 @@ def test_latest_name_of_the_shop_signs_the_mails(stand: Stand) -> None:
     def signed_by_new_name() -> bool:
         probe = str(uuid.uuid4())
         stand.tell("notification.order", "headers", {**asked, "reference": probe}, headers={"channel": "email"})
-        [mail] = stand.until("its mail", lambda: _mails(stand, reference=probe), within_s=10)
+        [mail] = stand.until("its mail", lambda: _mails(stand, reference=probe))
         return bool(mail["sender"] == "New name")
 
-    stand.until("the new name", signed_by_new_name, within_s=10)
+    stand.until("the new name", signed_by_new_name)
     for _ in range(3):
         stand.tell("notification.order", "headers", asked, headers={"channel": "email"})
-    stand.until("the order's mail", lambda: _mails(stand, reference=order), within_s=10)
+    stand.until("the order's mail", lambda: _mails(stand, reference=order))
     assert signed_by_new_name()
     assert [mail["sender"] for mail in _mails(stand, reference=order)] == ["New name"]
 
@@ -216,9 +222,8 @@ def test_mail_without_its_template_is_a_dead_letter_until_there_is_one(stand: St
     stand.until(
         "a dead letter",
         lambda: stand.ask("messages-broker-service", "GET", place, who=coordinator).body["items"],
-        within_s=60,
     )
     form = {"subject": "s", "html": "h", "text": "t"}
     assert stand.ask(MAIL, "PUT", f"/templates/{template}", form, who=EDITOR).status == 200
     assert stand.ask("messages-broker-service", "POST", f"{place}/requeue", {}, who=coordinator).status == 200
-    assert len(stand.until("the mail", lambda: _mails(stand, reference=reference), within_s=15)) == 1
+    assert len(stand.until("the mail", lambda: _mails(stand, reference=reference))) == 1

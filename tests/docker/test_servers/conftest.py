@@ -55,7 +55,7 @@ class Running:
         return time.monotonic() - began_s
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def engine() -> Iterator[docker.DockerClient]:
     try:
         client = docker.from_env(timeout=60)

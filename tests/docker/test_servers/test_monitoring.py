@@ -11,7 +11,7 @@ import pytest
 
 from sim.errors import Refused, Unreachable
 from sim.servers.alert_sink.client import SinkServer
-from sim.servers.alert_sink.reading import as_read
+from sim.servers.alert_sink.reading import to_plain_text
 from sim.servers.alertmanager.client import AlertmanagerServer
 from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.servers.endpoint import Endpoint
@@ -20,6 +20,7 @@ from sim.servers.monitoring_protocol import Delivery
 from sim.servers.prometheus.client import PrometheusServer
 from sim.servers.readiness import ready_probe
 from sim.servers.web import http_get, http_request
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, server_spec
 
 _PROMETHEUS = """\
@@ -62,14 +63,14 @@ def prometheus(engine: docker.DockerClient) -> Iterator[PrometheusServer]:
     )
     files = {"/etc/prometheus/prometheus.yml": _PROMETHEUS, "/etc/prometheus/rules.yml": _RULES}
     with container(engine, "prometheus", command, files=files, user="root") as running:
-        running.wait_ready(ready_probe(server_spec("prometheus"), lambda _port: running.endpoint(9090), {}), 30)
+        running.wait_ready(ready_probe(server_spec("prometheus"), lambda _port: running.endpoint(9090), {}), DEADLINE_S)
         yield PrometheusServer("prometheus-0", lambda: running.endpoint(9090))
 
 
 @pytest.fixture(scope="module")
 def sink(engine: docker.DockerClient) -> Iterator[SinkServer]:
     with container(engine, "alert-sink", ("python3", "/srv/sink.py")) as running:
-        running.wait_ready(ready_probe(server_spec("alert-sink"), lambda _port: running.endpoint(8080), {}), 20)
+        running.wait_ready(ready_probe(server_spec("alert-sink"), lambda _port: running.endpoint(8080), {}), DEADLINE_S)
         yield SinkServer("alert-sink", lambda: running.endpoint(8080))
 
 
@@ -86,11 +87,13 @@ def alertmanager(engine: docker.DockerClient, sink: SinkServer) -> Iterator[Aler
         "/etc/am.yml": _ALERTMANAGER.replace("SINK", sink._endpoint().host).replace("TEXT", json.dumps(SLACK_TEXT))
     }
     with container(engine, "alertmanager", command, files=files, user="root") as running:
-        running.wait_ready(ready_probe(server_spec("alertmanager"), lambda _port: running.endpoint(9093), {}), 30)
+        running.wait_ready(
+            ready_probe(server_spec("alertmanager"), lambda _port: running.endpoint(9093), {}), DEADLINE_S
+        )
         yield AlertmanagerServer("alertmanager-0", lambda: running.endpoint(9093))
 
 
-def _until(condition: Callable[[], bool], deadline_s: float = 20.0) -> None:
+def _until(condition: Callable[[], bool], deadline_s: float = DEADLINE_S) -> None:
     """Prometheus looks for its targets some seconds after it says it is ready."""
     end_s = time.monotonic() + deadline_s
     while not condition() and time.monotonic() < end_s:
@@ -178,7 +181,7 @@ def test_people_read_what_the_rule_says(alertmanager: AlertmanagerServer, sink: 
     ]
     http_request("POST", f"http://{alertmanager._endpoint()}/api/v2/alerts", json_body=fired)
     _until(lambda: len(sink.messages("Down")) == 2)
-    read = {one.channel: as_read(one.body, one.written_in) for one in sink.messages("Down")}
+    read = {one.channel: to_plain_text(one.body, one.written_in) for one in sink.messages("Down")}
     assert read["slack"] == f"{summary}\n{runbook}"
     assert f"runbook_url = {runbook}\nsummary = {summary}\n" in read["email"]
 
@@ -186,7 +189,9 @@ def test_people_read_what_the_rule_says(alertmanager: AlertmanagerServer, sink: 
 def test_an_exporter_gives_its_text(engine: docker.DockerClient) -> None:
     """Metrics on its path, a refusal with the status elsewhere, silence when nobody is there."""
     with container(engine, "node-exporter", ("node_exporter",)) as running:
-        running.wait_ready(ready_probe(server_spec("node-exporter"), lambda _port: running.endpoint(9100), {}), 20)
+        running.wait_ready(
+            ready_probe(server_spec("node-exporter"), lambda _port: running.endpoint(9100), {}), DEADLINE_S
+        )
         exporter = MetricsExporter("node-exporter", lambda: running.endpoint(9100))
         assert "node_cpu_seconds_total" in exporter.metrics()
         with pytest.raises(Refused) as refusal:

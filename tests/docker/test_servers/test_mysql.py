@@ -11,6 +11,7 @@ from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.mysql.client import MySqlServer
 from sim.servers.readiness import ready_probe
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import Running, container, server_spec
 
 _INIT = """\
@@ -32,7 +33,7 @@ def running(engine: docker.DockerClient) -> Iterator[Running]:
     with container(engine, "mysql", ("sh", "-c", _START), files={"/run/init.sql": _INIT}, user="root") as running:
         facts = {"user": "auth_user", "schema": "auth_db", "password_secret": "P"}
         probe = ready_probe(server_spec("mysql", **facts), lambda _port: running.endpoint(3306), {"P": "auth-pw"})
-        running.wait_ready(probe, 60)
+        running.wait_ready(probe, DEADLINE_S)
         yield running
 
 

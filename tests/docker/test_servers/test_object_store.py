@@ -17,6 +17,7 @@ from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.setup import NONCURRENT_RULE, set_up_buckets
 from sim.servers.readiness import ready_probe
 from sim.topology.model import ObjectStore
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, image_of, server_spec
 
 _CONFIG = {
@@ -57,7 +58,7 @@ def store(engine: docker.DockerClient) -> Iterator[S3Server]:
             lambda _port: running.endpoint(9000),
             {"A": "access", "S": "secret-key"},
         )
-        running.wait_ready(probe, 60)
+        running.wait_ready(probe, DEADLINE_S)
         store = S3Server("minio", lambda: running.endpoint(9000), access_key="access", secret_key="secret-key")
         set_up_buckets(store, _DOCUMENTED)
         yield store

@@ -6,10 +6,11 @@ import json
 import secrets
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import docker
 import pytest
@@ -19,10 +20,14 @@ from sim.clock import SystemClock
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.servers.endpoint import Endpoint
+from sim.servers.messaging_protocol import Confirm
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.client import RabbitCluster
+from sim.servers.rabbitmq.publisher import ConfirmedPublisher
 from sim.servers.rabbitmq.readiness import cluster_probe
 from sim.servers.readiness import ready_probe
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.loose import marks
 from tests.docker.test_servers.conftest import Running, container, server_spec
 
@@ -96,6 +101,12 @@ class Cluster:
         assert found is not None
         return str(found["leader"])
 
+    def messages(self, queue: str) -> int:
+        """By a passive declare, which takes none out."""
+        found = self.broker.queue(queue)
+        assert found is not None
+        return int(found["messages"])
+
 
 @pytest.fixture(scope="module")
 def cluster(engine: docker.DockerClient) -> Iterator[Cluster]:
@@ -141,7 +152,7 @@ def cluster(engine: docker.DockerClient) -> Iterator[Cluster]:
 
         spec = server_spec("rabbitmq", user="ecommerce", password_secret="P", vhost="e-commerce")
         for name, running in nodes.items():
-            running.wait_ready(ready_probe(spec, lambda port, n=name: endpoint(n, port), {"P": "app-pw"}), 90)  # type: ignore[misc]
+            running.wait_ready(ready_probe(spec, lambda port, n=name: endpoint(n, port), {"P": "app-pw"}), DEADLINE_S)  # type: ignore[misc]
         broker = RabbitCluster(
             _NODES,
             endpoint,
@@ -150,7 +161,7 @@ def cluster(engine: docker.DockerClient) -> Iterator[Cluster]:
             execute=lambda server, argv, environment: nodes[server].execute(server, argv, environment),
             clock=SystemClock(),
         )
-        nodes[_NODES[0]].wait_ready(cluster_probe(broker), 60)
+        nodes[_NODES[0]].wait_ready(cluster_probe(broker), DEADLINE_S)
         yield Cluster(broker, nodes)
 
 
@@ -161,6 +172,16 @@ def queue(cluster: Cluster) -> Iterator[str]:
     cluster.broker.declare_queue(name, node=_NODES[1])
     yield name
     cluster.broker.delete_queue(name)
+
+
+def _publish(publisher: ConfirmedPublisher, exchange: str, key: str, body: bytes, **options: Any) -> Confirm:
+    """With the broker's own answer, however long its disk takes."""
+    return publisher.publish(exchange, key, body, timeout_s=DEADLINE_S, **options)
+
+
+def _comes_true(condition: Callable[[], bool]) -> bool:
+    """A leader that takes more than 250 ms to count looks like none, and the management API reports late."""
+    return poll(condition, SystemClock(), deadline_s=DEADLINE_S, retry=Unreachable)
 
 
 def test_a_handshake_is_answered_with_the_brokers_own_code(cluster: Cluster) -> None:
@@ -219,7 +240,13 @@ def test_a_net_tick_holds_on_every_node(cluster: Cluster) -> None:
 
 def test_a_queue_starts_its_leader_where_it_was_declared(cluster: Cluster, queue: str) -> None:
     """Quorum by default, three members online, led by the node asked for; an absent queue is None."""
-    found = cluster.broker.queue(queue)
+    found = poll(
+        lambda: cluster.broker.queue(queue),
+        SystemClock(),
+        deadline_s=DEADLINE_S,
+        satisfied=lambda reported: reported is not None and reported["online"] == _NODES,
+        retry=Unreachable,
+    )
     assert found is not None
     assert (found["type"], found["leader"], found["members"]) == ("quorum", _NODES[1], _NODES)
     assert (found["online"], found["messages"]) == (_NODES, 0)
@@ -231,10 +258,10 @@ def test_a_confirmed_publish_is_ok_and_can_be_drained(cluster: Cluster, queue: s
     publisher = cluster.broker.publisher(7)
     bodies = [f"message {i}".encode() for i in range(50)]
     try:
-        assert all(publisher.publish("", queue, body).outcome is Outcome.OK for body in bodies)
+        assert all(_publish(publisher, "", queue, body).outcome is Outcome.OK for body in bodies)
     finally:
         publisher.close()
-    assert list(cluster.broker.drain(queue, 0.3, 20)) == bodies
+    assert list(cluster.broker.drain(queue, 0.3, DEADLINE_S)) == bodies
     assert cluster.broker.get(queue) is None
 
 
@@ -242,12 +269,12 @@ def test_a_publish_nobody_gets_is_failed_never_ok(cluster: Cluster, queue: str) 
     """Unroutable is returned, an absent exchange refused; the publisher goes on working after both."""
     publisher = cluster.broker.publisher(7)
     try:
-        unroutable = publisher.publish("", "absent-queue", b"x")
+        unroutable = _publish(publisher, "", "absent-queue", b"x")
         assert (unroutable.outcome, unroutable.message) == (Outcome.FAILED, "returned: 312 NO_ROUTE")
-        refused = publisher.publish("absent-exchange", "k", b"x")
+        refused = _publish(publisher, "absent-exchange", "k", b"x")
         assert refused.outcome is Outcome.FAILED
         assert "404" in refused.message
-        assert publisher.publish("", queue, b"x").outcome is Outcome.OK
+        assert _publish(publisher, "", queue, b"x").outcome is Outcome.OK
     finally:
         publisher.close()
 
@@ -257,8 +284,8 @@ def test_headers_route_through_a_headers_exchange(cluster: Cluster, queue: str) 
     cluster.broker.bind_queue(queue, "e-commerce.headers", "", {"x-match": "all", "kind": "order"})
     publisher = cluster.broker.publisher(7)
     try:
-        assert publisher.publish("e-commerce.headers", "", b"yes", headers={"kind": "order"}).outcome is Outcome.OK
-        assert publisher.publish("e-commerce.headers", "", b"no", headers={"kind": "other"}).outcome is Outcome.FAILED
+        assert _publish(publisher, "e-commerce.headers", "", b"yes", headers={"kind": "order"}).outcome is Outcome.OK
+        assert _publish(publisher, "e-commerce.headers", "", b"no", headers={"kind": "other"}).outcome is Outcome.FAILED
     finally:
         publisher.close()
     assert cluster.broker.get(queue) == b"yes"
@@ -267,7 +294,7 @@ def test_headers_route_through_a_headers_exchange(cluster: Cluster, queue: str) 
 def test_a_rejected_message_comes_back_only_when_asked_to(cluster: Cluster, queue: str) -> None:
     """Put back with requeue, gone without."""
     publisher = cluster.broker.publisher(7)
-    publisher.publish("", queue, b"x")
+    assert _publish(publisher, "", queue, b"x").outcome is Outcome.OK
     publisher.close()
     assert cluster.broker.get(queue, acknowledge=False, requeue=True) == b"x"
     assert cluster.broker.get(queue, acknowledge=False) == b"x"
@@ -278,21 +305,21 @@ def test_a_stopped_majority_makes_a_publish_unsure_and_nothing_confirmed_is_lost
     """Two of three paused: no confirm, so UNSURE in time; awake again, every OK is drained."""
     publisher = cluster.broker.publisher(7)
     try:
-        assert publisher.publish("", queue, b"before").outcome is Outcome.OK
+        assert _publish(publisher, "", queue, b"before").outcome is Outcome.OK
         for name in _NODES[1:]:
             cluster.nodes[name].container.pause()
         try:
             began_s = time.monotonic()
             stalled = publisher.publish("", queue, b"during", timeout_s=2.0)
             assert stalled.outcome is not Outcome.OK
-            assert time.monotonic() - began_s < 4.0
+            assert time.monotonic() - began_s < DEADLINE_S / 4
         finally:
             for name in _NODES[1:]:
                 cluster.nodes[name].container.unpause()
         outcome = publisher.publish("", queue, b"after", timeout_s=20.0).outcome
     finally:
         publisher.close()
-    bodies = cluster.broker.drain(queue, 1.0, 30)
+    bodies = cluster.broker.drain(queue, 1.0, DEADLINE_S)
     assert b"before" in bodies
     assert outcome is not Outcome.OK or b"after" in bodies
 
@@ -301,7 +328,7 @@ def test_a_queue_without_a_leader_is_not_empty(cluster: Cluster, queue: str) -> 
     """A passive declare says 0 there. Whoever asks for what waits hears that nobody can tell."""
     publisher = cluster.broker.publisher(7)
     try:
-        assert all(publisher.publish("", queue, b"%d" % n).outcome is Outcome.OK for n in range(3))
+        assert all(_publish(publisher, "", queue, b"%d" % n).outcome is Outcome.OK for n in range(3))
     finally:
         publisher.close()
     for name in _NODES[1:]:
@@ -319,7 +346,10 @@ def test_a_queue_without_a_leader_is_not_empty(cluster: Cluster, queue: str) -> 
     finally:
         for name in _NODES[1:]:
             cluster.nodes[name].container.unpause()
-    assert list(cluster.broker.drain(queue, 1.0, 30)) == [b"0", b"1", b"2"]
+    # The woken leader still serves the count's basic.get, and takes that message back when it sees nobody is there.
+    # It counts 3 before that as well as after, so the message may come back behind the others.
+    assert _comes_true(lambda: cluster.messages(queue) == 3)
+    assert sorted(cluster.broker.drain(queue, 1.0, DEADLINE_S)) == [b"0", b"1", b"2"]
     assert cluster.broker.waiting(queue) == 0
 
 
@@ -328,11 +358,11 @@ def test_a_queue_with_a_single_active_consumer_is_counted(cluster: Cluster) -> N
     name = f"orders-{secrets.token_hex(4)}"
     cluster.broker.declare_queue(name, {"x-single-active-consumer": True})
     try:
-        assert cluster.broker.waiting(name) == 0
+        assert _comes_true(lambda: cluster.broker.waiting(name) == 0)
         publisher = cluster.broker.publisher(7)
-        assert publisher.publish("", name, b"one").outcome is Outcome.OK
+        assert _publish(publisher, "", name, b"one").outcome is Outcome.OK
         publisher.close()
-        assert (cluster.broker.waiting(name), cluster.broker.depths()[name]) == (1, 1)
+        assert _comes_true(lambda: (cluster.broker.waiting(name), cluster.broker.depths()[name]) == (1, 1))
     finally:
         cluster.broker.delete_queue(name)
 
@@ -347,21 +377,22 @@ def test_a_broker_in_alarm_blocks_a_publish_which_then_surely_did_not_happen(clu
         assert code == 0, output
 
     try:
-        assert publisher.publish("", queue, b"before").outcome is Outcome.OK
+        assert _publish(publisher, "", queue, b"before").outcome is Outcome.OK
         set_watermark("0.0001")
         try:
-            end_s = time.monotonic() + 10
-            while publisher.publish("", queue, b"perhaps", timeout_s=0.5).outcome is Outcome.OK:
+            # Until the publisher has heard of the alarm, a message may still be confirmed, or just go unanswered.
+            end_s = time.monotonic() + DEADLINE_S
+            while "blocked by the broker" not in publisher.publish("", queue, b"perhaps", timeout_s=1.0).message:
                 assert time.monotonic() < end_s, "no alarm"
             blocked = publisher.publish("", queue, b"blocked", timeout_s=0.5)
             assert blocked.outcome is Outcome.FAILED
             assert "blocked by the broker" in blocked.message
         finally:
             set_watermark("0.8")
-        assert publisher.publish("", queue, b"after", timeout_s=10.0).outcome is Outcome.OK
+        assert _publish(publisher, "", queue, b"after").outcome is Outcome.OK
     finally:
         publisher.close()
-    bodies = cluster.broker.drain(queue, 0.5, 20)
+    bodies = cluster.broker.drain(queue, 0.5, DEADLINE_S)
     assert {b"before", b"after"} <= set(bodies)
     assert b"blocked" not in bodies
 
@@ -387,40 +418,41 @@ def test_a_publisher_outlives_the_leader(cluster: Cluster, queue: str) -> None:
     publisher = cluster.broker.publisher(3)
     leader = cluster.leader(queue)
     kill = threading.Timer(0.5, lambda: cluster.nodes[leader].container.kill("SIGKILL"))
+    confirmed_after_kill = 0
     confirmed: list[bytes] = []
     unsure: list[bytes] = []
     kill.start()
     try:
-        end_s = time.monotonic() + 5.0
+        end_s = time.monotonic() + DEADLINE_S
         number = 0
-        last_ok_s = 0.0
-        while time.monotonic() < end_s:
-            body = f"{number}".encode()
+        while confirmed_after_kill < 50:
+            assert time.monotonic() < end_s, f"{confirmed_after_kill} confirms since the leader was killed"
+            body, killed = f"{number}".encode(), not kill.is_alive()
             outcome = publisher.publish("", queue, body, timeout_s=5.0).outcome
             if outcome is Outcome.OK:
                 confirmed.append(body)
-                last_ok_s = time.monotonic()
-            elif outcome is Outcome.UNSURE:
+                confirmed_after_kill += killed
+            elif outcome is Outcome.INDETERMINATE:
                 unsure.append(body)
             number += 1
-        assert end_s - last_ok_s < 1.0
-        assert cluster.leader(queue) != leader
+        # The management API hears of a new leader later than publishers do.
+        assert _comes_true(lambda: cluster.leader(queue) != leader)
         with pytest.raises(Unreachable):
             cluster.broker.tuning(leader)
-        drained = cluster.broker.drain(queue, 0.5, 30)
+        drained = cluster.broker.drain(queue, 0.5, DEADLINE_S)
         assert set(confirmed) <= set(drained)
         assert set(drained) <= set(confirmed) | set(unsure)
     finally:
         kill.cancel()
         publisher.close()
         cluster.nodes[leader].container.start()
-        cluster.nodes[leader].wait_ready(cluster_probe(cluster.broker), 60)
+        cluster.nodes[leader].wait_ready(cluster_probe(cluster.broker), DEADLINE_S)
 
 
 def test_draining_an_absent_queue_is_refused_at_once(cluster: Cluster) -> None:
     """404 is an answer, not a reason to wait for the deadline."""
-    began_s = time.monotonic()
+    began_s, deadline_s = time.monotonic(), 30
     with pytest.raises(Refused) as refusal:
-        cluster.broker.drain("absent", 0.1, 30)
+        cluster.broker.drain("absent", 0.1, deadline_s)
     assert refusal.value.code == "404"
-    assert time.monotonic() - began_s < 5
+    assert time.monotonic() - began_s < deadline_s

@@ -6,11 +6,15 @@ from collections.abc import Iterator
 
 import docker
 import pytest
+import redis
 
+from sim.clock import SystemClock
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import ready_probe
 from sim.servers.redis.client import RedisServer
+from sim.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, server_spec
 
 _COMMAND = (
@@ -32,7 +36,7 @@ def server(engine: docker.DockerClient) -> Iterator[RedisServer]:
         probe = ready_probe(
             server_spec("redis", password_secret="P"), lambda _port: running.endpoint(6379), {"P": "cache-pw"}
         )
-        running.wait_ready(probe, 20)
+        running.wait_ready(probe, DEADLINE_S)
         yield RedisServer("redis", lambda: running.endpoint(6379), password="cache-pw")
 
 
@@ -49,12 +53,27 @@ def test_version_and_configuration_are_the_running_servers(server: RedisServer) 
     assert server.config("appendonly", "no-such-directive") == {"appendonly": "yes"}
 
 
+def test_a_server_that_loads_its_data_does_not_count_as_answering(engine: docker.DockerClient) -> None:
+    """Drills ask for the version to see that the cache is back. This one needs a tenth of a second for each key."""
+    slow = ("--key-load-delay", "100000", "--loading-process-events-interval-bytes", "1024", "--rdbcompression", "no")
+    with container(engine, "redis", (*_COMMAND, *slow, "--enable-debug-command", "yes")) as running:
+        endpoint = running.endpoint(6379)
+        server = RedisServer("redis", lambda: endpoint, password="cache-pw")
+        assert poll(server.version, SystemClock(), deadline_s=DEADLINE_S, retry=Unreachable)
+        with redis.Redis(endpoint.host, endpoint.port, password="cache-pw", socket_timeout=DEADLINE_S) as client:
+            client.execute_command("DEBUG", "POPULATE", 5000, "key", 2048)
+            client.connection_pool.get_connection().send_command("DEBUG", "RELOAD")  # its reply would take minutes
+            assert poll(lambda: client.info("persistence")["loading"], SystemClock(), deadline_s=DEADLINE_S)
+            with pytest.raises(Unreachable):
+                server.version()
+
+
 def test_values_expire_and_are_deleted(server: RedisServer) -> None:
     """A value with a life has one, one without has none, a deleted one is None."""
-    server.set("k", "é", expires_s=100)
+    server.set("k", "é", expires_s=1000)
     server.set("forever", "1")
     assert server.get("k") == "é"
-    assert 90 <= server.time_to_live_s("k") <= 100
+    assert 1000 - DEADLINE_S <= server.time_to_live_s("k") <= 1000
     assert server.time_to_live_s("forever") == -1
     server.delete("k", "forever")
     assert server.get("k") is None

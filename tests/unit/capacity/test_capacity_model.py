@@ -59,14 +59,14 @@ def test_knee_far_below_the_prediction_fails() -> None:
     """No CPU is saturated, so something else, such as a lock, limits the platform."""
     verdict = _judged(_step(5), _step(8, breaks=True))
     assert verdict.status is Status.FAIL
-    assert "other than processors" in verdict.reason
+    assert "other than CPU" in verdict.reason
 
 
 def test_higher_costs_just_below_the_knee_do_not_excuse_it() -> None:
     """At 7/s a request costs three times as much, but 8/s is still far below what the low rates predict."""
     verdict = _judged(_step(5), _step(7, metered={"dearer": 3.0}), _step(8, breaks=True))
     assert verdict.status is Status.FAIL
-    assert "other than processors" in verdict.reason
+    assert "other than CPU" in verdict.reason
 
 
 def test_knee_that_is_higher_because_requests_cost_less_together_passes() -> None:

@@ -23,26 +23,26 @@ from tests.unit.capacity.levels_sample import (
 _SEEN = (*at_rest(), *limits(), level(4), level(8), level(12))
 
 
-def _falling(rate_per_s: float, sparing: float) -> Observation:
+def _falling(rate_per_s: float, efficiency_slope: float) -> Observation:
     """The measurements at one rate of a platform whose requests cost less, the higher the rate is."""
-    each = rate_per_s / (1 + sparing * rate_per_s)
+    each = rate_per_s / (1 + efficiency_slope * rate_per_s)
     cores: dict[str, float] = {}
     for deployment, idle, cost in SERVERS.values():
         cores[deployment] = cores.get(deployment, 0.0) + idle + each * cost
     return level(rate_per_s, cores=cores, generator_cores=each * GENERATOR_CPU_S)
 
 
-@pytest.mark.parametrize("sparing", [0.0, 0.01, 0.015])
-def test_costs_that_fall_with_the_rate_predict_where_the_machine_saturates(sparing: float) -> None:
-    found = build_stack_model((*at_rest(), *limits(), *(_falling(rate, sparing) for rate in (5, 10, 20))))
-    assert found.demands.sparing == pytest.approx(sparing, rel=0.02, abs=1e-6)
+@pytest.mark.parametrize("efficiency_slope", [0.0, 0.01, 0.015])
+def test_costs_that_fall_with_the_rate_predict_where_the_machine_saturates(efficiency_slope: float) -> None:
+    found = build_stack_model((*at_rest(), *limits(), *(_falling(rate, efficiency_slope) for rate in (5, 10, 20))))
+    assert found.demands.efficiency_slope == pytest.approx(efficiency_slope, rel=0.02, abs=1e-6)
     assert found.demands.whole_cpu_s == pytest.approx(REQUEST_CPU_S, rel=0.02)
     name, ceiling_per_s = found.network.first_to_saturate()
     assert name == THE_MACHINE
     left = 2 - IDLE_CORES
-    assert ceiling_per_s == pytest.approx(left / (REQUEST_CPU_S - left * sparing), rel=0.05)
+    assert ceiling_per_s == pytest.approx(left / (REQUEST_CPU_S - left * efficiency_slope), rel=0.05)
     assert found.cores_at(ceiling_per_s) == pytest.approx(2.0)
-    assert found.cores_at(10, "api-gateway") == pytest.approx(0.01 + 10 * 0.015 / (1 + 10 * sparing), rel=0.02)
+    assert found.cores_at(10, "api-gateway") == pytest.approx(0.01 + 10 * 0.015 / (1 + 10 * efficiency_slope), rel=0.02)
     assert found.network.latency(0.9 * ceiling_per_s).p99_s < found.network.latency(0.99 * ceiling_per_s).p99_s
 
 
@@ -57,7 +57,7 @@ def test_costs_fall_only_a_little_further_above_the_measured_rates() -> None:
 def test_costs_that_rise_with_the_rate_are_taken_as_constant() -> None:
     """The rise is attributed to other work on the machine."""
     dearer = build_stack_model((*at_rest(), *limits(), level(4), level(8, dearer=2.0)))
-    assert dearer.demands.sparing == 0
+    assert dearer.demands.efficiency_slope == 0
 
 
 def test_latency_above_the_models_own_raises_the_predicted_latencies() -> None:
@@ -105,7 +105,7 @@ def test_lower_costs_near_the_knee_lower_the_costs() -> None:
 
 def test_costs_from_a_single_rate_are_constant() -> None:
     found = build_stack_model((*at_rest(), *limits(), level(4)), broken_per_s=4)
-    assert found.demands.sparing == 0
+    assert found.demands.efficiency_slope == 0
     assert found.demands.whole_cpu_s == pytest.approx(REQUEST_CPU_S)
 
 

@@ -17,7 +17,7 @@ from sim.comparison.judgement import compare
 from sim.comparison.model import Call, Comparison, Question
 from sim.comparison.runs import interleaved, read_build
 from sim.errors import BadInput
-from sim.interleaved_runs import BuildUnderTest, orders, play_in_turns
+from sim.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
 from sim.preparing import StackOptions, TopologyFile, fake_stack
 from sim.run import Run
 from sim.runtime.fake.platform import FakePlatform
@@ -58,7 +58,7 @@ def _compare_interleaved_runs(
         clock=clock,
         announce=lambda *_: None,
     )
-    play_in_turns(run, sides, repeats, lambda *_: None)
+    run_interleaved(run, sides, repeats, lambda *_: None)
     return compare(read_build(tmp_path / "before"), read_build(tmp_path / "after"), Question()), activated
 
 
@@ -88,10 +88,10 @@ def test_same_build_has_no_changes_on_a_model_without_noise(tmp_path: Path) -> N
 
 @pytest.mark.parametrize("repeats", [1, 6, 7, 40])
 def test_each_build_is_first_equally_often_in_an_order_set_by_the_seed(repeats: int) -> None:
-    drawn = orders(repeats, random.Random(3))  # noqa: S311 - repeatable, not secret
+    drawn = second_goes_first(repeats, random.Random(3))  # noqa: S311 - repeatable, not secret
     assert len(drawn) == repeats
     assert abs(2 * sum(drawn) - repeats) <= 1
-    assert drawn == orders(repeats, random.Random(3))  # noqa: S311 - repeatable, not secret
+    assert drawn == second_goes_first(repeats, random.Random(3))  # noqa: S311 - repeatable, not secret
 
 
 def test_build_is_parsed_from_images_by_service_unless_it_is_a_folder(

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 import threading
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, contextmanager
 from typing import NamedTuple
 
-from sim.services.chassis.http import listening
+from sim.services.framework.http import listening
 from sim.services.trace_store.endpoints import collector, query
 from sim.services.trace_store.store import MOST_BYTES, TraceStore
+from tests.unit.reserved_ports import reserved_port
 
 
 class Site(NamedTuple):
@@ -21,15 +21,14 @@ class Site(NamedTuple):
     query: str
 
 
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
+@contextmanager
+def trace_store(most_bytes: int = MOST_BYTES) -> Iterator[Site]:
+    with reserved_port() as collecting, reserved_port() as querying, _serving((collecting, querying), most_bytes):
+        yield Site(f"http://127.0.0.1:{collecting}", f"http://127.0.0.1:{querying}")
 
 
 @contextmanager
-def trace_store(most_bytes: int = MOST_BYTES) -> Iterator[Site]:
-    ports = free_port(), free_port()
+def _serving(ports: tuple[int, int], most_bytes: int) -> Iterator[None]:
     loop, started, stop = asyncio.new_event_loop(), threading.Event(), asyncio.Event()
 
     async def serve() -> None:
@@ -42,10 +41,10 @@ def trace_store(most_bytes: int = MOST_BYTES) -> Iterator[Site]:
 
     thread = threading.Thread(target=loop.run_until_complete, args=(serve(),), daemon=True)
     thread.start()
-    assert started.wait(10)
+    assert started.wait(60)
     try:
-        yield Site(*(f"http://127.0.0.1:{port}" for port in ports))
+        yield
     finally:
         loop.call_soon_threadsafe(stop.set)
-        thread.join(10)
+        thread.join(60)
         loop.close()

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from sim.services.auth.throttle import FAILURES, WINDOW_S, Throttle, wait_s
-from sim.services.chassis.service import CacheGone
 from sim.services.contract.problem import Problem
+from sim.services.framework.service import CacheGone
 
 
 class FakeRedis:

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from sim.services.addresses.postal import COUNTRIES, FORMATS
 from sim.services.deliveries.carriers import CARRIERS, CODE_ALPHABET, carrier_for, tracking_code
-from sim.services.deliveries.moves import MOVES, IllegalMove, Moved, can_cancel, move
+from sim.services.deliveries.states import MOVES, IllegalMove, Moved, can_cancel, move
 
 MOVED: tuple[Moved, ...] = ("shipped", "in-transit", "delivered", "returned")
 

@@ -7,16 +7,16 @@ from typing import Any, cast
 import pytest
 
 from sim.services.__main__ import deployed_keys, service_of
-from sim.services.chassis.ping import with_ping
-from sim.services.chassis.router import Router as ServiceRouter
-from sim.services.chassis.run import _mistakes
-from sim.services.chassis.service import Call
 from sim.services.contract.events import EVENT_BY_NAME
 from sim.services.contract.problem import Problem
+from sim.services.framework.ping import with_ping
+from sim.services.framework.router import Router as ServiceRouter
+from sim.services.framework.run import _mistakes
+from sim.services.framework.service import Call
 from sim.services.gateway.published import published_routes
 from sim.services.gateway.routing import Match, Router
 from sim.services.plain.service import service
-from tests.unit.services.chassis.environment import COMPLETE
+from tests.unit.services.framework.environment import COMPLETE
 
 _USES = ("DB_", "REDIS_", "AWS_")
 

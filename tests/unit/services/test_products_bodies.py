@@ -15,7 +15,7 @@ from sim.services.contract.events import Line, PricedLine
 from sim.services.products import api
 from sim.services.products.images import is_of_type
 from sim.services.products.service import SERVICE as PRODUCTS
-from sim.services.products.shelf import totals
+from sim.services.products.stock import totals
 
 DRAFT = {"sku": "A-1", "name": "A lamp", "category": "lighting", "unit_price_cents": 100}
 PNG = b"\x89PNG\r\n\x1a\n rest"

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sim.services.questions import api
-from sim.services.questions.search import WORDS, boolean_query
+from sim.services.questions.search import MAX_TERMS, boolean_query
 from sim.services.questions.service import SERVICE
 
 GOOD = {"slug": "return-an-item", "category": "returns", "question": "How do I return?", "answer": "By post."}
@@ -29,7 +29,7 @@ def test_search_text_cannot_add_fulltext_operators(text: str) -> None:
     """A misplaced operator is a syntax error in MySQL's boolean mode."""
     query = boolean_query(text)
     words = query.split(" ") if query else []
-    assert len(words) <= WORDS
+    assert len(words) <= MAX_TERMS
     assert all(re.fullmatch(r"[^\W_]+\*", word) for word in words)
 
 

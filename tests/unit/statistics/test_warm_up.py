@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.statistics.warm_up import is_stable, rates_per_s, settled_from
+from sim.statistics.warm_up import is_stable, settled_from
 
 
 def test_ramp_before_the_plateau_is_warm_up() -> None:
@@ -27,16 +26,6 @@ def test_fluctuating_or_zero_rate_never_settles() -> None:
 def test_stable_window_needs_seven_samples() -> None:
     assert not is_stable([100.0] * 6)
     assert is_stable([100.0] * 7)
-
-
-def test_rates_count_only_events_within_the_period() -> None:
-    times_s = [100 + i / 2 for i in range(20)]
-    assert rates_per_s([50.0, *times_s, 110.0], 100, 110, samples=5) == [2.0] * 5
-
-
-def test_period_without_duration_is_rejected() -> None:
-    with pytest.raises(ValueError, match="no length"):
-        rates_per_s([1.0], 5, 5)
 
 
 @given(st.lists(st.floats(0, 1000), max_size=30))

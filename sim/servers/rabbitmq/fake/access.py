@@ -18,33 +18,33 @@ class FakeBrokerAccess:
     def __init__(self, broker: FakeBroker) -> None:
         self._broker = broker
 
-    def attempts(self, user: str, password: str, vhost: str, deeds: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
+    def attempts(self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
         login = FakeBrokerCluster(self._broker).handshake(self._node(), user, password, vhost)
         if not login.accepted:
             return (login,)
         patterns = Patterns(*self._broker.permissions[vhost][user])
-        return tuple(self._tried(user, patterns, deed) for deed in deeds)
+        return tuple(self._tried(user, patterns, attempt) for attempt in attempts)
 
-    def _tried(self, user: str, patterns: Patterns, deed: BrokerAttempt) -> Answer:
-        if not deed.allowed_by(patterns):
-            return Answer(accepted=False, code="403", message=f"ACCESS_REFUSED - {deed.resource} for user '{user}'")
-        if deed.action == "purge" and deed.resource in self._broker.queues:
-            self._broker.queues[deed.resource].messages.clear()
-        if deed.action == "declare-queue":
-            self._broker.declare(deed.resource, {}, None)
-        code = self._past_the_wall(deed)
+    def _tried(self, user: str, patterns: Patterns, attempt: BrokerAttempt) -> Answer:
+        if not attempt.allowed_by(patterns):
+            return Answer(accepted=False, code="403", message=f"ACCESS_REFUSED - {attempt.resource} for user '{user}'")
+        if attempt.action == "purge" and attempt.resource in self._broker.queues:
+            self._broker.queues[attempt.resource].messages.clear()
+        if attempt.action == "declare-queue":
+            self._broker.declare(attempt.resource, {}, None)
+        code = self._reply_if_permitted(attempt)
         return Answer(accepted=code == "0", code=code)
 
-    def _past_the_wall(self, deed: BrokerAttempt) -> str:
+    def _reply_if_permitted(self, attempt: BrokerAttempt) -> str:
         """The reply of a real broker to a permitted operation. The operations are designed to fail harmlessly."""
         exchanges = {"", *self._broker.exchanges}
-        match deed.action:
+        match attempt.action:
             case "publish" | "redeclare-exchange":
-                return "406" if deed.resource in exchanges else "404"
+                return "406" if attempt.resource in exchanges else "404"
             case "delete-queue":
-                return "540" if deed.resource in self._broker.queues else "0"
+                return "540" if attempt.resource in self._broker.queues else "0"
             case "consume" | "purge":
-                return "0" if deed.resource in self._broker.queues else "404"
+                return "0" if attempt.resource in self._broker.queues else "404"
             case _:
                 return "0"
 

@@ -1,15 +1,14 @@
-"""RabbitMQ's clients in memory: administration, consuming, and a confirmed publisher whose connections can break."""
+"""The client of the in-memory RabbitMQ cluster: administration, queue state, and getting messages."""
 
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.errors import Refused, Unreachable
-from sim.history import Outcome
+from sim.servers.fake.scrape import Scrape
 from sim.servers.messaging_protocol import (
-    Confirm,
     Consumer,
     ConsumerMode,
     Pipeline,
@@ -18,34 +17,14 @@ from sim.servers.messaging_protocol import (
     Tuning,
 )
 from sim.servers.protocol import Answer
-from sim.servers.rabbitmq.fake.connection import FakeConnection
-from sim.servers.rabbitmq.fake.queues import FakeBinding, FakeBroker, FakeMessage, FakeQueue
+from sim.servers.rabbitmq.fake.bindings import FakeBinding
+from sim.servers.rabbitmq.fake.metrics import metrics_page
+from sim.servers.rabbitmq.fake.publisher import FakePublisher
+from sim.servers.rabbitmq.fake.queues import FakeBroker, FakeQueue
 from sim.servers.rabbitmq.fake.streams import FakeConsumer, FakePipeline
 
 _POLL_S = 0.005
-_EXACTNESS = 25.0
-_NETWORK_S = 0.001
 _ANSWER_TIMEOUT_S = 5.0
-
-_STEADY_METRICS = {
-    "rabbitmq_identity_info": 1,
-    "rabbitmq_erlang_uptime_seconds": 1000,
-    "rabbitmq_queue_messages_unacked": 0,
-    **{
-        f"rabbitmq_global_messages_{event}_total": count
-        for event, count in {
-            **dict.fromkeys(("received", "delivered", "acknowledged"), 1000),
-            **dict.fromkeys(("redelivered", "unroutable_returned", "unroutable_dropped", "dead_lettered_rejected"), 0),
-        }.items()
-    },
-    "rabbitmq_process_resident_memory_bytes": 2**27,
-    "rabbitmq_resident_memory_limit_bytes": 2**30,
-    "rabbitmq_disk_space_available_bytes": 2**35,
-    "rabbitmq_disk_space_available_limit_bytes": 2**32,
-    "rabbitmq_connections": 14,
-    "rabbitmq_channels": 28,
-}
-"""Metrics without a model behind them."""
 
 
 class FakeBrokerCluster:
@@ -248,7 +227,7 @@ class FakeBrokerCluster:
         self._processes.require(node)
         held = self._any_node().queues.get(queue)
         if held is None or held.type != "quorum":
-            raise Refused(f"{node} tells no log of {queue}.", "200", evidence="no such queue")
+            raise Refused(f"{node} reports no Raft log of {queue}.", "200", evidence="no such queue")
         return RaftLog(held.term, held.logs.get(node, 0))
 
     def _served(self, name: str) -> FakeQueue:
@@ -296,81 +275,8 @@ class FakeBrokerCluster:
 
     def metrics(self, node: str) -> str:
         self._processes.require(node)
-        queues = self._any_node().queues.values()
-        ready = sum(len(queue.messages) for queue in queues if queue.leader == node)
-        own = self._broker.nodes[node]
-        samples = {
-            "rabbitmq_build_info": f'rabbitmq_build_info{{rabbitmq_version="{own.version}"}} 1',
-            "rabbitmq_queues": f"rabbitmq_queues {sum(queue.leader == node for queue in queues)}",
-            "rabbitmq_queue_messages_ready": f"rabbitmq_queue_messages_ready {ready}",
-            **{name: f"{name} {value}" for name, value in _STEADY_METRICS.items()},
-        }
-        return "".join(f"# TYPE {n} gauge\n{line}\n" for n, line in samples.items() if n not in own.withheld)
+        return metrics_page(self._any_node(), node)
 
 
-class FakePublisher:
-    """Connected to one running node at a time. An operation in progress when that node dies has an unknown outcome."""
-
-    def __init__(self, broker: FakeBroker, rng: random.Random) -> None:
-        self._broker = broker
-        self._processes = broker.processes
-        self._clock = broker.processes.clock
-        self._connection = FakeConnection(broker, rng)
-
-    def close(self) -> None:
-        self._connection.close()
-
-    def _until(self, condition: Callable[[], bool], deadline_s: float) -> bool:
-        """Wait for the condition. False at the deadline, or when the connection is lost first."""
-        began_s = self._clock.now_s()
-        while not condition():
-            waited_s = self._clock.now_s() - began_s
-            if began_s + waited_s >= deadline_s or not self._connection.is_open:
-                return False
-            # The polling interval grows with the time waited, so that a majority that never comes is not polled a
-            # thousand times.
-            self._clock.sleep_s(max(_POLL_S, waited_s / _EXACTNESS))
-        return True
-
-    def publish(
-        self,
-        exchange: str,
-        routing_key: str,
-        body: bytes,
-        *,
-        persistent: bool = True,
-        timeout_s: float = 5.0,
-        headers: Mapping[str, Any] | None = None,
-        properties: Mapping[str, str] | None = None,
-    ) -> Confirm:
-        began_s = self._clock.now_s()
-        deadline_s = began_s + timeout_s
-
-        def confirm(outcome: Outcome, message: str = "") -> Confirm:
-            return Confirm(outcome, self._clock.now_s() - began_s, message)
-
-        if not self._connection.open(deadline_s):
-            return confirm(Outcome.FAILED, "no node accepts connections")
-        self._clock.sleep_s(_NETWORK_S)
-        with self._processes.lock:
-            if exchange and exchange not in self._broker.exchanges:
-                return confirm(Outcome.FAILED, f"404 NOT_FOUND - no exchange '{exchange}'")
-            self._broker.settle()
-            queues = self._broker.route(exchange, routing_key, headers or {})
-            if not queues and self._broker.return_unroutable:
-                return confirm(Outcome.FAILED, "312 NO_ROUTE")
-            if not self._connection.is_open:
-                return confirm(Outcome.UNSURE, "connection lost before the confirm")
-            message = FakeMessage(body, persistent, dict(headers or {}), dict(properties or {}))
-            for queue in queues:
-                self._broker.enqueue(queue, message.copy())
-
-        def enqueued() -> bool:
-            with self._processes.lock:
-                self._broker.settle()
-                return all(self._broker.serving(queue) for queue in queues)
-
-        if not self._until(enqueued, deadline_s):
-            return confirm(Outcome.UNSURE, "no confirm in time" if self._connection.is_open else "connection lost")
-        self._clock.sleep_s(_NETWORK_S)
-        return confirm(Outcome.OK) if self._connection.is_open else confirm(Outcome.UNSURE, "connection lost")
+def page(scrape: Scrape) -> str:
+    return scrape.servers.broker().metrics(scrape.server)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import random
-import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.rabbitmq.fake.bindings import FakeBinding, matches
+from sim.servers.rabbitmq.fake.node import boot_node, planned_file
 from sim.servers.rabbitmq.fake.partitions import FakePartitions
 from sim.servers.rabbitmq.policies import AT_LEAST_ONCE, dead_letter_strategy, policy_in_force
 
@@ -53,24 +54,6 @@ class FakeQueue:
     logs: dict[str, int] = field(default_factory=dict)
 
 
-@dataclass(frozen=True, slots=True)
-class FakeBinding:
-    exchange: str
-    queue: str
-    routing_key: str
-    arguments: Mapping[str, Any]
-
-
-@dataclass(slots=True)
-class FakeNode:
-    """One node's own configuration. ``withheld`` lists metrics that it does not offer."""
-
-    version: str
-    settings: dict[str, Any]
-    plugins: list[str]
-    withheld: set[str] = field(default_factory=set)
-
-
 @dataclass(slots=True)
 class FakeUser:
     password: str
@@ -95,7 +78,7 @@ class FakeBroker:
     ) -> None:
         self.processes = processes
         self.election_s = election_s
-        self.nodes = {spec.name: _boot_node(spec) for spec in specs}
+        self.nodes = {spec.name: boot_node(spec) for spec in specs}
         self.check_passwords = True
         self.return_unroutable = True
         self.net = FakePartitions(processes, {name: node.settings for name, node in self.nodes.items()})
@@ -113,7 +96,7 @@ class FakeBroker:
         self.vhost = specs[0].facts["vhost"] if specs else "/"
         self._rng = rng
         for spec in specs[:1]:
-            self._import(json.loads(substitute(_file(spec, "definitions.json") or "{}")))
+            self._import(json.loads(substitute(planned_file(spec, "definitions.json") or "{}")))
         processes.died.append(self._died)
 
     def _import(self, definitions: Mapping[str, Any]) -> None:
@@ -169,7 +152,7 @@ class FakeBroker:
         self.net.settle()
         for queue in tuple(self.queues.values()):
             if queue.type == "quorum":
-                self._elect(queue)
+                self._hold_election(queue)
             if self.serving(queue):
                 queue.messages.extend(queue.pending)
                 queue.pending.clear()
@@ -189,7 +172,7 @@ class FakeBroker:
     def _has_majority(self, queue: FakeQueue, leader: str) -> bool:
         return 2 * sum(self.processes.talk(leader, member) for member in queue.members) > len(queue.members)
 
-    def _elect(self, queue: FakeQueue) -> None:
+    def _hold_election(self, queue: FakeQueue) -> None:
         now_s = self.processes.clock.now_s()
         if queue.leader is not None and not self.processes.answers(queue.leader):
             former = self.processes[queue.leader]
@@ -203,9 +186,9 @@ class FakeBroker:
             if not fit:
                 queue.vacant_since_s = max(queue.vacant_since_s, now_s)
             elif now_s >= queue.vacant_since_s + self.election_s:
-                self.crown(queue, self._rng.choice(fit))
+                self.elect(queue, self._rng.choice(fit))
 
-    def crown(self, queue: FakeQueue, node: str) -> None:
+    def elect(self, queue: FakeQueue, node: str) -> None:
         """Make ``node`` the leader, as after an election."""
         queue.leader = node
         queue.term += 1
@@ -278,7 +261,7 @@ class FakeBroker:
             names = [key]
         else:
             kind = self.exchanges[exchange]
-            names = [b.queue for b in self.bindings if b.exchange == exchange and _matches(kind, b, key, headers)]
+            names = [b.queue for b in self.bindings if b.exchange == exchange and matches(kind, b, key, headers)]
         found = [self.queues[name] for name in dict.fromkeys(names) if name in self.queues]
         reached = [queue for queue in found if queue.type == "quorum" or self.serving(queue)]
         alternate = self.alternates.get(exchange)
@@ -287,47 +270,3 @@ class FakeBroker:
 
 def _nobody() -> None:
     """The default: no queue has a consumer."""
-
-
-def _matches(kind: str, binding: FakeBinding, key: str, headers: Mapping[str, Any]) -> bool:
-    if kind == "fanout":
-        return True
-    if kind == "direct":
-        return binding.routing_key == key
-    if kind == "topic":
-        return _topic_matches(binding.routing_key.split("."), key.split("."))
-    wanted = {name: value for name, value in binding.arguments.items() if name != "x-match"}
-    hits = [headers.get(name) == value for name, value in wanted.items()]
-    return any(hits) if binding.arguments.get("x-match") == "any" else all(hits)
-
-
-def _topic_matches(pattern: list[str], words: list[str]) -> bool:
-    """``*`` matches one word, ``#`` any number of words."""
-    if not pattern:
-        return not words
-    if pattern[0] == "#":
-        return any(_topic_matches(pattern[1:], words[skipped:]) for skipped in range(len(words) + 1))
-    return bool(words) and pattern[0] in {"*", words[0]} and _topic_matches(pattern[1:], words[1:])
-
-
-def _file(spec: ServerSpec, name: str) -> str:
-    return next((f.content for f in spec.files if f.path.endswith(f"/{name}")), "")
-
-
-def _boot_node(spec: ServerSpec) -> FakeNode:
-    """Read ``rabbitmq.conf`` and ``enabled_plugins`` as the node does."""
-    lines = (line.partition("=") for line in _file(spec, "rabbitmq.conf").splitlines() if "=" in line)
-    settings = {key.strip(): _value(value.strip()) for key, _, value in lines}
-    plugins = re.findall(r"\w+", _file(spec, "enabled_plugins"))
-    return FakeNode(spec.image.version, settings, plugins)
-
-
-def _value(text: str) -> Any:
-    try:
-        return int(text)
-    except ValueError:
-        pass
-    try:
-        return float(text)
-    except ValueError:
-        return text

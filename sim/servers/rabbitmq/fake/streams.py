@@ -14,6 +14,7 @@ from sim.servers.rabbitmq.fake.queues import FakeBroker, FakeMessage, FakeQueue
 
 _POLL_S = 0.005
 _LOOK_S = 0.02
+_EXACTNESS = 25.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +26,8 @@ class _Sent:
 class FakePipeline:
     """The publisher. A message is confirmed once the leader of each queue that it was routed to is reachable.
 
-    When the connection is lost or one confirm is late, the connection is closed and all messages in flight are UNSURE.
+    When the connection is lost or one confirm is late, the connection is closed and all messages in flight are
+    INDETERMINATE.
     """
 
     def __init__(self, broker: FakeBroker, rng: random.Random) -> None:
@@ -72,13 +74,17 @@ class FakePipeline:
         self._sent[id] = _Sent(queues, deadline_s)
 
     def settled(self, wait_s: float) -> Sequence[OperationResult]:
-        ends_s = self._clock.now_s() + wait_s
+        began_s = self._clock.now_s()
+        ends_s = began_s + wait_s
         while True:
             self._look()
             if self._known or self._clock.now_s() >= ends_s:
                 known, self._known = self._known, []
                 return known
-            self._clock.sleep_s(min(_POLL_S, wait_s))
+            # The interval grows with the time waited. Each poll costs real time, and whoever stops the publisher waits
+            # for its last confirms in real time.
+            now_s = self._clock.now_s()
+            self._clock.sleep_s(max(min(_POLL_S, wait_s), min((now_s - began_s) / _EXACTNESS, ends_s - now_s)))
 
     def finish(self, wait_s: float) -> Sequence[OperationResult]:
         ends_s = self._clock.now_s() + wait_s
@@ -105,7 +111,7 @@ class FakePipeline:
 
     def _lose(self, reason: str) -> None:
         self._connection.close()
-        self._known += [OperationResult(message, Outcome.UNSURE, reason) for message in self._sent]
+        self._known += [OperationResult(message, Outcome.INDETERMINATE, reason) for message in self._sent]
         self._sent.clear()
 
 

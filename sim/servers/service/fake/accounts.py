@@ -55,8 +55,8 @@ class AccountModel:
     def found(self, email: str) -> api.Account | None:
         return next((user for user in self.users.values() if user.email == email.lower()), None)
 
-    def enrol(self, shelves: PlatformData, email: str, password: str, name: str, role: str) -> api.Account:
-        account = api.Account(shelves.new_id(), email.lower(), name, (role,), ROLES[role], shelves.calendar())
+    def enrol(self, data: PlatformData, email: str, password: str, name: str, role: str) -> api.Account:
+        account = api.Account(data.new_id(), email.lower(), name, (role,), ROLES[role], data.calendar())
         self.users[account.user_id] = account
         self.passwords[account.user_id] = password
         return account
@@ -74,8 +74,8 @@ class AccountModel:
             api.LIST_ROLES.name: self._roles,
         }
 
-    def first_administrator(self, shelves: PlatformData, email: str, password: str) -> None:
-        self.enrol(shelves, email, password, "Administrator", ADMINISTRATOR)
+    def first_administrator(self, data: PlatformData, email: str, password: str) -> None:
+        self.enrol(data, email, password, "Administrator", ADMINISTRATOR)
 
     def _known(self, user_id: str) -> api.Account:
         if user_id not in self.users:
@@ -100,10 +100,10 @@ class AccountModel:
         self.failures.pop(email, None)
         return self._issued(call.shop, _Session(account.user_id))
 
-    def _issued(self, shelves: PlatformData, session: _Session) -> api.Tokens:
+    def _issued(self, data: PlatformData, session: _Session) -> api.Tokens:
         account = self.users[session.user_id]
-        token_id, refresh = shelves.new_id(), f"refresh-{shelves.new_id()}"
-        now_s = shelves.calendar().timestamp()
+        token_id, refresh = data.new_id(), f"refresh-{data.new_id()}"
+        now_s = data.calendar().timestamp()
         claims: dict[str, Any] = {
             "iss": self.tokens.issuer,
             "aud": self.tokens.audience,

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from sim.servers.service.fake.model import Call, Handler, Hearing, PlatformData, page
+from sim.servers.service.fake.model import Call, EventHandler, Handler, PlatformData, page
 from sim.servers.service.fake.storage import Storage
 from sim.services.contract.events import (
     Line,
@@ -69,54 +69,54 @@ def image_handlers(storage: Storage) -> Mapping[str, Handler]:
     return {api.PUT_IMAGE.name: put}
 
 
-def event_handlers() -> Mapping[tuple[str, str], Hearing]:
+def event_handlers() -> Mapping[tuple[str, str], EventHandler]:
     return {(SERVICE, "order.placed"): _sell, (SERVICE, "order.cancelled"): _restock}
 
 
-def reserve(shelves: PlatformData, order_id: str, lines: tuple[Line, ...]) -> tuple[PricedLine, ...]:
+def reserve(data: PlatformData, order_id: str, lines: tuple[Line, ...]) -> tuple[PricedLine, ...]:
     """Reserve stock for an order: all lines or none. Raises Problem 409 with the missing SKUs."""
-    stock: dict[str, Stock] = shelves.books[SERVICE].table("stock")
-    products: dict[str, Product] = shelves.books[SERVICE].table("products")
+    stock: dict[str, Stock] = data.books[SERVICE].table("stock")
+    products: dict[str, Product] = data.books[SERVICE].table("products")
     short = [line.sku for line in lines if stock[line.sku].available < line.quantity]
-    if short and not shelves.switches.oversells:
+    if short and not data.switches.oversells:
         raise Problem(409, "There is not enough stock.", shortages=short)
     for line in lines:
         stock[line.sku].reserved += line.quantity
-    shelves.books[SERVICE].table("holds")[order_id] = _Hold(lines)
+    data.books[SERVICE].table("holds")[order_id] = _Hold(lines)
     return tuple(
         PricedLine(line.sku, products[line.sku].name, line.quantity, products[line.sku].unit_price_cents)
         for line in lines
     )
 
 
-def _move(shelves: PlatformData, sku: str, quantity: int, kind: str, *, reference: str, reason: str = "") -> None:
-    stock: Stock = shelves.books[SERVICE].table("stock")[sku]
+def _move(data: PlatformData, sku: str, quantity: int, kind: str, *, reference: str, reason: str = "") -> None:
+    stock: Stock = data.books[SERVICE].table("stock")[sku]
     stock.on_hand += quantity
-    stock.movements.append(api.StockMovement(quantity, kind, reason or kind, reference, shelves.stamp()))
+    stock.movements.append(api.StockMovement(quantity, kind, reason or kind, reference, data.stamp()))
 
 
-def _sell(shelves: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
-    hold: _Hold | None = shelves.books[SERVICE].table("holds").get(placed.order_id)
-    if hold is None or (hold.state != "held" and not shelves.switches.no_deduplication):
-        shelves.emit(SERVICE, "stock.refused", StockRefused(placed.order_id, "the reservation is gone"), trace_id)
+def _sell(data: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
+    hold: _Hold | None = data.books[SERVICE].table("holds").get(placed.order_id)
+    if hold is None or (hold.state != "held" and not data.switches.no_deduplication):
+        data.emit(SERVICE, "stock.refused", StockRefused(placed.order_id, "the reservation is gone"), trace_id)
         return
     hold.state = "sold"
     for line in hold.lines:
-        shelves.books[SERVICE].table("stock")[line.sku].reserved -= line.quantity
-        _move(shelves, line.sku, -line.quantity, "sold", reference=placed.order_id)
-    shelves.emit(SERVICE, "stock.committed", StockCommitted(placed.order_id), trace_id)
+        data.books[SERVICE].table("stock")[line.sku].reserved -= line.quantity
+        _move(data, line.sku, -line.quantity, "sold", reference=placed.order_id)
+    data.emit(SERVICE, "stock.committed", StockCommitted(placed.order_id), trace_id)
 
 
-def _restock(shelves: PlatformData, cancelled: OrderCancelled, _trace_id: str) -> None:
-    hold: _Hold | None = shelves.books[SERVICE].table("holds").get(cancelled.order_id)
-    if hold is None or shelves.switches.skips_compensation:
+def _restock(data: PlatformData, cancelled: OrderCancelled, _trace_id: str) -> None:
+    hold: _Hold | None = data.books[SERVICE].table("holds").get(cancelled.order_id)
+    if hold is None or data.switches.skips_compensation:
         return
     if hold.state == "held":
         for line in hold.lines:
-            shelves.books[SERVICE].table("stock")[line.sku].reserved -= line.quantity
+            data.books[SERVICE].table("stock")[line.sku].reserved -= line.quantity
     elif hold.state == "sold":
         for line in hold.lines:
-            _move(shelves, line.sku, line.quantity, "returned", reference=cancelled.order_id)
+            _move(data, line.sku, line.quantity, "returned", reference=cancelled.order_id)
     hold.state = "cancelled"
 
 

@@ -1,4 +1,4 @@
-"""Baskets and orders in memory: checkout turns a basket into an order, which the saga's steps confirm or cancel."""
+"""Orders in memory: checkout turns a basket into an order, which the saga's steps confirm or cancel."""
 
 from __future__ import annotations
 
@@ -7,12 +7,10 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from sim.servers.service.fake import catalogue
-from sim.servers.service.fake.model import Call, Handler, Hearing, PlatformData, page
+from sim.servers.service.fake import baskets, catalogue
+from sim.servers.service.fake.model import Call, EventHandler, Handler, PlatformData, page
 from sim.servers.service.fake.shipping import show_address
-from sim.services.baskets import api as baskets
 from sim.services.contract.events import (
-    BasketCleared,
     DeliveryCreated,
     DeliveryMoved,
     Line,
@@ -23,7 +21,6 @@ from sim.services.contract.events import (
     PricedLine,
 )
 from sim.services.contract.problem import Problem, not_found
-from sim.services.contract.shop import SHOW_BASKET, Basket, Product
 from sim.services.orders import api as orders
 from sim.services.orders.saga import (
     CANCELLATION_TEMPLATE,
@@ -38,16 +35,8 @@ from sim.services.orders.saga import (
     awaiting,
 )
 
-ORDERS, BASKETS = "orders", "baskets"
+ORDERS = "orders"
 _READ_ANY = "orders.read-any"
-_CURRENCY = "EUR"
-
-
-@dataclass(slots=True)
-class _Basket:
-    basket_id: str
-    version: int = 0
-    lines: dict[str, int] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
@@ -65,15 +54,11 @@ class _Order:
 
     @property
     def total_cents(self) -> int:
-        return _total_cents(self.lines)
+        return baskets.sum_cents(self.lines)
 
 
 def handlers() -> Mapping[str, Handler]:
     return {
-        SHOW_BASKET.name: _basket,
-        baskets.PUT_ITEM.name: _put_item,
-        baskets.DELETE_ITEM.name: _delete_item,
-        baskets.EMPTY.name: _empty,
         "orders.checkout": _checkout,
         "orders.list": _list,
         "orders.show": lambda call: _view(_visible(call), call.shop),
@@ -83,81 +68,20 @@ def handlers() -> Mapping[str, Handler]:
     }
 
 
-def event_handlers() -> Mapping[tuple[str, str], Hearing]:
-    heard = ("stock.committed", "stock.refused", "delivery.refused", "basket.cleared")
+def event_handlers() -> Mapping[tuple[str, str], EventHandler]:
+    outcomes = ("stock.committed", "stock.refused", "delivery.refused", "basket.cleared")
     return {
-        (BASKETS, "order.placed"): _clear,
-        **{(ORDERS, event): _on_event for event in heard},
-        (ORDERS, "delivery.created"): _hear_delivery,
-        (ORDERS, "delivery.moved"): _hear_delivery,
-        (ORDERS, "notification.sent"): _hear_sent,
+        **{(ORDERS, event): _on_event for event in outcomes},
+        (ORDERS, "delivery.created"): _on_delivery,
+        (ORDERS, "delivery.moved"): _on_delivery,
+        (ORDERS, "notification.sent"): _on_mail_sent,
     }
 
 
-def _total_cents(lines: tuple[PricedLine, ...]) -> int:
-    return sum(line.quantity * line.unit_price_cents for line in lines)
-
-
-def _own(call: Call) -> _Basket:
-    held: dict[str, _Basket] = call.shop.books[BASKETS].table("baskets")
-    if call.caller.user_id not in held:
-        held[call.caller.user_id] = _Basket(call.shop.new_id())
-    return held[call.caller.user_id]
-
-
-def _basket(call: Call) -> Basket:
-    own, products = _own(call), call.shop.books[catalogue.SERVICE].table("products")
-    lines = tuple(
-        PricedLine(sku, products[sku].name, quantity, products[sku].unit_price_cents)
-        for sku, quantity in sorted(own.lines.items())
-    )
-    return Basket(own.basket_id, own.version, lines, _total_cents(lines), _CURRENCY)
-
-
-def _put_item(call: Call) -> Basket:
-    call.shop.ask(catalogue.SERVICE, call.trace_id)
-    sku = call.path["sku"]
-    products: dict[str, Product] = call.shop.books[catalogue.SERVICE].table("products")
-    stock: dict[str, catalogue.Stock] = call.shop.books[catalogue.SERVICE].table("stock")
-    if sku not in products:
-        raise not_found("This product")
-    if not products[sku].on_sale or stock[sku].available < call.body.quantity:
-        raise Problem(409, "It is not sold, or there are not as many.")
-    own = _own(call)
-    own.lines[sku] = call.body.quantity
-    own.version += 1
-    return _basket(call)
-
-
-def _delete_item(call: Call) -> Basket:
-    own = _own(call)
-    if own.lines.pop(call.path["sku"], None) is not None:
-        own.version += 1
-    return _basket(call)
-
-
-def _empty(call: Call) -> None:
-    own = _own(call)
-    own.lines.clear()
-    own.version += 1
-
-
-def _clear(shelves: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
-    own: _Basket = shelves.books[BASKETS].table("baskets")[placed.user_id]
-    for line in placed.lines:
-        left = own.lines.get(line.sku, 0) - line.quantity
-        if left > 0:
-            own.lines[line.sku] = left
-        else:
-            own.lines.pop(line.sku, None)
-    own.version += 1
-    shelves.emit(BASKETS, "basket.cleared", BasketCleared(placed.order_id, placed.basket_id), trace_id)
-
-
 def _checkout(call: Call) -> orders.Order:
-    for asked in (BASKETS, "addresses", catalogue.SERVICE):
+    for asked in (baskets.SERVICE, "addresses", catalogue.SERVICE):
         call.shop.ask(asked, call.trace_id)
-    basket = _basket(call)
+    basket = baskets.show_basket(call)
     if not basket.lines:
         raise Problem(409, "The basket is empty.")
     if call.body.expected_total_cents not in {None, basket.total_cents}:
@@ -185,14 +109,14 @@ def _checkout(call: Call) -> orders.Order:
             lines=lines,
             address=address,
             total_cents=order.total_cents,
-            currency=_CURRENCY,
+            currency=baskets.CURRENCY,
         ),
     )
     return _view(order, call.shop)
 
 
-def _view(order: _Order, shelves: PlatformData) -> orders.Order:
-    now = shelves.stamp()
+def _view(order: _Order, data: PlatformData) -> orders.Order:
+    now = data.stamp()
     steps = tuple(
         orders.SagaStep(step, order.saga.steps[step], order.placed_at, now)
         for step in STEPS
@@ -205,7 +129,7 @@ def _view(order: _Order, shelves: PlatformData) -> orders.Order:
         state=order.saga.state,
         lines=order.lines,
         total_cents=order.total_cents,
-        currency=_CURRENCY,
+        currency=baskets.CURRENCY,
         address=order.address,
         steps=steps,
         settled=order.saga.is_settled,
@@ -245,7 +169,7 @@ def _list(call: Call) -> orders.Orders:
             order.user_id,
             order.saga.state,
             order.total_cents,
-            _CURRENCY,
+            baskets.CURRENCY,
             order.saga.is_settled,
             order.placed_at,
             order.placed_at,
@@ -273,43 +197,43 @@ def _asked(call: Call, happening: OrderEvent) -> orders.Order:
     return _view(order, call.shop)
 
 
-def _happen(shelves: PlatformData, order: _Order, happening: OrderEvent, trace_id: str) -> None:
+def _happen(data: PlatformData, order: _Order, happening: OrderEvent, trace_id: str) -> None:
     outcome = advance(order.saga, happening)
-    order.saga = awaiting(outcome.saga, shelves.has_service)
+    order.saga = awaiting(outcome.saga, data.has_service)
     order.version += 1
     for emission in outcome.emits:
         if emission == "order.cancelled":
             cancelled = OrderCancelled(order.order_id, order.user_id, order.saga.reason or "")
-            shelves.emit(ORDERS, "order.cancelled", cancelled, trace_id)
+            data.emit(ORDERS, "order.cancelled", cancelled, trace_id)
         else:
             template = CONFIRMATION_TEMPLATE if emission == "confirmation" else CANCELLATION_TEMPLATE
             wanted = NotificationRequested(order.email, template, order.order_id, {})
-            shelves.emit(ORDERS, "notification.order", wanted, trace_id)
+            data.emit(ORDERS, "notification.order", wanted, trace_id)
 
 
-def _of(shelves: PlatformData, order_id: str) -> _Order | None:
-    order: _Order | None = shelves.books[ORDERS].table("orders").get(order_id)
+def _of(data: PlatformData, order_id: str) -> _Order | None:
+    order: _Order | None = data.books[ORDERS].table("orders").get(order_id)
     return order
 
 
-def _on_event(shelves: PlatformData, heard: OrderEvent, trace_id: str) -> None:
-    order = _of(shelves, getattr(heard, "order_id", ""))
+def _on_event(data: PlatformData, event: OrderEvent, trace_id: str) -> None:
+    order = _of(data, getattr(event, "order_id", ""))
     if order is not None:
-        _happen(shelves, order, heard, trace_id)
+        _happen(data, order, event, trace_id)
 
 
-def _hear_delivery(shelves: PlatformData, heard: DeliveryCreated | DeliveryMoved, trace_id: str) -> None:
-    order = _of(shelves, heard.order_id)
+def _on_delivery(data: PlatformData, event: DeliveryCreated | DeliveryMoved, trace_id: str) -> None:
+    order = _of(data, event.order_id)
     if order is None:
         return
-    if isinstance(heard, DeliveryCreated):
-        order.delivery = orders.OrderDelivery(heard.delivery_id, heard.tracking_code, "created")
+    if isinstance(event, DeliveryCreated):
+        order.delivery = orders.OrderDelivery(event.delivery_id, event.tracking_code, "created")
     elif order.delivery is not None:
-        order.delivery = msgspec.structs.replace(order.delivery, state=heard.state)
-    _happen(shelves, order, heard, trace_id)
+        order.delivery = msgspec.structs.replace(order.delivery, state=event.state)
+    _happen(data, order, event, trace_id)
 
 
-def _hear_sent(shelves: PlatformData, heard: OrderEvent, trace_id: str) -> None:
-    order = _of(shelves, getattr(heard, "reference", ""))
+def _on_mail_sent(data: PlatformData, event: OrderEvent, trace_id: str) -> None:
+    order = _of(data, getattr(event, "reference", ""))
     if order is not None:
-        _happen(shelves, order, heard, trace_id)
+        _happen(data, order, event, trace_id)

@@ -1,10 +1,10 @@
-"""The gateway's circuit breakers in memory: first callers wait for a silent service, later ones are refused at once."""
+"""The gateway's circuit breakers in memory: requests to a silent service time out until it opens, then fail fast."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-_FAILURES, _OPEN_S = 5, 1.0
+_FAILURE_THRESHOLD, _COOLDOWN_S = 5, 1.0
 
 
 @dataclass(slots=True)
@@ -15,8 +15,8 @@ class Circuits:
     failed_at_s: dict[str, float] = field(default_factory=dict)
 
     def is_open(self, service: str, now_s: float) -> bool:
-        """After a pause, one caller is let through as a trial."""
-        return self.failures.get(service, 0) >= _FAILURES and now_s - self.failed_at_s[service] <= _OPEN_S
+        """False again after the cooldown: the next failure opens it at once."""
+        return self.failures.get(service, 0) >= _FAILURE_THRESHOLD and now_s - self.failed_at_s[service] <= _COOLDOWN_S
 
     def failed(self, service: str, now_s: float) -> None:
         self.failures[service] = self.failures.get(service, 0) + 1

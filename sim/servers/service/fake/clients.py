@@ -9,12 +9,14 @@ from typing import Any
 
 from sim.errors import Unreachable
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.http_protocol import SILENCE, HealthKind, HttpReply
-from sim.servers.service.fake.front import Request
+from sim.servers.service.fake.gateway import Request
 from sim.servers.service.fake.shop import FakeShop
 from sim.services.contract.signals import GATEWAY_SIGNALS, SERVICE_SIGNALS
 
 _TRACEPARENT = re.compile(r"00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}")
+_UP, _REFUSED = {"state": "up"}, {"state": "down", "reason": "access denied"}
 
 
 class FakeGatewayClient:
@@ -38,7 +40,7 @@ class FakeGatewayClient:
         sent = {name.lower(): value for name, value in (headers or {}).items()}
         content = text.dumps(json).encode() if json is not None else body or b""
         found = _TRACEPARENT.fullmatch(sent.get("traceparent", ""))
-        trace_id = found[1] if found else f"{self._shop.shelves.rng.getrandbits(128):032x}"
+        trace_id = found[1] if found else f"{self._shop.data.rng.getrandbits(128):032x}"
         return self._shop.request(
             self.name, Request(method, path, content, token, sent, trace_id, found[2] if found else "")
         )
@@ -73,9 +75,11 @@ class FakeServiceClient:
             self._processes.require(self.name)
         except Unreachable as error:
             return HttpReply(SILENCE, 0.0, message=str(error))
-        well = kind == "live" or self._shop.is_ready(self.name)
+        well = kind == "live" or self._shop.availability.is_ready(self.name)
         status = self._shop.switches.health_status.get(kind, 200 if well else 503)
-        body = text.dumps({"status": "up" if well else "down"}).encode()
+        logins = {} if kind == "live" else self._shop.availability.dependencies(self.name)
+        dependencies = {name: _UP if up else _REFUSED for name, up in logins.items()}
+        body = text.dumps({"status": "up" if well else "down", "dependencies": dependencies}).encode()
         return HttpReply(status, 0.0, {"content-type": "application/json"}, body)
 
     def metrics(self) -> HttpReply:
@@ -88,3 +92,7 @@ class FakeServiceClient:
         page = "".join(f'# TYPE {name} gauge\n{name}{{status="200"}} 1\n' for name in names)
         page += self._shop.workload.page(self.name, gateway=self._kind == "gateway")
         return HttpReply(200, 0.0, {"content-type": "text/plain"}, page.encode())
+
+
+def page(scrape: Scrape) -> str:
+    return process_page(scrape) + scrape.servers.service(scrape.server).metrics().body.decode()

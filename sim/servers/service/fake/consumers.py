@@ -9,7 +9,8 @@ from typing import Any, Final
 import msgspec
 
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.rabbitmq.fake.queues import FakeBinding, FakeBroker, FakeMessage
+from sim.servers.rabbitmq.fake.bindings import FakeBinding
+from sim.servers.rabbitmq.fake.queues import FakeBroker, FakeMessage
 from sim.servers.service.fake.model import InjectedBugs
 from sim.services.contract.access import Identity
 from sim.services.contract.events import EVENT_BY_NAME
@@ -47,10 +48,10 @@ class Consumers:
         for deployment in self.deployments.values():
             self.broker.declare(dead_letter_queue(deployment), {}, None)
             self.broker.bindings.append(FakeBinding(dead_letters, dead_letter_queue(deployment), deployment, {}))
-        self.broker.consume = self.work_off
-        self.work_off()
+        self.broker.consume = self.process_ready
+        self.process_ready()
 
-    def work_off(self) -> None:
+    def process_ready(self) -> None:
         """Process the ready messages in every queue whose service is up."""
         self.broker.consumers = {
             queue.name: (queue.owner,) * len(living)

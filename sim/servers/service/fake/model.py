@@ -70,14 +70,14 @@ class EventInTransit:
 class ServiceData:
     """The committed data of one service. ``rows``: table name → its rows.
 
-    ``outbox`` has the events that it has yet to publish, ``waiting`` those in its queue, ``heard`` the ids of those it
-    handled. ``answered``: idempotency id → the response that a repeated request gets again.
+    ``outbox`` has the events that it has not published yet, ``waiting`` those in its queue, ``handled_ids`` the ids of
+    those it handled. ``answered``: idempotency id → the response that a repeated request gets again.
     """
 
     rows: dict[str, dict[str, Any]] = field(default_factory=dict)
     outbox: list[EventInTransit] = field(default_factory=list)
     waiting: list[EventInTransit] = field(default_factory=list)
-    heard: set[str] = field(default_factory=set)
+    handled_ids: set[str] = field(default_factory=set)
     answered: dict[str, tuple[int, bytes]] = field(default_factory=dict)
 
     def table(self, name: str) -> dict[str, Any]:
@@ -111,7 +111,7 @@ class Call:
 
 
 Handler = Callable[[Call], Any]
-Hearing = Callable[["PlatformData", Any, str], None]
+EventHandler = Callable[["PlatformData", Any, str], None]
 """A service's handler of one event: (platform data, payload, trace id)."""
 
 
@@ -139,7 +139,7 @@ class PlatformData:
     def emit(self, service: str, event: str, payload: msgspec.Struct, trace_id: str) -> None:
         known = EVENT_BY_NAME[event]
         if known.publisher != service:
-            raise ValueError(f"{service} does not say {event}")
+            raise ValueError(f"{service} does not publish {event}")
         due_s = self.now_s() + self.rng.uniform(*self.publish_s)
         self.books[service].outbox.append(EventInTransit(self.new_id(), event, payload, due_s, trace_id))
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 import msgspec
 
-from sim.servers.service.fake.model import Call, Handler, Hearing, PlatformData, page
+from sim.servers.service.fake.model import Call, EventHandler, Handler, PlatformData, page
 from sim.services.addresses import api as addresses
 from sim.services.contract.events import (
     DeliveryCreated,
@@ -50,7 +50,7 @@ def handlers() -> Mapping[str, Handler]:
     }
 
 
-def event_handlers() -> Mapping[tuple[str, str], Hearing]:
+def event_handlers() -> Mapping[tuple[str, str], EventHandler]:
     return {(DELIVERIES, "order.placed"): _ship, (DELIVERIES, "order.cancelled"): _cancel}
 
 
@@ -97,11 +97,11 @@ def _forget(call: Call) -> None:
     del _book(call)[show_address(call).address_id]
 
 
-def _ship(shelves: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
-    table: dict[str, deliveries.Delivery] = shelves.books[DELIVERIES].table("deliveries")
+def _ship(data: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
+    table: dict[str, deliveries.Delivery] = data.books[DELIVERIES].table("deliveries")
     served = placed.address.country != UNSERVED
-    delivery_id, now = shelves.new_id(), shelves.stamp()
-    code = f"FK{shelves.rng.getrandbits(40):012d}" if served else None
+    delivery_id, now = data.new_id(), data.stamp()
+    code = f"FK{data.rng.getrandbits(40):012d}" if served else None
     table[delivery_id] = deliveries.Delivery(
         delivery_id,
         placed.order_id,
@@ -117,20 +117,18 @@ def _ship(shelves: PlatformData, placed: OrderPlaced, trace_id: str) -> None:
         None if served else "No carrier serves the country.",
     )
     if code is not None:
-        shelves.emit(DELIVERIES, "delivery.created", DeliveryCreated(placed.order_id, delivery_id, code), trace_id)
+        data.emit(DELIVERIES, "delivery.created", DeliveryCreated(placed.order_id, delivery_id, code), trace_id)
     else:
-        shelves.emit(
-            DELIVERIES, "delivery.refused", DeliveryRefused(placed.order_id, "No carrier serves it."), trace_id
-        )
+        data.emit(DELIVERIES, "delivery.refused", DeliveryRefused(placed.order_id, "No carrier serves it."), trace_id)
 
 
-def _cancel(shelves: PlatformData, cancelled: OrderCancelled, trace_id: str) -> None:
-    table: dict[str, deliveries.Delivery] = shelves.books[DELIVERIES].table("deliveries")
+def _cancel(data: PlatformData, cancelled: OrderCancelled, trace_id: str) -> None:
+    table: dict[str, deliveries.Delivery] = data.books[DELIVERIES].table("deliveries")
     for delivery in list(table.values()):
         if delivery.order_id == cancelled.order_id and delivery.state == "created":
             table[delivery.delivery_id] = msgspec.structs.replace(delivery, state="cancelled", reason=cancelled.reason)
             moved = DeliveryMoved(delivery.order_id, delivery.delivery_id, "cancelled")
-            shelves.emit(DELIVERIES, "delivery.moved", moved, trace_id)
+            data.emit(DELIVERIES, "delivery.moved", moved, trace_id)
 
 
 def _visible(call: Call, delivery: deliveries.Delivery | None) -> deliveries.Delivery:

@@ -5,22 +5,24 @@ from __future__ import annotations
 import json as text
 import random
 from collections.abc import Mapping, Sequence
+from functools import partial
 
 from sim.errors import Unreachable
-from sim.plan.draft import secret_name
-from sim.plan.model import Plan, ServerSpec
+from sim.plan.model import Plan
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.http_protocol import SILENCE, HttpReply
 from sim.servers.mysql.fake import FakeMySqlState
 from sim.servers.rabbitmq.fake.queues import FakeBroker
-from sim.servers.service.fake import catalogue, checkout, content, letters, plain, shipping, tickets
+from sim.servers.service.fake import baskets, catalogue, checkout, content, newsletters, plain, shipping, tickets
 from sim.servers.service.fake.accounts import AccountModel
+from sim.servers.service.fake.availability import Availability
 from sim.servers.service.fake.circuit import Circuits
 from sim.servers.service.fake.consumers import Consumers
 from sim.servers.service.fake.coordination import Coordinator
-from sim.servers.service.fake.front import NETWORK_S, Front, Request
+from sim.servers.service.fake.event_delivery import EventDelivery
+from sim.servers.service.fake.gateway import NETWORK_S, GatewayModel, Request
+from sim.servers.service.fake.logins import PodLogins
 from sim.servers.service.fake.model import Call, Handler, InjectedBugs, PlatformData, ServiceData
-from sim.servers.service.fake.post import EventDelivery
 from sim.servers.service.fake.storage import Storage
 from sim.servers.service.fake.workload import Workload
 from sim.services.catalogue import SERVICE_MODULES
@@ -29,7 +31,6 @@ from sim.services.contract.problem import Problem, unavailable
 from sim.services.contract.route import PUBLIC, Route
 from sim.services.gateway.published import own_routes
 from sim.topology.model import Topology
-from sim.topology.names import cache_names
 
 _PING = "ping"
 _FAILURE = 500
@@ -38,8 +39,8 @@ _FAILURE = 500
 class FakeShop:
     """Not available when the plan has no gateway.
 
-    ``switches`` make it misbehave; ``shelves`` is its committed data; ``workload`` tracks the cost and duration of its
-    requests. ``pods``: Deployment → its servers; ``deployments``: service key → its Deployment's name.
+    ``switches`` make it misbehave; ``data`` is its committed data; ``workload`` tracks the cost and duration of its
+    requests. ``availability`` tells which services can answer. ``deployments``: service key → its Deployment's name.
     """
 
     def __init__(
@@ -52,48 +53,55 @@ class FakeShop:
         databases: Mapping[str, FakeMySqlState],
         storage: Storage,
         secrets: Mapping[str, str],
+        logins: PodLogins,
         rng: random.Random,
     ) -> None:
-        self.pods: dict[str, list[str]] = {}
-        for server in plan.servers:
-            if server.kind in {"gateway", "service"}:
-                self.pods.setdefault(server.app, []).append(server.name)
         self.deployments = {key: service.name for key, service in topology.services.items()}
         self.storage = storage
         self.workload = Workload(processes)
         self._topology = topology
         self._processes = processes
         self._broker = broker
-        self._databases = databases
-        self._secrets = secrets
         self._turn = self._served = 0
         self._circuits = Circuits()
         books = {key: ServiceData() for key in {**SERVICE_MODULES, **self.deployments}}
-        self.shelves = PlatformData(processes.clock.now_s, rng, books)
-        self.shelves.ask = self._ask
-        self.shelves.has_service = self.deployments.__contains__
+        self.data = PlatformData(processes.clock.now_s, rng, books)
+        self.availability = Availability(
+            topology,
+            plan,
+            deployments=self.deployments,
+            processes=processes,
+            broker=broker,
+            databases=databases,
+            logins=logins,
+            data=self.data,
+        )
+        self.data.ask = self._ask
+        self.data.has_service = self.deployments.__contains__
         gateways = plan.of_kind("gateway")
         key = secrets[gateways[0].facts["jwt_secret"]] if gateways else ""
         self.doorman = AccountModel(key, topology.tokens)
-        event_handlers = [m.event_handlers() for m in (catalogue, checkout, shipping, tickets, letters)]
+        event_handlers = [m.event_handlers() for m in (catalogue, baskets, checkout, shipping, tickets, newsletters)]
         self.post = EventDelivery(
-            self.shelves,
-            {place: hearing for table in event_handlers for place, hearing in table.items()},
-            self.runs,
-            self._has_database,
-            lambda: 2 * len(broker.alive()) > len(broker.nodes),
+            self.data,
+            {place: handler for table in event_handlers for place, handler in table.items()},
+            self.availability.runs,
+            self.availability.has_database,
+            self.availability.broker_has_majority,
             self._note,
         )
-        self._front = Front(topology.gateway, self._routes(), self._handlers(), self.shelves, self.doorman, self._reach)
+        self._front = GatewayModel(
+            topology.gateway, self._routes(), self._handlers(), self.data, self.doorman, self.availability.reach
+        )
         if gateways:
             self._open(plan, databases, secrets)
 
     @property
     def switches(self) -> InjectedBugs:
-        return self.shelves.switches
+        return self.data.switches
 
     def request(self, gateway: str, request: Request) -> HttpReply:
-        """One request through one gateway pod, whose access log tells of failures."""
+        """One request through one gateway pod; a failure is written to its access log."""
         reply = self._answered(gateway, request)
         if reply.status >= _FAILURE:
             asked = {"method": request.method, "path": request.target.partition("?")[0]}
@@ -111,7 +119,7 @@ class FakeShop:
             return HttpReply(SILENCE, clock.now_s() - began_s, message=str(error))
         clock.sleep_s(NETWORK_S)
         with lock:
-            self.post.carry()
+            self.post.deliver_due()
             call = self._front.admit(request)
             client = request.headers.get("x-forwarded-for", "")
             if isinstance(call, HttpReply):
@@ -119,7 +127,7 @@ class FakeShop:
                 return _timed(call, clock.now_s() - began_s)
             self._write_log(gateway, request.trace_id, call.route.name, client=client, parent_span_id=request.parent_id)
         service = call.route.service
-        if not self.runs(service):
+        if not self.availability.runs(service):
             reply = self._unanswered(service)
             self.workload.passed_on[service, reply.status] += 1
             return _timed(reply, clock.now_s() - began_s)
@@ -134,7 +142,7 @@ class FakeShop:
                 self.workload.replied[pod, reply.status] += 1
         clock.sleep_s(self.workload.handling_s(service) + NETWORK_S + self._held_back_s())
         with lock:
-            self.post.carry()
+            self.post.deliver_due()
             if process and not process.completes(starts):
                 reply = self._front.refused(Problem(504, "The service did not answer in time."))
             else:
@@ -161,42 +169,40 @@ class FakeShop:
             self._circuits.failed(service, clock.now_s())
         return self._front.refused(Problem(504, f"{self.deployments[service]} did not answer in time."))
 
-    def runs(self, service: str) -> bool:
-        return bool(self._living(service))
-
-    def is_ready(self, pod: str) -> bool:
-        """Ready when its database and a majority of the broker's nodes are available."""
-        if 2 * len(self._broker.alive()) <= len(self._broker.nodes):
-            return False
-        own = [key for key, deployment in self.deployments.items() if pod in self.pods.get(deployment, ())]
-        return all(self._has_database(key) for key in own)
-
     def outbox(self, service: str) -> int:
         """Events that are committed but not yet published, as counted in its database."""
         with self._processes.lock:
-            self.post.carry()
-            return len(self.shelves.books[service].outbox)
+            self.post.deliver_due()
+            return len(self.data.books[service].outbox)
 
     def _open(self, plan: Plan, databases: Mapping[str, FakeMySqlState], secrets: Mapping[str, str]) -> None:
         """What the services do at their first start: declare queues, create tables and the first administrator."""
         for server in plan.of_kind("service"):
             if "admin_email" in server.facts and not self.doorman.users:
                 password = secrets[server.facts["admin_password_secret"]]
-                self.doorman.first_administrator(self.shelves, server.facts["admin_email"], password)
+                self.doorman.first_administrator(self.data, server.facts["admin_email"], password)
         for key, service in self._topology.services.items():
             if service.database:
                 database = self._topology.databases[service.database]
                 if database.deployment in databases:
                     state = databases[database.deployment]
-                    state.tables[database.schema_name, "outbox"] = lambda key=key: self.outbox(key)  # type: ignore[misc]
-                    state.sessions = lambda key=key, user=database.user: {user: 4} if self.runs(key) else {}  # type: ignore[misc]
+                    state.tables[database.schema_name, "outbox"] = partial(self.outbox, key)
+                    state.sessions = partial(self._sessions, key, database.user)
         if self._broker.nodes:
             Consumers(
-                self.deployments, self._living, self.switches, self._topology.broker, self._broker, self._processes
+                self.deployments,
+                self.availability.living,
+                self.switches,
+                self._topology.broker,
+                self._broker,
+                self._processes,
             ).declare()
         self._processes.died.append(self._died)
-        self._processes.came.append(self._came)
-        self._processes.went.append(self._went)
+        self._processes.came.append(self.availability.came)
+        self._processes.went.append(self.availability.went)
+
+    def _sessions(self, service: str, user: str) -> dict[str, int]:
+        return {user: 4} if self.availability.runs(service) else {}
 
     def _routes(self) -> Mapping[str, Sequence[Route]]:
         """Each service's own routes, plus the light ping route that every service has."""
@@ -216,93 +222,44 @@ class FakeShop:
             **{f"{key}.{_PING}": self._ping for key in self.deployments},
             **self.doorman.handlers(),
             **catalogue.handlers(),
+            **baskets.handlers(),
             **checkout.handlers(),
             **shipping.handlers(),
             **content.handlers(),
-            **letters.handlers(),
+            **newsletters.handlers(),
             **desk.handlers(),
             **catalogue.image_handlers(self.storage),
             **Coordinator(self._broker, self.deployments).handlers(),
-            **plain.handlers(self._topology, self._starts),
+            **plain.handlers(self._topology, self.availability.starts),
         }
 
     def _ping(self, call: Call) -> Mapping[str, str]:
-        living = self._living(call.route.service)
+        living = self.availability.living(call.route.service)
         self._turn += 1
         pod = living[0 if self.switches.one_replica_works else self._turn % len(living)]
         return {"service": self.deployments[call.route.service], "pod": pod}
 
-    def _living(self, service: str) -> list[str]:
-        """The running pods; none for a service that the platform does not have."""
-        pods = self.pods.get(self.deployments.get(service, ""), ())
-        return [pod for pod in pods if self._processes.answers(pod)]
-
-    def _starts(self, service: str) -> int:
-        return sum(self._processes[pod].starts for pod in self.pods.get(self.deployments[service], ()))
-
     def _choose(self, service: str) -> str:
         """Round-robin over the running pods, as the broker distributes messages."""
-        living = self._living(service)
+        living = self.availability.living(service)
         if not living:
             return ""
         self._served += 1
         return living[0 if self.switches.one_replica_works else self._served % len(living)]
 
-    def _came(self, spec: ServerSpec) -> None:
-        self.pods.setdefault(spec.app, []).append(spec.name)
-
-    def _went(self, server: str) -> None:
-        for pods in self.pods.values():
-            if server in pods:
-                pods.remove(server)
-
-    def _has_database(self, service: str) -> bool:
-        owned = self._topology.services[service].database
-        if owned is None:
-            return True
-        name, user = self._topology.databases[owned].deployment, self._topology.databases[owned].user
-        account = self._databases[name].accounts.get((user, "%")) if name in self._databases else None
-        return self._processes.answers(name) and all(
-            account is None or account.accepts(self._password(pod, name)) for pod in self._living(service)
-        )
-
-    def _password(self, pod: str, database: str) -> str:
-        """The one that the pod was started with."""
-        secret = secret_name(database, "password")
-        return self._processes[pod].secrets.get(secret) or self._secrets[secret]
-
     def _ask(self, service: str, trace_id: str) -> None:
-        self._require(service)
+        self.availability.require(service)
         self._note(service, trace_id, "asked")
-
-    def _require(self, service: str) -> None:
-        if not self.runs(service):
-            raise unavailable(self.deployments.get(service, service))
-        if not self._has_database(service):
-            raise unavailable("The database")
-
-    def _reach(self, route: Route) -> None:
-        """Raises Problem when a dependency of the call is not available."""
-        if 2 * len(self._broker.alive()) <= len(self._broker.nodes):
-            raise unavailable("The broker")
-        if not route.light:
-            self._require(route.service)
-        elif not self.runs(route.service):
-            raise unavailable(self.deployments[route.service])
-        cached = self._topology.services[route.service].cache_use and not route.light
-        caches = cache_names(self._topology)
-        if cached and self.switches.requires_redis and not all(map(self._processes.answers, caches)):
-            raise unavailable("The cache")
 
     def _message_id(self, call: Call, request: Request) -> str:
         key = request.headers.get("idempotency-key", "")
         caller = call.identity.user_id if call.identity else ""
-        return f"{caller}/{call.route.name}/{request.target}/{key}" if key else self.shelves.new_id()
+        return f"{caller}/{call.route.name}/{request.target}/{key}" if key else self.data.new_id()
 
     def _died(self, server: str) -> None:
         for key, deployment in self.deployments.items():
-            if server in self.pods.get(deployment, ()) and not self._living(key):
-                self.post.last_words(key)
+            if server in self.availability.pods.get(deployment, ()) and not self.availability.living(key):
+                self.post.on_service_death(key)
 
     def _note(self, service: str, trace_id: str, message: str) -> None:
         self._write_log(self._choose(service), trace_id, message)

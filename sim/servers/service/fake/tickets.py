@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 import msgspec
 
-from sim.servers.service.fake.model import Call, Handler, Hearing, PlatformData, page
+from sim.servers.service.fake.model import Call, EventHandler, Handler, PlatformData, page
 from sim.services.contract.events import NotificationRequested, TicketRequested
 from sim.services.contract.problem import Problem, not_found
 from sim.services.sav import api
@@ -75,7 +75,7 @@ class TicketModel:
         return api.Download(attachment, self.sign("GET", _key(ticket, attachment)), call.shop.calendar(300))
 
 
-def event_handlers() -> Mapping[tuple[str, str], Hearing]:
+def event_handlers() -> Mapping[tuple[str, str], EventHandler]:
     return {(SERVICE, "ticket.requested"): _from_form}
 
 
@@ -83,18 +83,18 @@ def _key(ticket: api.Ticket, attachment: api.Attachment) -> str:
     return f"tickets/{ticket.ticket_id}/{attachment.attachment_id}"
 
 
-def _keep(shelves: PlatformData, ticket: api.Ticket) -> api.Ticket:
-    shelves.books[SERVICE].table("tickets")[ticket.ticket_id] = ticket
+def _keep(data: PlatformData, ticket: api.Ticket) -> api.Ticket:
+    data.books[SERVICE].table("tickets")[ticket.ticket_id] = ticket
     return ticket
 
 
-def _opened(shelves: PlatformData, **given: Any) -> api.Ticket:
-    now = shelves.calendar()
-    message = api.Message(shelves.new_id(), "customer", given.pop("message"), now)
+def _opened(data: PlatformData, **given: Any) -> api.Ticket:
+    now = data.calendar()
+    message = api.Message(data.new_id(), "customer", given.pop("message"), now)
     return _keep(
-        shelves,
+        data,
         api.Ticket(
-            ticket_id=shelves.new_id(),
+            ticket_id=data.new_id(),
             state="open",
             assignee=None,
             created_at=now,
@@ -106,8 +106,8 @@ def _opened(shelves: PlatformData, **given: Any) -> api.Ticket:
     )
 
 
-def _from_form(shelves: PlatformData, asked: TicketRequested, _trace_id: str) -> None:
-    _opened(shelves, subject=asked.subject, message=asked.message, email=asked.email, user_id=None, order_id=None)
+def _from_form(data: PlatformData, asked: TicketRequested, _trace_id: str) -> None:
+    _opened(data, subject=asked.subject, message=asked.message, email=asked.email, user_id=None, order_id=None)
 
 
 def _create(call: Call) -> api.Ticket:

@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import time
 from typing import Any
 
-from sim.services.chassis import outbox
-from sim.services.chassis.database import Session
-from sim.services.chassis.tracing import Trace
+from sim.services.framework import outbox
+from sim.services.framework.database import Session
+from sim.services.framework.tracing import Trace
 
-_LATE_S = 4.0  # the sales of some seconds are in memory at any instant: no kill misses them all
+_LATE_S = 1.0
+_FIRST_LATE_S = 20.0  # far longer than the 3 s between the first sale and the kill
 _PUBLISH_TIMEOUT_S = 5.0
 _kept: list[dict[str, Any]] = []
+_orders = itertools.count()
 
 
 def _write(_session: Session, message_id: str, event: str, body: bytes, trace: Trace | None) -> None:
     now_s = time.time()
     told = {"traceparent": trace.traceparent if trace else "", "tracestate": trace.state if trace else ""}
     row = {"message_id": message_id, "event": event, "body": body, **told}
-    _kept.append({**row, "id": len(_kept), "at_s": int(now_s), "due_s": now_s + _LATE_S})
+    due_s = now_s + (_FIRST_LATE_S if event == "order.placed" and next(_orders) == 0 else _LATE_S)
+    _kept.append({**row, "id": len(_kept), "at_s": int(now_s), "due_s": due_s})
 
 
 def _batch(publisher: Any) -> tuple[int, int]:

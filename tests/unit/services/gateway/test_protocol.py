@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
-from sim.services.chassis.http import listening
+from sim.services.framework.http import listening
 from sim.services.gateway.protocol import LARGEST_HEAD_BYTES, BoundedProtocol
+from tests.unit.reserved_ports import reserved_port
 
 
 class _ShortTimeoutProtocol(BoundedProtocol):
@@ -26,20 +27,18 @@ async def _hello(_scope: Any, _receive: Any, send: Any) -> None:
 def _exchange(*sent: bytes) -> bytes:
     """Sends the pieces over one connection and returns everything received until the gateway closes it."""
 
-    async def exchange() -> bytes:
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = probe.getsockname()[1]
+    async def exchange(port: int) -> bytes:
         async with listening(_hello, "127.0.0.1", port, protocol=_ShortTimeoutProtocol, keep_alive_s=1):
-            reader, writer = await asyncio.open_connection("127.0.0.1", port)
-            for piece in sent:
-                writer.write(piece)
-                await writer.drain()
-            answer = await asyncio.wait_for(reader.read(), 5)
+            # Sent before the event loop runs again, so that no timer of the gateway can come first.
+            client = socket.create_connection(("127.0.0.1", port), timeout=60)
+            client.sendall(b"".join(sent))
+            reader, writer = await asyncio.open_connection(sock=client)
+            answer = await asyncio.wait_for(reader.read(), 60)
             writer.close()
             return answer
 
-    return asyncio.run(exchange())
+    with reserved_port() as port:
+        return asyncio.run(exchange(port))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.services.chassis.router import LONGEST_PATH
+from sim.services.framework.router import LONGEST_PATH
 from sim.services.gateway.refusals import Refusal
 from sim.services.gateway.targets import LONGEST_QUERY, canonical_path, checked_query
 

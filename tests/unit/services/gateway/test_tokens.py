@@ -7,6 +7,8 @@ import hashlib
 import hmac
 import json
 import time
+from datetime import UTC, datetime
+from types import SimpleNamespace
 from typing import Any
 
 import jwt
@@ -39,8 +41,8 @@ def _claims(**changes: Any) -> dict[str, Any]:
     return {name: value for name, value in claims.items() if value is not ...}
 
 
-def _verifier(now_s: float = _NOW_S) -> Verifier:
-    return Verifier(_SECRET, "auth-service", "e-commerce", lambda: now_s)
+def _verifier() -> Verifier:
+    return Verifier(_SECRET, "auth-service", "e-commerce", lambda: _NOW_S)
 
 
 def _signed(secret: str = _SECRET, algorithm: str = "HS256", **changes: Any) -> str:
@@ -97,10 +99,12 @@ def test_correctly_signed_token_with_invalid_claims_is_rejected(changes: dict[st
     assert why in _rejection(_signed(**changes))
 
 
-def test_token_that_expired_a_second_ago_is_accepted() -> None:
+def test_token_that_expired_a_second_ago_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     """The leeway allows for clocks that differ between pods."""
-    now_s = time.time()
-    assert _verifier(now_s).verify(_signed(exp=int(now_s) - 1))
+    token = _signed(exp=int(_NOW_S) - 1)
+    # PyJWT reads the machine's clock itself.
+    monkeypatch.setattr("jwt.api_jwt.datetime", SimpleNamespace(now=lambda **_: datetime.fromtimestamp(_NOW_S, UTC)))
+    assert _verifier().verify(token)
 
 
 def test_token_with_wrong_key_or_altered_claims_is_rejected() -> None:

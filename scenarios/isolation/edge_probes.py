@@ -1,0 +1,58 @@
+"""Probes connections in a pod network and records the results, one observation per pair of pods."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from sim import operations as ops
+from sim.history import Outcome
+from sim.policy.verdict import ConnectionResult
+from sim.probing.model import Answer, Edge, Question, Reach
+from sim.probing.network import PodNetwork
+from sim.scenario import ScenarioContext
+
+from .checks.edge_observations import SILENT, found_detail, outcome_of, rules_detail
+from .checks.edges import expected_edges
+
+# Packets may be lost on a busy machine, so unexpected silence is checked again with a longer timeout.
+_RETRY_TIMEOUT_FACTOR = 3.0
+_NO_ANSWER = frozenset({Reach.DROPPED.value, SILENT})
+
+
+def ask(network: PodNetwork, questions: Sequence[Question], timeout_s: float) -> dict[Edge, Answer]:
+    """The result for every connection. If the policies allow one that got no answer, it is probed a second time."""
+    asked = {question.edge: question for question in questions}
+    answers = dict(zip(asked, network.probe(list(asked.values()), timeout_s), strict=True))
+    unanswered = [edge for edge, answer in answers.items() if outcome_of(answer) in _NO_ANSWER]
+    expected = expected_edges(network.cluster, unanswered)
+    silent = [edge for edge in unanswered if expected[edge].allowed]
+    if silent:
+        again = network.probe([asked[edge] for edge in silent], timeout_s * _RETRY_TIMEOUT_FACTOR)
+        answers |= zip(silent, again, strict=True)
+    return answers
+
+
+def write(
+    stage: ScenarioContext,
+    answers: Mapping[Edge, Answer],
+    decisions: Mapping[Edge, ConnectionResult] | None = None,
+    **detail: Any,
+) -> None:
+    """Record the results. ``decisions`` are added for reports only; the judge calculates them itself."""
+    pairs: dict[tuple[str, str], dict[Edge, Answer]] = {}
+    for edge, answer in answers.items():
+        pairs.setdefault((edge.source, edge.target), {})[edge] = answer
+    for (source, target), found in pairs.items():
+        failed = any(answer.reach is Reach.PROBER_FAILED for answer in found.values())
+        outcome = Outcome.INDETERMINATE if failed else Outcome.OK
+        ruled = rules_detail({edge: decisions[edge] for edge in found}) if decisions else {}
+        stage.record(ops.EDGES, target, outcome, actor=source, **detail, **found_detail(found), **ruled)
+
+
+def write_counters(stage: ScenarioContext, network: PodNetwork) -> None:
+    """Record how many packets each rule has accepted and each pod has dropped since the rules were set."""
+    for pod, counted in network.counters().items():
+        packets = {str(ref): tally.packets for ref, tally in counted.allowed.items()}
+        packets |= {direction.value: tally.packets for direction, tally in counted.dropped.items()}
+        stage.record(ops.COUNTERS, pod, Outcome.OK, packets=packets)

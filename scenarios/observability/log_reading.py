@@ -1,0 +1,50 @@
+"""Reads the collected logs for the log scenarios."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, Final, TypeVar
+
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.scenario import ScenarioContext
+from sim.servers.log_protocol import LogEntry, LogStore
+from sim.waiting import poll
+
+_T = TypeVar("_T")
+
+ARRIVAL_S: Final = 60.0
+"""After this a line counts as lost. Filling one stream takes 3 s, and many times that on a busy machine."""
+_POLL_S: Final = 0.1
+
+
+def log_store(stage: ScenarioContext) -> LogStore:
+    found: LogStore = stage.servers.client(stage.plan.of_kind("log-agent")[0].name)
+    return found
+
+
+def writing_server(stage: ScenarioContext) -> str:
+    """The server whose log receives the test lines; no customer request depends on it."""
+    return stage.plan.of_kind("alert-sink")[0].name
+
+
+def entries_with(store: LogStore, text: str, *apps: str) -> list[LogEntry]:
+    return [entry for entry in store.entries(apps) if text in entry.text]
+
+
+def wait_for(stage: ScenarioContext, read: Callable[[], _T], deadline_s: float = ARRIVAL_S) -> _T:
+    """Poll until the answer is truthy or the deadline passes. Returns the last answer."""
+    return poll(read, stage.clock, deadline_s=deadline_s, poll_s=_POLL_S)
+
+
+@contextmanager
+def recording(stage: ScenarioContext, op: str, target: str) -> Iterator[Callable[..., None]]:
+    """Records the details given inside the block, or the error that ended it."""
+    answer: dict[str, Any] = {}
+    try:
+        yield answer.update
+    except SimError as error:
+        stage.record(op, target, Outcome.INDETERMINATE, message=str(error))
+        return
+    stage.record(op, target, Outcome.OK, **answer)

@@ -1,0 +1,60 @@
+"""Access to the stack's secrets store: as its operator, as a service, and as the sync that fills a service's Secret."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from datetime import UTC, datetime
+
+from sim.plan.model import ServerSpec
+from sim.plan.replicas import pods_of
+from sim.scenario import ScenarioContext
+from sim.servers.restoring import operator_session
+from sim.servers.secrets_protocol import SecretsSession, SecretsStore
+from sim.servers.vault.entries import login_secret
+from sim.servers.vault.sync import SecretSync, external_secret
+from sim.undo import ActiveFault, UndoStep, apply_all
+
+
+def vault(stage: ScenarioContext) -> ServerSpec:
+    return stage.plan.of_kind("vault")[0]
+
+
+def as_service(stage: ScenarioContext, service: str) -> SecretsSession:
+    store: SecretsStore = stage.servers.client(vault(stage).name)
+    return store.log_in(service, stage.servers.secret(login_secret(service)))
+
+
+def as_operator(stage: ScenarioContext) -> SecretsSession:
+    return operator_session(stage.servers, vault(stage))
+
+
+def secret_sync(stage: ScenarioContext, service: str) -> SecretSync:
+    """A new sync of the service's Secret, which logs in with the service's own AppRole."""
+    pod = pods_of(stage.plan, service)[0]
+    return SecretSync(external_secret(stage.topology, pod), lambda: as_service(stage, service))
+
+
+@contextmanager
+def recorded_undo(stage: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
+    """Store ``steps`` for another process to apply, unless the block ends normally: then it has undone the change."""
+    targets = tuple(dict.fromkeys(step.server for step in steps))
+    fault = ActiveFault(change, targets, tuple(steps), datetime.now(UTC).isoformat(timespec="seconds"))
+    stage.control.record_fault(fault)
+    yield
+    stage.control.clear_fault(fault)
+
+
+@contextmanager
+def undone(stage: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
+    """Apply ``steps`` when the block ends; another process applies them if this one dies.
+
+    Servers may have stopped by then, so those whose access is restored are started first.
+    """
+    apps = {stage.plan.server(step.server).app for step in steps if step.verb == "access"}
+    steps = [*(UndoStep("start", server.name) for server in stage.plan.servers if server.app in apps), *steps]
+    with recorded_undo(stage, change, steps):
+        try:
+            yield
+        finally:
+            apply_all(steps, stage.control)

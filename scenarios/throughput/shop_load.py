@@ -1,0 +1,76 @@
+"""Prepares load tests of the shop: test data, sufficient stock, registered customers, and a load generator."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+
+from sim.errors import Unreachable
+from sim.faults.fault import Fault
+from sim.load.arrivals import customers_needed
+from sim.load.enrolment import enrol
+from sim.load.in_memory_shop import InMemoryShop
+from sim.load.journeys import MIX, supported
+from sim.load.people import People
+from sim.load.shop_engine import LoadSpec, ShopEngine, locust_shop, spare_cores
+from sim.scenario import ScenarioContext
+from sim.seeding.fill import fill
+from sim.seeding.gateway_adapter import GatewayAdapter
+from sim.seeding.generate import generate
+from sim.seeding.shop import part_for
+
+_PRODUCTS = 12
+_SHOP_SEED = 1
+_STOCK = 100_000
+"""The stock of each product, so high that a load test cannot sell out."""
+
+
+@contextmanager
+def shoppers(
+    stage: ScenarioContext, peak_per_s: float, mix: Mapping[str, float] = MIX, people: People | None = None
+) -> Iterator[ShopEngine]:
+    """A load generator that simulates shoppers. ``peak_per_s`` is the highest rate that it must produce.
+
+    ``mix`` is journey → share; journeys that need a missing service are left out. Without ``people``, the customers are
+    created here.
+    """
+    mix = supported(mix, stage.topology.services)
+    people = people or people_for(stage, customers_needed(mix, peak_per_s))
+    gateway = stage.servers.gateway()
+    seed = f"{stage.rng.getrandbits(64):016x}"
+    if stage.servers.modelled:
+        yield InMemoryShop(gateway, people, mix, stage.clock, random.Random(seed))  # noqa: S311 - reproducible
+        return
+    crowd = LoadSpec(mix, people, seed, peak_per_s, workers=spare_cores())
+    with locust_shop(gateway.url(), crowd, stage.clock) as engine:
+        yield engine
+
+
+def people_for(stage: ScenarioContext, customers: int) -> People:
+    """Create the test data and sign in this many customers."""
+    gateway = stage.servers.gateway()
+    shop_client = GatewayAdapter(gateway, stage.clock, stage.rng)
+    email, password = stage.administrator()
+    # Only the data that the journeys read; customers are registered separately.
+    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), stage.topology.services)
+    shop = replace(shop, templates=(), customers=())
+    fill(shop_client, email, password, shop, lambda *_: None)
+    administrator = shop_client.signed_in(email, password)
+    if administrator is None:
+        raise Unreachable("The administrator cannot sign in.")
+    for product in shop.products:
+        administrator.call(
+            "POST", f"/api/products/{product.sku}/stock", body={"change": _STOCK, "reason": "stocked up for a load"}
+        )
+    people = enrol(gateway, stage.clock, stage.rng, customers)
+    return People(people.goods, people.customers, stage.servers.storage_hosts())
+
+
+def inject_until_closed(stack: ExitStack, fault: Fault, stage: ScenarioContext) -> None:
+    """Inject a fault that lasts until ``stack`` is closed.
+
+    During a load segment one timed action injects it and a later one heals it, so no ``with`` block can enclose both.
+    """
+    stack.enter_context(fault.inject(stage))

@@ -1,0 +1,69 @@
+"""What ``sim run`` and ``sim drill`` show while they work: the servers' start, each scenario, and drills live."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from sim.cli.drill_view import LiveView, PlainView
+from sim.cli.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
+from sim.cli.spinner import Spinner, say
+from sim.history import Observation
+from sim.run import Output
+from sim.scenario import Scenario
+
+DRILLS = "failover"
+"""The group of scenarios that have a live view."""
+
+
+class RunView:
+    """Shows one thing at a time: the start-up, a drill's view, or else a spinner."""
+
+    def __init__(self, *, announces: bool) -> None:
+        self._announces = announces
+        self._spinner = Spinner("preparing")
+        self._drill: LiveView | PlainView | None = None
+        self._scenario = ""
+
+    def open(self) -> None:
+        self._spinner.start()
+
+    def close(self) -> None:
+        self._spinner.stop()
+        drill, self._drill = self._drill, None
+        if drill is not None:
+            drill.close()
+
+    @contextmanager
+    def startup(self, names: tuple[str, ...]) -> Iterator[PlainProgress | LiveProgress]:
+        self.close()
+        with startup_progress(names) as progress:
+            yield progress
+
+    def announce(self, scenario: Scenario, number: int, total: int, stack: str = "", /) -> None:
+        """With several stacks, observations stay in the workers' processes, so drills get a spinner, too."""
+        self.close()
+        if self._announces:
+            announce(scenario, number, total, stack)
+        self._scenario = scenario.name
+        self._spinner = Spinner("running")
+        self._spinner.start()
+        if scenario.group == DRILLS and not stack:
+            target = console()
+            self._drill = LiveView(target, before_drawing=self._spinner.stop) if is_live(target) else PlainView(say)
+
+    def see(self, observation: Observation) -> None:
+        drill = self._drill
+        if drill is not None and observation.scenario == self._scenario:
+            drill.see(observation)
+
+
+@contextmanager
+def run_output(*, announces: bool = True) -> Iterator[Output]:
+    """The output of one run. ``announces``: print each scenario's name when it starts."""
+    view = RunView(announces=announces)
+    view.open()
+    try:
+        yield Output(say, view.announce, view.startup, view.see)
+    finally:
+        view.close()

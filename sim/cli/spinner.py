@@ -1,0 +1,88 @@
+"""Shows on a terminal that sim is still working: one line on standard error, with the seconds spent so far.
+
+It imports only the standard library, so it can run while a command's modules are still being imported.
+"""
+
+from __future__ import annotations
+
+import itertools
+import os
+import shutil
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from textwrap import shorten
+
+_DELAY_S = 0.4
+"""A command that ends sooner shows nothing."""
+_FRAME_S = 0.2
+_FRAMES = "|/-\\"
+_ERASE_LINE = "\r\x1b[K"
+
+_lock = threading.Lock()
+_drawn = threading.Event()
+
+
+def is_animated() -> bool:
+    """Whether standard error is a terminal that can redraw a line; never in CI."""
+    return sys.stderr.isatty() and not os.environ.get("CI") and os.environ.get("TERM") != "dumb"
+
+
+def say(line: str) -> None:
+    """Prints a line of progress to standard error, above the spinner if there is one."""
+    with _lock:
+        _erase()
+        sys.stderr.write(f"{line}\n")
+        sys.stderr.flush()
+
+
+class Spinner:
+    def __init__(self, text: str) -> None:
+        self._text = text
+        self._stopped = threading.Event()
+
+    def start(self) -> None:
+        if is_animated():
+            threading.Thread(target=self._animate, name="spinner", daemon=True).start()
+
+    def show(self, text: str) -> None:
+        self._text = text
+
+    def stop(self) -> None:
+        """Erases the line. Calling it twice does no harm."""
+        with _lock, suppress(OSError):
+            self._stopped.set()
+            _erase()
+
+    def _animate(self) -> None:
+        began_s = time.monotonic()
+        self._stopped.wait(_DELAY_S)
+        for frame in itertools.cycle(_FRAMES):
+            line = f"{frame} {time.monotonic() - began_s:.0f} s {self._text}"
+            with _lock, suppress(OSError):  # a closed terminal must not end the command
+                if self._stopped.is_set():
+                    return
+                _drawn.set()
+                sys.stderr.write(_ERASE_LINE + shorten(line, max(20, shutil.get_terminal_size().columns - 1)))
+                sys.stderr.flush()
+            self._stopped.wait(_FRAME_S)
+
+
+@contextmanager
+def spinner(text: str) -> Iterator[Spinner]:
+    """Shows ``text`` until the block ends. Inside it, print with :func:`say` only."""
+    shown = Spinner(text)
+    shown.start()
+    try:
+        yield shown
+    finally:
+        shown.stop()
+
+
+def _erase() -> None:
+    if _drawn.is_set():
+        _drawn.clear()
+        sys.stderr.write(_ERASE_LINE)
+        sys.stderr.flush()

@@ -1,0 +1,90 @@
+"""The report's parts about how a run was made: machine, images, start-up, servers, deviations from the document."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from markupsafe import Markup
+
+from sim.record import Record, ServerRow
+from sim.report.charts import isolation_matrix, startup
+from sim.report.summary import fidelity_word, number_text
+
+_SERVERS_NAMED = 3
+
+
+def images_summary(record: Record) -> str:
+    """A summary such as ``2 documented, 3 same software, 1 stand-in, 4 the rig's own``."""
+    words = [fidelity_word(record, i.fidelity) if i.documented else "the rig's own" for i in record.images]
+    return ", ".join(f"{words.count(word)} {word}" for word in dict.fromkeys(words))
+
+
+@dataclass(frozen=True, slots=True)
+class SharedDeparture:
+    """One difference from the document, with all servers that have it."""
+
+    who: str
+    what: str
+    reason: str
+    section: str
+
+
+@dataclass(frozen=True, slots=True)
+class Startup:
+    """How one stack started. ``stack`` is empty if there was only one."""
+
+    stack: str
+    summary: str
+    picture: Markup
+
+
+def startups(record: Record) -> tuple[Startup, ...]:
+    """One per stack, each with times from its own start."""
+    spans = [(stack, [s for s in record.timeline if s.stack == stack]) for stack in _stacks(record)]
+    return tuple(
+        Startup(stack, startup.summary(members), startup.startup_timeline(members))
+        for stack, members in spans
+        if members
+    )
+
+
+def servers_by_stack(record: Record) -> tuple[tuple[str, tuple[ServerRow, ...]], ...]:
+    """The servers of each stack."""
+    return tuple((stack, tuple(s for s in record.servers if s.stack == stack)) for stack in _stacks(record))
+
+
+def _stacks(record: Record) -> tuple[str, ...]:
+    return record.stacks or ("",)
+
+
+def departures(record: Record) -> tuple[SharedDeparture, ...]:
+    """Merges equal differences of several servers into one row."""
+    servers: dict[tuple[str, str, str], list[str]] = {}
+    for departure in record.departures:
+        servers.setdefault((departure.what, departure.reason, departure.section), []).append(departure.server)
+    return tuple(SharedDeparture(_several(names), *key) for key, names in servers.items())
+
+
+def _several(names: list[str]) -> str:
+    if len(names) <= _SERVERS_NAMED:
+        return ", ".join(names)
+    suffix = isolation_matrix.common_suffix(names)
+    return f"{len(names)} servers: *{suffix}" if suffix else f"{', '.join(names[:2])} and {len(names) - 2} more"
+
+
+def facts(record: Record) -> list[tuple[str, str]]:
+    host = record.host
+    memory = f"{host.memory_bytes / 2**30:.1f} GiB"
+    took = [f"{name.removesuffix('_s')} {number_text(round(s, 1))} s" for name, s in record.durations.items()]
+    facts = [
+        ("Environment", record.environment),
+        ("Started", record.started_at),
+        ("Run", record.run_id),
+        ("Seed", str(record.seed)),
+        ("Stacks", ", ".join(record.stacks)),
+        ("Runtime", f"{record.runtime}, {host.engine}" if host.engine else record.runtime),
+        ("Machine", f"{host.cpus} cores, {memory}" if host.memory_bytes else f"{host.cpus} cores"),
+        ("Kernel, Python", f"{host.kernel}, {host.python}"),
+        ("Took", ", ".join(took)),
+    ]
+    return [(name, value) for name, value in facts if value]

@@ -1,0 +1,36 @@
+"""The package ``sim.scenarios``. Its modules are in the folder ``scenarios`` beside ``sim``.
+
+They are found by that path, never through ``sys.path``, so a project may have a ``scenarios`` package of its own. The
+names below are loaded on first use, so that importing one scenario or check loads no other.
+"""
+
+from __future__ import annotations
+
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:  # type checkers do not follow __path__, and know the modules by their folder's name
+    from scenarios.alerts.coverage import coverage
+    from scenarios.table import SCENARIOS, scenarios_for
+    from scenarios.throughput.capacity_model import capacity_model
+    from scenarios.throughput.checks.capacity_model import judge_capacity_model
+    from scenarios.throughput.requests import requests_of
+
+__all__ = ["SCENARIOS", "capacity_model", "coverage", "judge_capacity_model", "requests_of", "scenarios_for"]
+__path__ = [str(Path(__file__).parents[1] / "scenarios")]
+
+_DEFINED_IN = {
+    "SCENARIOS": "table",
+    "scenarios_for": "table",
+    "coverage": "alerts.coverage",
+    "capacity_model": "throughput.capacity_model",
+    "judge_capacity_model": "throughput.checks.capacity_model",
+    "requests_of": "throughput.requests",
+}
+
+
+def __getattr__(name: str) -> object:
+    if name not in _DEFINED_IN:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"{__name__}.{_DEFINED_IN[name]}"), name)

@@ -1,0 +1,91 @@
+"""The components of a stack that hold data, and what they held when it came up.
+
+Each can store a canary, be compared with its recorded contents, and be restored.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
+
+from sim.errors import RigError
+from sim.plan.model import ServerSpec
+from sim.servers.kinds import KINDS, components
+from sim.servers.mysql.contents import Tables
+from sim.servers.object_store.contents import Objects
+from sim.servers.rabbitmq.contents import Definitions
+from sim.servers.settings import Settings
+
+if TYPE_CHECKING:
+    from sim.servers.clients import LiveServers
+
+_Client = TypeVar("_Client")
+_T = TypeVar("_T")
+
+
+@dataclass(slots=True)
+class RecordedContents:
+    """The recorded contents, as they are stored.
+
+    ``databases``: server → tables of its one schema. ``broker`` and ``objects`` are None where the stack has no such
+    server. ``settings`` are per server; None in a file written by an earlier version of sim.
+    """
+
+    databases: dict[str, Tables]
+    broker: Definitions | None
+    objects: Objects | None
+    settings: dict[str, Settings] | None = None
+
+
+@dataclass
+class DataPart(ABC, Generic[_Client]):
+    """``kind`` is the word for it in the report of a reset; ``set_up`` repeats the set-up of its server."""
+
+    kind: ClassVar[str]
+    name: str
+    server: ServerSpec
+    client: _Client
+    fresh: RecordedContents
+    set_up: Callable[[], None]
+
+    @abstractmethod
+    def record(self) -> None:
+        """Enter what it holds now in ``fresh``."""
+
+    @abstractmethod
+    def add_canary(self, mark: str) -> bool:
+        """Store a canary with that name, as a scenario would store data; False when the server rejected it."""
+
+    @abstractmethod
+    def differences(self) -> Sequence[str]:
+        """Differences from the contents recorded when the stack came up."""
+
+    @abstractmethod
+    def restore(self) -> tuple[int, int]:
+        """Restore the recorded contents; returns (items removed, items restored)."""
+
+    def recorded(self, contents: _T | None) -> _T:
+        """Raises RigError for None: to restore nothing would be to delete everything."""
+        if contents is None:
+            raise RigError(f"The initial contents of {self.name} were not recorded.", next_step="sim down, then sim up")
+        return contents
+
+
+Part = DataPart[Any]
+
+
+def parts_of(servers: LiveServers, fresh: RecordedContents, set_up: Callable[[ServerSpec], None]) -> tuple[Part, ...]:
+    """All components that hold data, in the order of ``KINDS``.
+
+    RabbitMQ comes first: services could otherwise still consume its messages and write to a database that was already
+    restored.
+    """
+    return tuple(
+        row.data.load()(name, server, servers.client(server.name), fresh, partial(set_up, server))
+        for kind, row in KINDS.items()
+        if row.data
+        for name, server in components(servers.connector.plan, kind).items()
+    )

@@ -1,0 +1,160 @@
+"""Connections to MySQL through PyMySQL, whose errors become Refused or Unreachable."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any, TypeAlias
+
+import pymysql
+from pymysql.constants import CLIENT, CR
+
+from sim.errors import Refused, Unreachable
+from sim.servers.endpoint import Endpoint
+from sim.servers.mysql.admin import Administrator
+from sim.servers.protocol import Answer
+
+Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
+
+_CONNECT_TIMEOUT_S = 2.0
+_READ_TIMEOUT_S = 5.0
+_SOCKET = "run/mysqld/mysqld.sock"
+
+
+class MySqlSession:
+    """One connection, for repeated requests."""
+
+    def __init__(self, name: str, connection: Connection) -> None:
+        self._name = name
+        self._connection = connection
+
+    def transact(self, statements: Sequence[tuple[str, Sequence[Any]]]) -> None:
+        with map_driver_errors(self._name):
+            self._connection.begin()
+            with self._connection.cursor() as cursor:
+                for sql, values in statements:
+                    cursor.execute(sql, tuple(values) or None)
+                    cursor.fetchall()
+            self._connection.commit()
+
+    def close(self) -> None:
+        with suppress(pymysql.err.Error, OSError):
+            self._connection.close()
+
+
+class SocketAdmin:
+    """Root over the server's local socket, opened from outside its container.
+
+    ``files`` returns the container's root file system as a local path. Where there is none, or the socket is elsewhere,
+    ``program`` starts a client in the container, which costs a tenth of a CPU second each time.
+    """
+
+    def __init__(
+        self, server: str, root_password: str, files: Callable[[], Path | None], program: Administrator
+    ) -> None:
+        self._server = server
+        self._root_password = root_password
+        self._files = files
+        self._program = program
+
+    def rows(self, sql: str) -> tuple[tuple[str, ...], ...]:
+        files = self._files()
+        if files is None or not (files / _SOCKET).is_socket():
+            return self._program.rows(sql)
+        with map_driver_errors(self._server):
+            connection = pymysql.connect(
+                ssl_disabled=True,
+                unix_socket=str(files / _SOCKET),
+                user="root",
+                password=self._root_password,
+                charset="utf8mb4",
+                conv={},  # every value as the text that the server sends, as the client program prints it
+                client_flag=CLIENT.MULTI_STATEMENTS,
+                connect_timeout=_CONNECT_TIMEOUT_S,
+                read_timeout=_READ_TIMEOUT_S,
+                autocommit=True,
+            )
+            try:
+                with connection.cursor() as cursor:
+                    cursor.execute(sql)
+                    found = [*cursor.fetchall()]
+                    while cursor.nextset():
+                        found += cursor.fetchall()
+            finally:
+                connection.close()
+        return tuple(tuple(_printed(value) for value in row) for row in found)
+
+
+def _printed(value: str | bytes | None) -> str:
+    """As ``mysql --batch`` prints it."""
+    if value is None:
+        return "NULL"
+    return value.decode(errors="replace") if isinstance(value, bytes) else value
+
+
+def mysql_login(name: str, endpoint: Endpoint, user: str, password: str, database: str | None) -> Answer:
+    """Log in and ``SELECT 1``. Raises Unreachable when the server did not answer."""
+    try:
+        with map_driver_errors(name):
+            connection = open_connection(endpoint, user, password, database)
+            try:
+                with connection.cursor() as cursor:
+                    cursor.execute("SELECT 1")
+                    cursor.fetchall()
+            finally:
+                connection.close()
+    except Refused as refusal:
+        return Answer(accepted=False, code=refusal.code, message=refusal.evidence)
+    return Answer(accepted=True, code="0")
+
+
+def connect(name: str, endpoint: Endpoint, user: str, password: str, database: str | None) -> Connection:
+    """Connect and log in. Raises Refused with the server's code, or Unreachable."""
+    with map_driver_errors(name):
+        return open_connection(endpoint, user, password, database)
+
+
+def thread_id(connection: Connection) -> int:
+    return int(connection.thread_id())  # type: ignore[no-untyped-call] # missing in the stubs
+
+
+def open_connection(endpoint: Endpoint, user: str, password: str, database: str | None) -> Connection:
+    """As :func:`connect`, but raises the driver's own errors."""
+    # Creating a TLS context costs 40 ms of CPU and the pod network does not need TLS; a password is still sent
+    # encrypted with the server's RSA key or as a hash.
+    return pymysql.connect(
+        ssl_disabled=True,
+        host=endpoint.host,
+        port=endpoint.port,
+        user=user,
+        password=password,
+        database=database,
+        charset="utf8mb4",
+        connect_timeout=_CONNECT_TIMEOUT_S,
+        read_timeout=_READ_TIMEOUT_S,
+        write_timeout=_READ_TIMEOUT_S,
+        read_default_file=None,
+    )
+
+
+def fetch(name: str, connection: Connection, sql: str, values: tuple[str, ...] = ()) -> tuple[tuple[Any, ...], ...]:
+    """The rows of one statement. Raises Refused with the server's code, or Unreachable."""
+    with map_driver_errors(name), connection.cursor() as cursor:
+        cursor.execute(sql, values or None)
+        return tuple(tuple(row) for row in cursor.fetchall())
+
+
+@contextmanager
+def map_driver_errors(name: str) -> Iterator[None]:
+    """Map the driver's errors: server error codes become Refused, client-side ones (2xxx) Unreachable."""
+    try:
+        yield
+    except pymysql.MySQLError as error:
+        code = error.args[0] if error.args and isinstance(error.args[0], int) else 0
+        message = str(error.args[-1]) if error.args else str(error)
+        if code and not CR.CR_ERROR_FIRST <= code <= CR.CR_ERROR_LAST:
+            raise Refused(f"{name} refused ({code}).", str(code), evidence=message) from error
+        raise Unreachable(f"{name} gave no answer over MySQL.", evidence=message) from error
+    except (OSError, EOFError) as error:
+        raise Unreachable(f"{name} gave no answer over MySQL.", evidence=str(error)) from error

@@ -1,0 +1,32 @@
+"""A starter for tests on a virtual clock."""
+
+from __future__ import annotations
+
+import queue
+from typing import Any
+
+from sim.runtime.startup import Starter
+
+
+class Creations:
+    """A queue of finished creations that is not empty while one is under way, so reading it waits for them."""
+
+    def __init__(self) -> None:
+        self.outstanding = 0
+        self._finished: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self.put = self._finished.put
+
+    def empty(self) -> bool:
+        return not self.outstanding
+
+    def get(self) -> Any:
+        self.outstanding -= 1
+        return self._finished.get(timeout=60)
+
+
+class SteadyStarter(Starter):
+    """Creating takes no virtual time, however late the machine runs the creating threads."""
+
+    def _create(self, *arguments: Any) -> None:
+        self._created.outstanding += 1
+        super()._create(*arguments)
