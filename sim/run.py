@@ -200,31 +200,31 @@ class Run:
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
         told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
-        first = told[0]
+        largest = max(told, key=lambda account: len(account.plan.servers))
         played = {result.name: result for account in told for result in account.results}
         unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
         if unplayed:
-            played |= {result.name: result for result in self.judged(self.history, unplayed, first.plan)}
+            played |= {result.name: result for result in self.judged(self.history, unplayed, largest.plan)}
         results = tuple(played[scenario.name] for scenario in self.scenarios)
-        images = images_of(first.plan)
+        images = images_of(largest.plan)
         record = Record(
             run_id=self.directory.name,
             started_at=started_at.isoformat(timespec="seconds"),
             environment=self.environment,
             seed=self.seed,
             runtime=self.runtime,
-            host=first.host,
+            host=largest.host,
             images=tuple(ImageRow.of(image) for _, image in sorted(images.items())),
             scenarios=results,
             verdict=overall(results, strict=self.strict),
             strict=self.strict,
-            stack=first.stack,
+            stack=largest.stack,
             stacks=tuple(account.stack for account in told) if len(told) > 1 else (),
-            platform=first.plan.platform,
+            platform=largest.plan.platform,
             version=__version__,
             servers=tuple(server for account in told for server in account.servers),
             timeline=tuple(span for account in told for span in account.timeline),
-            departures=first.plan.departures,
+            departures=largest.plan.departures,
             contradictions=tuple(ContradictionRow.of(c) for c in self.document.topology.contradictions),
             durations=durations,
             left_out=self.left_out,

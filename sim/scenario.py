@@ -105,7 +105,8 @@ class Scenario:
 
     ``needs_reset_after``: the scenario leaves data such as orders behind, so a stack that belongs to the run is reset
     before the next one. ``tolerates_load``: it mostly waits and has no tight time limit, so it may begin on one stack
-    while the next stack still starts.
+    while the next stack still starts. ``self_contained``: servers beyond its ``needs`` add nothing to its evidence, so
+    a parallel run may give it a small stack.
     """
 
     name: str
@@ -124,6 +125,7 @@ class Scenario:
     expected_duration_s: float = 0.0
     requires: tuple[Requirement, ...] = ()
     tolerates_load: bool = False
+    self_contained: bool = False
 
     @property
     def group(self) -> str:

@@ -44,6 +44,7 @@ def _scenario(
     source: str = "Traefik documentation",
     expected_duration_s: float = 0.0,
     tolerates_load: bool = False,
+    self_contained: bool = True,
 ) -> Scenario:
     return Scenario(
         name=f"edge/{name}",
@@ -57,6 +58,7 @@ def _scenario(
         parameters=parameters or {},
         expected_duration_s=expected_duration_s,
         tolerates_load=tolerates_load,
+        self_contained=self_contained,
         requires=(_TLS, *requires),
     )
 
@@ -161,6 +163,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         section="10",
         needs=("traefik", "gateway"),
         source="Kubernetes documentation, Network Policies",
+        self_contained=False,  # it probes from every namespace that has a pod
     ),
     _scenario(
         "access-log",
@@ -206,6 +209,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         _bans(401),
         needs=(*_FAIL2BAN, "service"),
         source=_FAIL2BAN_SOURCE,
+        self_contained=False,  # it would bring every service and database into the small stacks
     ),
     _scenario(
         "ban-scans",

@@ -200,12 +200,13 @@ def _first_screen(record: Record, seen: Mapping[str, list[Observation]]) -> dict
     """The template's variables for the headline or the overview."""
     if len(record.scenarios) <= _HEADLINES:
         return {"headlines": record.scenarios, "tiles": ()}
-    servers = run_details.servers_by_stack(record)[0][1]
+    servers = max((rows for _, rows in run_details.servers_by_stack(record)), key=len)
     return {
         "headlines": (),
         "tiles": tiles(record, seen),
         "servers_thumbnail": thumbnails.topology(servers) if servers else None,
         "servers_running": sum(server.state in {"ready", "running"} for server in servers),
+        "servers_total": len(servers),
     }
 
 

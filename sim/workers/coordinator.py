@@ -142,14 +142,15 @@ class Coordinator:
                 worker.assignment.history.unlink(missing_ok=True)
             raise
         left = (*left, *by_themselves)
-        if by_themselves and fit and not stop:
-            others = [worker for worker in self.workers if worker is not fit[0]]
+        whole = [worker for worker in fit if not worker.small]
+        if by_themselves and whole and not stop:
+            others = [worker for worker in self.workers if worker is not whole[0]]
             self._collect_results(others)
             self._shut_down(others, interrupted=False)
             if self._unremoved:
                 self._record_faults(by_themselves, f"the machine was not idle: {self._unremoved[0].what}", origin_s)
                 return
-            _, left = self._distribute(by_themselves, fit[:1], stop, origin_s)
+            _, left = self._distribute(by_themselves, whole[:1], stop, origin_s)
         if not stop:
             self._record_faults(left, "no stack was left to run on", origin_s)
 

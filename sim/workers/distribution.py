@@ -14,6 +14,8 @@ from typing import Generic, Protocol, TypeVar
 from sim.scenario import Scenario
 
 _SIGNALS_POLL_S = 0.2
+_SHORT_S = 3.0
+"""About what a scenario takes that states no duration."""
 
 
 class StackCondition(Enum):
@@ -26,8 +28,10 @@ class StackCondition(Enum):
 
 
 class Runner(Protocol):
-    """A worker, reduced to what the distribution needs."""
+    """A worker, reduced to what the distribution needs. A ``small`` one runs self-contained scenarios only."""
 
+    @property
+    def small(self) -> bool: ...
     def run(self, scenario: Scenario, origin_s: float) -> StackCondition: ...
 
 
@@ -39,12 +43,12 @@ def in_order(scenarios: Sequence[Scenario]) -> tuple[Scenario, ...]:
     return tuple(
         scenario
         for _, members in groupby(scenarios, key=lambda scenario: scenario.group)
-        for scenario in sorted(members, key=lambda scenario: -_expected_s(scenario))
+        for scenario in sorted(members, key=lambda scenario: -expected_s(scenario))
     )
 
 
-def _expected_s(scenario: Scenario) -> float:
-    return max(scenario.expected_duration_s, 60.0 * scenario.parameters.get("minutes", 0.0))
+def expected_s(scenario: Scenario) -> float:
+    return max(_SHORT_S, scenario.expected_duration_s, 60.0 * scenario.parameters.get("minutes", 0.0))
 
 
 @dataclass(slots=True)
@@ -52,7 +56,7 @@ class Distribution(Generic[P]):
     """Distributes scenarios to runners. ``announce`` is called before each scenario, ``retire`` when a runner stops.
 
     A runner with a broken platform would fail the remaining scenarios quickly and prove nothing, so it gets no more
-    while another runner is intact. The last runner continues, as in a sequential run.
+    while another runner can take its place. The last runner continues, as in a sequential run.
     """
 
     origin_s: float
@@ -60,7 +64,7 @@ class Distribution(Generic[P]):
     retire: Callable[[P, StackCondition], None]
     stopped: Callable[[], bool]
     _left: deque[Scenario] = field(default_factory=deque)
-    _active: int = 0
+    _active: list[P] = field(default_factory=list)
     _lock: threading.Lock = field(default_factory=threading.Lock)
     _all_started: threading.Event = field(default_factory=threading.Event)
 
@@ -73,7 +77,7 @@ class Distribution(Generic[P]):
         each runner gets one scenario at most, and only one that tolerates load.
         """
         self._left = deque(scenarios)
-        self._active = len(runners)
+        self._active = list(runners)
         running = []
         with ThreadPoolExecutor(max(1, len(runners)), thread_name_prefix="worker") as pool:
             try:
@@ -96,7 +100,7 @@ class Distribution(Generic[P]):
         condition = StackCondition.WHOLE if early is None else runner.run(early, self.origin_s)
         self._all_started.wait()
         while condition is not StackCondition.INTERRUPTED:
-            if self._retires(condition):
+            if self._retires(runner, condition):
                 self.retire(runner, condition)
                 return False
             if (scenario := self._next(runner)) is None:
@@ -106,16 +110,26 @@ class Distribution(Generic[P]):
 
     def _next(self, runner: P, *, under_load: bool = False) -> Scenario | None:
         with self._lock:
-            scenario = next((s for s in self._left if s.tolerates_load or not under_load), None)
+            scenario = next((s for s in self._offered(runner) if s.tolerates_load or not under_load), None)
             if scenario is None or self.stopped():
                 return None
             self._left.remove(scenario)
             self.announce(scenario, runner)
             return scenario
 
-    def _retires(self, condition: StackCondition) -> bool:
+    def _offered(self, runner: P) -> Sequence[Scenario]:
+        """What the runner can take. Beside small runners, a whole one begins with what they cannot."""
+        if runner.small:
+            return [scenario for scenario in self._left if scenario.self_contained]
+        if any(other.small for other in self._active):
+            return sorted(self._left, key=lambda scenario: scenario.self_contained)
+        return self._left
+
+    def _retires(self, runner: P, condition: StackCondition) -> bool:
         with self._lock:
-            if condition is StackCondition.GONE or (condition is StackCondition.BROKEN and self._active > 1):
-                self._active -= 1
+            others = [other for other in self._active if other is not runner]
+            replaceable = any(runner.small or not other.small for other in others)
+            if condition is StackCondition.GONE or (condition is StackCondition.BROKEN and replaceable):
+                self._active = others
                 return True
             return False

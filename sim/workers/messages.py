@@ -23,7 +23,7 @@ class Assignment:
     """The first message to a worker: which stack to start, and where to write.
 
     ``history`` is this worker's own file. ``wanted.name`` is the stack's id; ``images`` are already resolved, and empty
-    for the in-memory runtime.
+    for the in-memory runtime. A ``small`` stack has only the servers of the run's self-contained scenarios.
     """
 
     number: int
@@ -35,6 +35,7 @@ class Assignment:
     clock: Clock
     history: Path
     keep_on_failure: bool = False
+    small: bool = False
 
     @property
     def stack(self) -> str:

@@ -18,6 +18,7 @@ from sim.runtime.startup import Progress
 from sim.scenario import Scenario
 from sim.workers.coordinator import Coordinator
 from sim.workers.messages import Assignment
+from sim.workers.sizing import sized_stacks
 from sim.workers.worker import Worker, workers
 
 
@@ -47,33 +48,36 @@ def stacks_for(chosen: Sequence[Scenario], jobs: int, keep: Keep, say: Callable[
 
 
 def run_parallel(run: Run, options: StackOptions, planned: Plan, request: Parallel, output: Output) -> Record:
-    """Run on several new stacks, each with its own worker process. ``planned``: the plan of each, without images."""
+    """Run on several new stacks, each with its own worker process. ``planned``: a whole one's, without images."""
     fake = run.runtime == "fake"
     began_s = time.monotonic()
     images = {} if fake else _images(run.document, options, planned, request.stacks, output)
     durations = {} if fake else {"images_s": round(time.monotonic() - began_s, 3)}
     stem = "fake" if fake else secrets.token_hex(4)
-    names = tuple(server.name for server in planned.servers)
+    sized = sized_stacks(run.document, run.scenarios, options, planned, request.stacks)
 
     @contextmanager
     def show(worker: Worker) -> Iterator[Progress]:
-        output.say(f"{worker.label} of {request.stacks}: {worker.stack}")
-        with output.startup(names) as progress:
+        _, plan = sized[worker.assignment.number - 1]
+        part = f", {len(plan.servers)} of the {len(planned.servers)} servers" if worker.small else ""
+        output.say(f"{worker.label} of {request.stacks}: {worker.stack}{part}")
+        with output.startup(tuple(server.name for server in plan.servers)) as progress:
             yield progress
 
     assignments = [
         Assignment(
             number=number,
             topology=run.document.text,
-            wanted=replace(options, name=f"{stem}-{number}"),
+            wanted=replace(wanted, name=f"{stem}-{number}"),
             images=images,
             seed=run.seed,
             runtime=run.runtime,
             clock=run.clock,
             history=run.directory.resolve() / f"history-{number}.jsonl",
             keep_on_failure=request.keep.policy != "never",
+            small=len(plan.servers) < len(planned.servers),
         )
-        for number in range(1, request.stacks + 1)
+        for number, (wanted, plan) in enumerate(sized, start=1)
     ]
     with workers(request.worker, assignments) as opened:
         return Coordinator(run, opened, output.announce, show, output.say, request.keep.after).run_all(durations)

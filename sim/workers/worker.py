@@ -73,6 +73,10 @@ class Worker:
     def label(self) -> str:
         return f"stack {self.assignment.number}"
 
+    @property
+    def small(self) -> bool:
+        return self.assignment.small
+
     def start(self, progress: Progress) -> None:
         """Waits until the stack has started. Raises SimError with the reason when it does not."""
         self.up = self._ask(self.assignment, Started, progress)

@@ -15,14 +15,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.clock import ScaledClock
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.judging import judge_run
 from sim.operations import RIG_FAULT
-from sim.preparing import StackOptions, TopologyFile
+from sim.preparing import StackOptions
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, ScenarioResult, read_record
-from sim.run import Run
 from sim.scenario import Scenario
 from sim.topology.load import topology_text
 from sim.verdict import Status
@@ -30,19 +28,11 @@ from sim.workers.coordinator import Coordinator
 from sim.workers.messages import Assignment, RunScenario
 from sim.workers.worker import Worker, drop_partial_line, workers
 from tests.unit import worker_scenarios
-from tests.unit.plan_sample import packaged
+from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE
 
 _WORKER = worker_scenarios.__name__
-_CLOCK = ScaledClock(1000.0)
 _TIMEOUT_S = 60.0
-
-
-class SilentProgress:
-    """Ignores the progress of starting servers."""
-
-    def server(self, name: str, phase: str, elapsed_s: float) -> None:
-        """Show nothing."""
 
 
 @dataclass
@@ -68,19 +58,8 @@ class WorkerRun:
         return [o.op for o in read_history(self.directory / HISTORY_FILE) if o.scenario == name]
 
     def run(self, *names: str, jobs: int = 2, keeps: Callable[[Status], bool] = lambda _: False) -> WorkerRun:
-        scenarios = tuple(TABLE[name] for name in names)
         self.directory.mkdir()
-        run = Run(
-            document=TopologyFile(topology_text(), packaged()),
-            environment="development",
-            scenarios=scenarios,
-            seed=7,
-            runtime="fake",
-            strict=False,
-            directory=self.directory,
-            clock=_CLOCK,
-            announce=lambda *_: None,
-        )
+        run = run_of(names, self.directory)
         with workers(_WORKER, [self.assignment(number) for number in range(1, jobs + 1)]) as opened:
             self.workers = opened
             coordinator = Coordinator(
@@ -94,7 +73,7 @@ class WorkerRun:
         if number == self.unstartable:
             wanted = StackOptions(only=("nonsense",), name=wanted.name)
         history = self.directory / f"history-{number}.jsonl"
-        return Assignment(number, topology_text(), wanted, {}, 7, "fake", _CLOCK, history)
+        return Assignment(number, topology_text(), wanted, {}, 7, "fake", CLOCK, history)
 
     def _announce(self, scenario: Scenario, number: int, total: int, stack: str) -> None:
         self.announced.append(f"[{number}/{total}] {scenario.name} ({stack})")

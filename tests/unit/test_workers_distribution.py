@@ -37,6 +37,7 @@ class Runner:
 
     after: Callable[[Scenario], StackCondition] = lambda _: StackCondition.WHOLE
     ran: list[str] = field(default_factory=list)
+    small: bool = False
 
     def run(self, scenario: Scenario, origin_s: float) -> StackCondition:
         assert origin_s == 7.0
@@ -166,6 +167,39 @@ def test_last_stack_gets_the_remaining_scenarios_even_if_it_is_broken() -> None:
     stayed, left = distributor.distribute(_scenarios(12), one, two)
     assert len(one.ran) + len(two.ran) == 12
     assert (len(stayed), left) == (1 if one.ran and two.ran else 2, ())
+
+
+def test_small_stack_takes_only_self_contained_scenarios_and_the_whole_one_the_others_first() -> None:
+    """The small one's first scenario ends only after the whole one has run all others."""
+    small_began, whole_done = threading.Event(), threading.Event()
+
+    def wait_for_the_whole(_: Scenario) -> StackCondition:
+        small_began.set()
+        assert whole_done.wait(30.0)
+        return StackCondition.WHOLE
+
+    def count(_: Scenario) -> StackCondition:
+        assert small_began.wait(30.0)
+        if len(whole.ran) == 3:
+            whole_done.set()
+        return StackCondition.WHOLE
+
+    small, whole = Runner(wait_for_the_whole, small=True), Runner(count)
+    scenarios = tuple(replace(s, self_contained=s.name in {"group/01", "group/02"}) for s in _scenarios(4))
+    Distributor().distribute(scenarios, small, whole)
+    assert (small.ran, whole.ran) == (["group/01"], ["group/00", "group/03", "group/02"])
+
+
+def test_small_stack_does_not_replace_a_broken_whole_one() -> None:
+    small, whole = Runner(small=True), Runner(lambda _: StackCondition.BROKEN)
+    stayed, left = Distributor().distribute(_scenarios(5), small, whole)
+    assert (small.ran, len(whole.ran), stayed, left) == ([], 5, (small, whole), ())
+
+
+def test_scenarios_are_left_over_when_only_a_small_stack_remains() -> None:
+    small = Runner(small=True)
+    stayed, left = Distributor().distribute(_scenarios(5), small, Runner(lambda _: StackCondition.GONE))
+    assert (small.ran, stayed, len(left)) == ([], (small,), 4)
 
 
 def test_scenarios_are_left_over_when_all_stacks_are_gone() -> None:

@@ -10,13 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.clock import ScaledClock, SystemClock
+from sim.clock import SystemClock
 from sim.history import read_history
 from sim.judging import judge_run
 from sim.operations import RIG_FAULT
-from sim.preparing import StackOptions, TopologyFile
+from sim.preparing import StackOptions
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, read_record
-from sim.run import Run
 from sim.topology.load import topology_text
 from sim.verdict import Status
 from sim.waiting import poll
@@ -24,13 +23,8 @@ from sim.workers import coordinator
 from sim.workers.messages import Assignment
 from sim.workers.worker import Worker, workers
 from tests.unit import worker_scenarios
-from tests.unit.plan_sample import packaged
+from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE
-
-
-class _SilentProgress:
-    def server(self, name: str, phase: str, elapsed_s: float) -> None:
-        """Show nothing."""
 
 
 @pytest.fixture
@@ -41,27 +35,16 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def _run(directory: Path, names: tuple[str, ...], before_start: Callable[[Worker], None]) -> Record:
-    clock = ScaledClock(1000.0)
-    run = Run(
-        document=TopologyFile(topology_text(), packaged()),
-        environment="development",
-        scenarios=tuple(TABLE[name] for name in names),
-        seed=7,
-        runtime="fake",
-        strict=False,
-        directory=directory,
-        clock=clock,
-        announce=lambda *_: None,
-    )
+    run = run_of(names, directory)
 
     def assignment(number: int) -> Assignment:
         wanted = StackOptions(kinds=frozenset({"redis"}), name=f"fake-{number}")
-        return Assignment(number, topology_text(), wanted, {}, 7, "fake", clock, directory / f"history-{number}.jsonl")
+        return Assignment(number, topology_text(), wanted, {}, 7, "fake", CLOCK, directory / f"history-{number}.jsonl")
 
     @contextmanager
-    def show(worker: Worker) -> Iterator[_SilentProgress]:
+    def show(worker: Worker) -> Iterator[SilentProgress]:
         before_start(worker)
-        yield _SilentProgress()
+        yield SilentProgress()
 
     with workers(worker_scenarios.__name__, [assignment(1), assignment(2)]) as opened:
         return coordinator.Coordinator(run, opened, lambda *_: None, show, lambda _: None, lambda _: False).run_all({})

@@ -145,6 +145,8 @@ TABLE: Mapping[str, Scenario] = {
         _scenario("waits/two", _wait_for_interrupt),
         replace(_scenario("waits/early", _wait_for_interrupt), tolerates_load=True),
         replace(_scenario("pings/early", _ping), tolerates_load=True),
+        replace(_scenario("pings/contained", _ping), tolerates_load=True, self_contained=True, expected_duration_s=60),
+        replace(_scenario("pings/store", _ping), needs=("object-store",)),
         _scenario("waits/defies", _ignore_interrupts),
         _scenario("rig/wrecks", _kill_redis_and_raise),
         _scenario("rig/stumbles", _raise),
