@@ -19,6 +19,7 @@ class Kind(StrEnum):
     SINGLE = "cannot be scaled"
     LIMIT = "limit too small"
     MEMORY = "memory"
+    UNMEASURED = "not measured"
     NO_TRAFFIC = "no traffic in this mix"
 
 
@@ -32,17 +33,26 @@ class Finding:
 
 
 def findings(platform: Platform, forecast: Forecast, p99_bound_s: float) -> tuple[Finding, ...]:
-    """The findings by importance: what limits the platform, then useless maxima, then deployments without traffic."""
+    """The findings by importance: unknown costs, what limits the platform, useless maxima, idle deployments."""
     found = [
+        *unmeasured(platform),
         *_stops(platform, forecast),
         *_limits(platform, forecast, p99_bound_s),
         *_maxima(platform, forecast),
         *_memory(platform),
     ]
-    idle = tuple(r.deployment.name for r in forecast.rows if r.deployment.autoscaler and r.cpu_s <= 0)
+    idle = tuple(row.deployment.name for row in forecast.rows if row.deployment.autoscaler and row.is_idle)
     if idle:
         found.append(Finding(Kind.NO_TRAFFIC, idle, "receives no requests in this mix, so its capacity is unknown"))
     return tuple(found)
+
+
+def unmeasured(platform: Platform) -> list[Finding]:
+    """Deployments that were added or renamed after the calibration."""
+    costs = platform.calibration.cpu_s()
+    names = tuple(name for name in platform.deployments if name not in costs)
+    text = "may saturate sooner than all others: the calibration has no cost by that name (sim capacity --calibrate)"
+    return [Finding(Kind.UNMEASURED, names, text)] if names else []
 
 
 def _stops(platform: Platform, forecast: Forecast) -> list[Finding]:

@@ -13,7 +13,10 @@ from sim.capacity.stations import Deployment, Station
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One deployment at this rate: ``pods`` after autoscaling; ``ceiling_per_s`` with its maximum of pods."""
+    """One deployment at this rate: ``pods`` after autoscaling; ``ceiling_per_s`` with its maximum of pods.
+
+    ``is_idle``: it was measured, and requests cost it nothing.
+    """
 
     deployment: Deployment
     pods: int
@@ -21,6 +24,7 @@ class Row:
     busy_cores: float
     utilisation: float
     ceiling_per_s: float
+    is_idle: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +108,7 @@ class Platform:
             busy_cores=rate_per_s * load.cpu_s,
             utilisation=load.utilisation(rate_per_s),
             ceiling_per_s=at_most.loads[name].ceiling_per_s(),
+            is_idle=self.calibration.cpu_s().get(name) == 0,
         )
 
     def _cluster(self, pods: Mapping[str, int]) -> Cluster:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import math
 import textwrap
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
 
 from sim.capacity.calibration import Calibration, default_calibration, read_calibration
-from sim.capacity.findings import Finding, findings
+from sim.capacity.findings import Finding, findings, unmeasured
 from sim.capacity.forecast import Forecast, Platform
 from sim.capacity.run_calibration import calibration_of_run
 from sim.capacity.stations import deployments
@@ -149,6 +150,10 @@ def _print(
         f" {cluster.request_memory_bytes / 2**30:.1f} GiB (limits {cluster.limit_cores:.1f} cores,"
         f" {cluster.limit_memory_bytes / 2**30:.1f} GiB)"
     )
+    _print_findings(found, measured)
+
+
+def _print_findings(found: Sequence[Finding], measured: Calibration) -> None:
     for finding in found:
         click.echo(_wrapped(f"{finding.kind.value}: {', '.join(finding.names)} {finding.text}", "- ", "  "))
     click.secho(_wrapped(sources(measured), ""), dim=True)
@@ -196,4 +201,4 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
             "",
         )
     )
-    click.secho(_wrapped(sources(platform.calibration), ""), dim=True)
+    _print_findings(unmeasured(platform), platform.calibration)

@@ -28,7 +28,7 @@ class Line:
 def lines(forecast: Forecast) -> tuple[tuple[Line, ...], tuple[Row, ...]]:
     """Deployments that receive requests, the busiest first; and those that receive none."""
     requested = [row for row in forecast.rows if row.cpu_s > 0]
-    idle = tuple(row for row in forecast.rows if row.cpu_s <= 0)
+    idle = tuple(row for row in forecast.rows if row.is_idle)
     shown = sorted(requested, key=lambda row: row.ceiling_per_s)
     return tuple(_line(row, forecast) for row in shown), idle
 

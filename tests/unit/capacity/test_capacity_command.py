@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from sim.capacity.calibration import default_calibration
 from sim.capacity.run_calibration import SCENARIO
 from sim.cli.capacity import capacity
 from sim.errors import BadInput
@@ -52,6 +53,17 @@ def test_json_output_is_one_document_with_all_deployments(costs: str) -> None:
     assert len(document["deployments"]) == 28
     assert document["calibration"]["fidelity"]["service"] == "stand-in"
     assert {"cannot be scaled", "unreachable maximum"} <= {f["kind"] for f in document["findings"]}
+
+
+@pytest.mark.parametrize("load", [(), ("--rps", "100")])
+def test_a_renamed_service_is_called_unmeasured_and_not_idle(tmp_path: Path, load: tuple[str, ...]) -> None:
+    costs, renamed = tmp_path / "costs.json", tmp_path / "renamed.json"
+    costs.write_text(default_calibration().to_json(), encoding="utf-8")
+    renamed.write_text(costs.read_text(encoding="utf-8").replace('"orders-service"', '"sales"'), encoding="utf-8")
+    assert "not measured" not in _sim_capacity(*load, "--calibration", str(costs)).output
+    output = _sim_capacity(*load, "--calibration", str(renamed)).output
+    assert "not measured: orders-service may saturate" in output
+    assert output.replace("orders-service-mysql", "").count("orders-service") == 1
 
 
 def test_without_a_given_load_five_loads_are_forecast(costs: str) -> None:

@@ -115,9 +115,8 @@ def test_cpu_limit_that_slows_down_a_single_request_is_reported() -> None:
 
 
 def test_services_without_traffic_are_reported_as_such() -> None:
-    found = _found(_platform(), 300)
-    assert "payments-service" in found[Kind.NO_TRAFFIC].names
-    assert _GATEWAY not in found[Kind.NO_TRAFFIC].names
+    found = _found(_platform(costs=(*_COSTS.items(), ("payments-service", 0.0))), 300)
+    assert found[Kind.NO_TRAFFIC].names == ("payments-service",)
 
 
 def test_memory_use_that_kills_or_scales_without_load_is_reported() -> None:
