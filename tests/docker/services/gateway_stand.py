@@ -115,6 +115,8 @@ def broker() -> Iterator[Broker]:
             return None
 
         running.wait_ready(refused, START_S)
+        # A node lets clients in before it counts as running, and until then it drops direct replies without a word.
+        made.control("await_startup")
         yield made
 
 
