@@ -36,7 +36,7 @@ from sim.servers.kinds import KINDS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
-from sim.workers.parallel_run import Parallel, run_parallel, stacks_for
+from sim.workers.parallel_run import Parallel, default_jobs, run_parallel, stacks_for
 
 FAKE_SPEED = 20.0
 """A run in memory has no real servers to wait for, so its time can pass faster."""
@@ -47,9 +47,10 @@ class RunRequest:
     """What the user asked for.
 
     ``choose`` returns the requested scenarios for a topology, ``untested`` what the report lists beside them. They run
-    on a stack of their own with these ``options``, or on ``jobs`` of them, whose processes run the module ``worker``;
-    with ``reuse`` on the stack ``stack`` that is up, with ``project`` on that Compose project. ``watched``: a run in
-    memory is slowed down, so that the user can follow it. ``to_repeat``: the options that a repetition needs.
+    on a stack of their own with these ``options``, or on ``jobs`` of them (None: sim decides), whose processes run the
+    module ``worker``; with ``reuse`` on the stack ``stack`` that is up, with ``project`` on that Compose project.
+    ``watched``: a run in memory is slowed down, so that the user can follow it. ``to_repeat``: the options that a
+    repetition needs.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -59,7 +60,7 @@ class RunRequest:
     runtime: str = "docker"
     strict: bool = False
     keep: Keep = field(default_factory=Keep)
-    jobs: int = 1
+    jobs: int | None = 1
     worker: str = ""
     reuse: bool = False
     stack: str | None = None
@@ -111,7 +112,10 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     planned = check_names(file, options, fake=request.runtime == "fake")
     if options.policies is not None:
         check_policies(options.policies, planned, complete_plan(file, environment), output.say)
-    stacks = stacks_for(selected.scenarios, request.jobs, request.keep, output.say)
+    # Who keeps the stack or names its servers means one stack; in memory nothing is waited for.
+    one_meant = request.keep.policy != "never" or bool(options.only) or request.runtime == "fake"
+    jobs = request.jobs or (1 if one_meant else default_jobs(file, selected.scenarios, options, planned))
+    stacks = stacks_for(selected.scenarios, jobs, request.keep, output.say)
     with _new_run(request, output, selected, stacks) as run:
         if stacks > 1:
             return run_parallel(run, options, planned, Parallel(stacks, request.keep, request.worker), output)

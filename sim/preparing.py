@@ -193,16 +193,16 @@ def prepare_images(
     say: Say,
     planned: Plan | None = None,
     *,
-    stacks: int = 1,
+    beside: Sequence[Plan] = (),
 ) -> Mapping[str, ResolvedImage]:
-    """Get all images and check that ``stacks`` stacks fit into memory.
+    """Get all images and check that the stack fits into memory, together with those ``beside`` it.
 
     Raises RigError when an image or memory is lacking.
     """
     planned = planned or planner(document, options, {})(_ANY_SUBNET)
     real = _real_services(client, real_images(document.topology, options), planned, say)
     images = {**images_for(document.topology, options, say, planned=planned), **real}
-    check_budget(client, planned, stacks)
+    check_budget(client, planned, beside)
     return images
 
 
@@ -248,14 +248,14 @@ def _components(planned: Plan) -> Sequence[str]:
     return (*sorted(needed & set(COMPONENTS)), "pause", "network-tools")
 
 
-def check_budget(client: docker.DockerClient, plan: Plan, stacks: int = 1) -> None:
-    """Raises RigError with a table when ``stacks`` stacks of this plan do not fit into the host's free memory."""
+def check_budget(client: docker.DockerClient, plan: Plan, beside: Sequence[Plan] = ()) -> None:
+    """Raises RigError with a table when this plan and those ``beside`` it do not fit into the host's free memory."""
     from sim.runtime.host import available_memory_bytes  # noqa: PLC0415
 
     available_bytes, cpus = available_memory_bytes(client)
-    found = budget(plan, available_bytes, cpus, stacks)
+    found = budget(plan, available_bytes, cpus, beside)
     if not found.fits:
-        less = "sim up --only auth,orders for a part of it" if stacks == 1 else "a smaller --jobs"
+        less = "a smaller --jobs" if beside else "sim up --only auth,orders for a part of it"
         raise RigError(
             does_not_fit(found),
             evidence="\n" + found.table(),

@@ -72,7 +72,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="MySQL 8.0 manual, Dual Password Support; External Secrets Operator documentation",
-        expected_duration_s=45.0,
     ),
     Scenario(
         name="secrets/rotation-shared",
@@ -83,7 +82,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=rotation_checks.judge_shared,
         needs_reset_after=True,
         essential=False,
-        expected_duration_s=50.0,
     ),
     Scenario(
         name="secrets/rotation-without-grace",
@@ -95,7 +93,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="Negative control",
-        expected_duration_s=25.0,
     ),
     Scenario(
         name="secrets/store-away",
@@ -107,6 +104,5 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="Vault documentation, Seal/Unseal",
-        expected_duration_s=20.0,
     ),
 )

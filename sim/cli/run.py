@@ -86,8 +86,7 @@ _WORKER = "sim.cli.worker"
 @click.option(
     "--jobs",
     type=click.IntRange(min=1),
-    default=1,
-    show_default=True,
+    show_default="one, and small ones beside it for certificates",
     metavar="N",
     help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves.",
 )
@@ -127,7 +126,7 @@ def run(
     project: str | None,
     keep: str,
     minutes: float | None,
-    jobs: int,
+    jobs: int | None,
     seed: int | None,
     runtime: str,
     strict: bool,
@@ -135,7 +134,7 @@ def run(
 ) -> None:
     """Run the scenarios that match (all by default), judge what was observed and write a report."""
     _reject_conflicting_options(
-        reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs
+        reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
     )
     _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 

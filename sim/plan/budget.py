@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.plan.model import Plan, ServerKind, ServerSpec
@@ -60,17 +61,17 @@ def expected_memory_bytes(server: ServerSpec) -> int:
     return seen if limit is None else min(seen, limit)
 
 
-def budget(plan: Plan, available_bytes: int, host_cpus: int, stacks: int = 1) -> Budget:
-    """Add up the resources of ``stacks`` copies of the plan, for a host with ``available_bytes`` of free memory."""
+def budget(plan: Plan, available_bytes: int, host_cpus: int, beside: Sequence[Plan] = ()) -> Budget:
+    """Add up the resources of the plan and of the stacks ``beside`` it, for a host with ``available_bytes`` free."""
     kinds: dict[ServerKind, list[ServerSpec]] = {}
-    for server in plan.servers:
+    for server in (server for stack in (plan, *beside) for server in stack.servers):
         kinds.setdefault(server.kind, []).append(server)
     rows = tuple(
         BudgetRow(
             kind,
-            stacks * len(servers),
-            stacks * sum(expected_memory_bytes(s) for s in servers),
-            stacks * sum(s.requests.cpu_cores or 0.0 for s in servers),
+            len(servers),
+            sum(expected_memory_bytes(s) for s in servers),
+            sum(s.requests.cpu_cores or 0.0 for s in servers),
         )
         for kind, servers in kinds.items()
     )
@@ -80,7 +81,7 @@ def budget(plan: Plan, available_bytes: int, host_cpus: int, stacks: int = 1) ->
         sum(row.requested_cpu_cores for row in rows),
         available_bytes,
         host_cpus,
-        stacks,
+        1 + len(beside),
     )
 
 

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
 from sim.errors import BadInput
+from sim.plan.budget import budget
 from sim.plan.model import Plan
 from sim.preparing import StackOptions, TopologyFile, prepare_images
 from sim.record import Record
@@ -18,7 +19,7 @@ from sim.runtime.startup import Progress
 from sim.scenario import Scenario
 from sim.workers.coordinator import Coordinator
 from sim.workers.messages import Assignment
-from sim.workers.sizing import sized_stacks
+from sim.workers.sizing import sized_stacks, useful_stacks
 from sim.workers.worker import Worker, workers
 
 
@@ -29,6 +30,18 @@ class Parallel:
     stacks: int
     keep: Keep
     worker: str
+
+
+def default_jobs(document: TopologyFile, chosen: Sequence[Scenario], options: StackOptions, planned: Plan) -> int:
+    """One stack, and small ones beside it where they shorten the run and fit into the free memory."""
+    stacks = useful_stacks(chosen)
+    if stacks == 1:
+        return 1
+    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.runtime.host import available_memory_bytes  # noqa: PLC0415
+
+    beside = [plan for _, plan in sized_stacks(document, chosen, options, planned, stacks)[:-1]]
+    return stacks if budget(planned, *available_memory_bytes(connect()), beside).fits else 1
 
 
 def stacks_for(chosen: Sequence[Scenario], jobs: int, keep: Keep, say: Callable[[str], None]) -> int:
@@ -50,11 +63,11 @@ def stacks_for(chosen: Sequence[Scenario], jobs: int, keep: Keep, say: Callable[
 def run_parallel(run: Run, options: StackOptions, planned: Plan, request: Parallel, output: Output) -> Record:
     """Run on several new stacks, each with its own worker process. ``planned``: a whole one's, without images."""
     fake = run.runtime == "fake"
+    sized = sized_stacks(run.document, run.scenarios, options, planned, request.stacks)
     began_s = time.monotonic()
-    images = {} if fake else _images(run.document, options, planned, request.stacks, output)
+    images = {} if fake else _images(run.document, options, [plan for _, plan in sized], output)
     durations = {} if fake else {"images_s": round(time.monotonic() - began_s, 3)}
     stem = "fake" if fake else secrets.token_hex(4)
-    sized = sized_stacks(run.document, run.scenarios, options, planned, request.stacks)
 
     @contextmanager
     def show(worker: Worker) -> Iterator[Progress]:
@@ -84,8 +97,8 @@ def run_parallel(run: Run, options: StackOptions, planned: Plan, request: Parall
 
 
 def _images(
-    document: TopologyFile, options: StackOptions, planned: Plan, stacks: int, output: Output
+    document: TopologyFile, options: StackOptions, plans: Sequence[Plan], output: Output
 ) -> Mapping[str, ResolvedImage]:
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
 
-    return prepare_images(connect(), document, options, output.say, planned, stacks=stacks)
+    return prepare_images(connect(), document, options, output.say, plans[-1], beside=plans[:-1])

@@ -51,8 +51,8 @@ def test_message_for_a_plan_that_does_not_fit_states_the_missing_memory() -> Non
 def test_several_stacks_need_their_memory_each_but_only_one_reserve() -> None:
     one = replace(plan(), servers=(server("r"),))
     edge_bytes = (2 * 16 + 512) * _MIB
-    assert budget(one, edge_bytes, 2, stacks=2).fits
-    short = budget(one, edge_bytes - _MIB, 2, stacks=2)
+    assert budget(one, edge_bytes, 2, beside=[one]).fits
+    short = budget(one, edge_bytes - _MIB, 2, beside=[one])
     assert not short.fits
     assert [row.count for row in short.rows] == [2]
     assert does_not_fit(short).startswith("2 stacks need about 32 MiB")

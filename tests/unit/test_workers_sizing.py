@@ -10,6 +10,7 @@ import pytest
 
 from scenarios import SCENARIOS
 from sim.judging import judge_run
+from sim.plan.budget import budget
 from sim.plan.model import Plan
 from sim.preparing import StackOptions, TopologyFile, check_names
 from sim.report.write import PAGE_FILE
@@ -17,8 +18,8 @@ from sim.run import Keep, Output
 from sim.selection import needed_kinds, select
 from sim.topology.load import topology_text
 from sim.verdict import Status
-from sim.workers.parallel_run import Parallel, run_parallel
-from sim.workers.sizing import sized_stacks
+from sim.workers.parallel_run import Parallel, default_jobs, run_parallel
+from sim.workers.sizing import sized_stacks, useful_stacks
 from tests.unit import worker_scenarios
 from tests.unit.plan_sample import packaged
 from tests.unit.worker_runs import SilentProgress, run_of
@@ -46,6 +47,36 @@ def test_certificates_get_stacks_without_services_and_databases(stacks: int, sma
 @pytest.mark.parametrize("patterns", [("*",), ("failover",), ("edge/certificate-*",)])
 def test_stacks_are_alike_where_few_or_all_scenarios_are_self_contained(patterns: tuple[str, ...]) -> None:
     assert len({len(plan.servers) for _, plan in _sized(3, *patterns)}) == 1
+
+
+@pytest.mark.parametrize(
+    ("patterns", "stacks"),
+    [
+        (("edge", "secrets"), 3),
+        (("edge/certificate-*",), 3),
+        (("edge/certificate-expired", "edge/certificate-revoked"), 2),
+        (("edge/certificate-expired", "secrets"), 1),
+        (("edge/ban-*",), 1),
+        (("throughput/knee",), 1),
+        (("*",), 1),
+    ],
+)
+def test_more_stacks_are_useful_only_where_certificates_take_most_of_the_time(
+    patterns: tuple[str, ...], stacks: int
+) -> None:
+    assert useful_stacks(select(SCENARIOS, patterns)) == stacks
+
+
+@pytest.mark.parametrize(("short_bytes", "jobs"), [(0, 3), (1, 1)])
+def test_by_default_small_stacks_start_only_if_they_fit(
+    short_bytes: int, jobs: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    *small, (options, whole) = _sized(3, "edge", "secrets")
+    needed_bytes = budget(whole, 0, 2, [plan for _, plan in small]).memory_bytes + 512 * 2**20
+    monkeypatch.setattr("sim.runtime.engine.connect", lambda: None)
+    monkeypatch.setattr("sim.runtime.host.available_memory_bytes", lambda _: (needed_bytes - short_bytes, 2))
+    document = TopologyFile(topology_text(), packaged())
+    assert default_jobs(document, select(SCENARIOS, ["edge", "secrets"]), options, whole) == jobs
 
 
 def test_small_stack_has_no_server_that_the_whole_one_lacks() -> None:
