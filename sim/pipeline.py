@@ -112,9 +112,9 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     planned = check_names(file, options, fake=request.runtime == "fake")
     if options.policies is not None:
         check_policies(options.policies, planned, complete_plan(file, environment), output.say)
-    # Who keeps the stack or names its servers means one stack; in memory nothing is waited for.
-    one_meant = request.keep.policy != "never" or bool(options.only) or request.runtime == "fake"
-    jobs = request.jobs or (1 if one_meant else default_jobs(file, selected.scenarios, options, planned))
+    # --keep and --only describe a single stack, and a run in memory does not wait in real time.
+    single = request.keep.policy != "never" or bool(options.only) or request.runtime == "fake"
+    jobs = request.jobs or (1 if single else default_jobs(file, selected.scenarios, options, planned))
     stacks = stacks_for(selected.scenarios, jobs, request.keep, output.say)
     with _new_run(request, output, selected, stacks) as run:
         if stacks > 1:

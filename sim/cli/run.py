@@ -86,9 +86,9 @@ _WORKER = "sim.cli.worker"
 @click.option(
     "--jobs",
     type=click.IntRange(min=1),
-    show_default="one, and small ones beside it for certificates",
     metavar="N",
-    help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves.",
+    help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves."
+    " Default: one, and small ones beside it where most of the time goes to waiting for certificates.",
 )
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
 @click.option(
