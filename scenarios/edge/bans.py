@@ -6,10 +6,12 @@ The clients are pods, because each has its own address. All clients on the host 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
+from typing import Any
 
 from sim import operations as ops
 from sim.faults.terminate import Terminate
@@ -39,6 +41,7 @@ from .checks.bans import (
     ban_for,
     is_starved,
 )
+from .outages import repeat_doubtful_flood
 
 _CULPRIT, _BYSTANDER = (Pod(name, "default", {"app": name}) for name in ("culprit", "bystander"))
 _SERVED, _SILENT = 200, 0
@@ -221,6 +224,10 @@ def ban_outlives_restart(stage: ScenarioContext) -> None:
 
 
 def flood(stage: ScenarioContext) -> None:
+    repeat_doubtful_flood(stage, partial(_flood_until_banned, stage))
+
+
+def _flood_until_banned(stage: ScenarioContext) -> Mapping[str, Any]:
     """One client sends requests without a pause, over several connections, until it is banned."""
     parameters = stage.parameters
     with _clients(stage, _FLOOD) as clients:
@@ -236,16 +243,16 @@ def flood(stage: ScenarioContext) -> None:
         (calls,) = clients.network.call(_CULPRIT.full_name, clients.target, [series])
         answered = [one for one in calls if one.status != _SILENT]
         by = [_by(one) for one in answered]
-        stage.record(
-            ops.FLOOD,
-            series.path,
-            Outcome.OK,
-            actor=_CULPRIT.name,
-            sent=len(answered),
-            refused=by.count(RATE_LIMIT),
-            silent=len(answered) - by.count(RATE_LIMIT) - by.count(GATEWAY),
-            lasted_s=round(max(one.sent_s + one.took_s for one in answered) - calls[0].sent_s, 4) if answered else 0.0,
-        )
+        ended_s = max((one.sent_s + one.took_s for one in answered), default=calls[0].sent_s)
+        figures: dict[str, Any] = {
+            "sent": len(answered),
+            "refused": by.count(RATE_LIMIT),
+            "silent": len(answered) - by.count(RATE_LIMIT) - by.count(GATEWAY),
+            "lasted_s": round(ended_s - calls[0].sent_s, 4),
+            "slowest_s": round(max((one.took_s for one in answered), default=0.0), 4),
+        }
+        stage.record(ops.FLOOD, series.path, Outcome.OK, actor=_CULPRIT.name, **figures)
         clients.call(_CULPRIT, (WATCHED, clients.watch(until=_SILENT)))
         clients.record_banned()
         clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
+    return figures

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack, closing
 from functools import partial
+from typing import Any
 
 from sim import operations as ops
 from sim.faults.kill import Kill
@@ -19,7 +21,7 @@ from sim.waiting import poll
 from ..failover.serving import ready, serves
 from ..platform.shoppers import address
 from .asking import health, record_reply, visit
-from .checks.outages import AFTER, BEFORE, CLOSED_S, DURING, NEIGHBOUR
+from .checks.outages import AFTER, BEFORE, CLOSED_S, DURING, NEIGHBOUR, is_doubtful
 
 _MARKED_DOWN_S = 30.0
 _RECOVERY_S = 45.0
@@ -33,6 +35,7 @@ _PACE_S = 0.05
 _FAILING_PACE_S = 0.01
 """Failures must outnumber the successes of the last ten seconds before the next health check."""
 _OPEN_S = 0.5
+_FLOODS = 4
 _NEIGHBOUR_EVERY = 20
 _CONNECTIONS = 80
 """With more, the last burst could bring the 100 refusals after which Fail2Ban bans the client."""
@@ -100,7 +103,22 @@ def _until_served(stage: ScenarioContext, path: str, *, for_s: float) -> None:
     poll(served, stage.clock, deadline_s=_RECOVERY_S, poll_s=_PACE_S)
 
 
+def repeat_doubtful_flood(stage: ScenarioContext, flood: Callable[[], Mapping[str, Any]]) -> None:
+    """Call ``flood``, which returns the figures that it recorded, until they are clear or no attempt is left."""
+    limit = stage.topology.ingress.rate_limit if stage.topology.ingress else None
+    for _ in range(_FLOODS):
+        figures = flood()
+        if limit is None or not is_doubtful(figures, limit):
+            return
+        # The next flood may have the same address, and must find its bucket full again.
+        stage.clock.sleep_s(limit.burst / limit.requests_per_s)
+
+
 def rate_limit(stage: ScenarioContext) -> None:
+    repeat_doubtful_flood(stage, partial(_send_bursts, stage))
+
+
+def _send_bursts(stage: ScenarioContext) -> Mapping[str, Any]:
     """One client sends bursts over many connections; a few requests of each burst come from another address.
 
     A burst is sent before any response is read, so slow responses hardly lower the request rate.
@@ -108,7 +126,7 @@ def rate_limit(stage: ScenarioContext) -> None:
     path, clock, ingress = health(stage), stage.clock, stage.servers.ingress()
     flooding, neighbour = address(stage), address(stage)
     clients = [neighbour if n % _NEIGHBOUR_EVERY == 0 else flooding for n in range(1, _CONNECTIONS + 1)]
-    answers = Counter[str]()
+    answers, slowest_s = Counter[str](), 0.0
     with ExitStack() as opened:
         visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
         began_s = clock.now_s()
@@ -120,9 +138,17 @@ def rate_limit(stage: ScenarioContext) -> None:
                     record_reply(stage, sent_s, path, receive(), phase=NEIGHBOUR)
                 else:
                     answers[answered_by(receive())] += 1
+                    slowest_s = max(slowest_s, clock.now_s() - sent_s)
         lasted_s = round(clock.now_s() - began_s, 4)
-    refused, silent = answers[RATE_LIMIT], answers[NOBODY]
-    stage.record(ops.FLOOD, path, Outcome.OK, sent=answers.total(), refused=refused, silent=silent, lasted_s=lasted_s)
+    figures: dict[str, Any] = {
+        "sent": answers.total(),
+        "refused": answers[RATE_LIMIT],
+        "silent": answers[NOBODY],
+        "lasted_s": lasted_s,
+        "slowest_s": round(slowest_s, 4),
+    }
+    stage.record(ops.FLOOD, path, Outcome.OK, **figures)
+    return figures
 
 
 def killed(stage: ScenarioContext) -> None:

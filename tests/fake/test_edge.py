@@ -105,6 +105,18 @@ def test_scenario_fails_on_a_sabotaged_ingress(name: str, sabotage: Sabotage) ->
     assert result.evidence
 
 
+@pytest.mark.parametrize("name", ["edge/rate-limit", "edge/ban-floods"])
+@pytest.mark.parametrize(("doubts", "floods"), [([False], 1), ([True, False], 2), ([True] * 9, 4)])
+def test_a_doubtful_flood_is_repeated_a_few_times(
+    name: str, doubts: list[bool], floods: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    answers = iter(doubts)
+    monkeypatch.setattr("scenarios.edge.outages.is_doubtful", lambda *_: next(answers))
+    run = FakePlatformRun(_BY_NAME[name])
+    result = run.execute()
+    assert (result.verdict, sum(o.op == "flood" for o in run.observations)) == (Status.PASS, floods)
+
+
 def test_every_scenario_has_a_sabotage() -> None:
     """Without one, nothing shows that the scenario can fail."""
     assert set(SABOTAGES) == set(_BY_NAME)

@@ -82,10 +82,11 @@ def _fail2ban_restarted(by: str, *, lifted: str = GATEWAY) -> list[Observation]:
     ]
 
 
-def _flood(*, refused: int = 900, by: str = NOBODY) -> list[Observation]:
+def _flood(*, refused: int = 900, by: str = NOBODY, admitted: int = 400) -> list[Observation]:
+    """The limit allows 501 requests in these 3 s; the slowest request could explain 20 more."""
     return [
         _request(1.0, WITHIN),
-        seen(_LAST_S, FLOOD, sent=refused + 400, refused=refused, silent=0, lasted_s=3.0),
+        seen(_LAST_S, FLOOD, sent=refused + admitted, refused=refused, silent=0, lasted_s=3.0, slowest_s=0.2),
         _request(11.0, WATCHED, by),
         _ban_list("10.0.0.9"),
         _request(13.0, OTHERS),
@@ -142,6 +143,9 @@ _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation],
     (judge_flood, Status.PASS, _flood(), "flood were admitted and 900 refused"),
     (judge_flood, Status.FAIL, _flood(by=GATEWAY), "still served"),
     (judge_flood, Status.UNKNOWN, _flood(refused=50), "too few for a ban"),
+    (judge_flood, Status.PASS, _flood(admitted=501), "501 requests"),
+    (judge_flood, Status.UNKNOWN, _flood(admitted=502), "stalled in Traefik's rate limiter"),
+    (judge_flood, Status.FAIL, _flood(admitted=522), "at most 501 may"),
     (judge_flood, Status.UNKNOWN, [], "no flood was sent"),
 )
 

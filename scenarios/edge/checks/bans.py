@@ -202,7 +202,8 @@ def judge_flood(evidence: Evidence) -> Verdict:
         findings.inconclusive.append(f"only {floods[-1].detail['refused']} requests were refused, too few for a ban")
     elif floods:
         since_s = floods[-1].t_s
-        if _check_refused(_of(evidence, WATCHED), since_s, findings, "after the flood") is not None:
+        watched = [o for o in _of(evidence, WATCHED) if o.t_s >= since_s]
+        if _check_refused(watched, since_s, findings, "after the flood") is not None:
             _check_banned(evidence, findings)
     _check_others(evidence, findings, "another client")
     return findings.verdict(

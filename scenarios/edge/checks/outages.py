@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sim import operations as ops
 from sim.checks.findings import Findings
@@ -11,6 +12,7 @@ from sim.checks.recovery import lasted
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNREACHED
+from sim.topology.cluster import RateLimit
 from sim.verdict import Verdict
 
 BEFORE, DURING, AFTER = "before", "during", "after"
@@ -95,8 +97,27 @@ def judge_circuit_breaker(evidence: Evidence) -> Verdict:
     )
 
 
-def check_flood(evidence: Evidence, findings: Findings) -> None:
+def _admitted(flood: Mapping[str, Any]) -> int:
+    return int(flood["sent"] - flood["refused"] - flood["silent"])
+
+
+def _most_admitted(flood: Mapping[str, Any], limit: RateLimit) -> float:
     """A token bucket admits its burst, the tokens added meanwhile, and one request in flight."""
+    return float(limit.burst + limit.requests_per_s * flood["lasted_s"] + 1)
+
+
+def is_doubtful(flood: Mapping[str, Any], limit: RateLimit) -> bool:
+    """More was admitted than the limit allows, but no more than one stalled request explains.
+
+    Traefik uses Go's rate limiter, which reads the time before it takes its lock. A request that stalls in between sets
+    the bucket's clock back, and the tokens of that time are given out twice.
+    """
+    excess = _admitted(flood) - _most_admitted(flood, limit)
+    return bool(0 < excess <= limit.requests_per_s * flood.get("slowest_s", 0.0))
+
+
+def check_flood(evidence: Evidence, findings: Findings) -> None:
+    """The last flood is judged: a doubtful one is repeated."""
     floods = only(evidence.observations, ops.FLOOD)
     ingress = evidence.topology.ingress
     limit = ingress.rate_limit if ingress else None
@@ -104,12 +125,12 @@ def check_flood(evidence: Evidence, findings: Findings) -> None:
         findings.inconclusive.append("no flood was sent" if limit else "the topology has no rate limit here")
         return
     flood = floods[-1].detail
-    most = limit.burst + limit.requests_per_s * flood["lasted_s"] + 1
-    admitted = flood["sent"] - flood["refused"] - flood["silent"]
-    if admitted > most:
-        findings.failures.append(
-            f"{admitted} requests of one client were admitted within {flood['lasted_s']:.1f} s, at most {most:.0f} may"
-        )
+    admitted, most = _admitted(flood), _most_admitted(flood, limit)
+    over = f"{admitted} requests of one client were admitted within {flood['lasted_s']:.1f} s, at most {most:.0f} may"
+    if is_doubtful(flood, limit):
+        findings.inconclusive.append(f"{over}; a request that stalled in Traefik's rate limiter could explain that")
+    elif admitted > most:
+        findings.failures.append(over)
     elif not flood["refused"]:
         findings.inconclusive.append(
             f"{flood['sent']} requests in {flood['lasted_s']:.1f} s are not more than the limit"
