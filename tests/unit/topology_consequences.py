@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from scenarios import scenarios_for
+from sim.capacity import scaling
 from sim.capacity.calibration import default_calibration
 from sim.capacity.forecast import Platform
 from sim.capacity.stations import deployments
@@ -32,6 +33,8 @@ def derive_everything(topology: Topology) -> None:
     documented_images(topology)
     for budget in budgets(topology).values():
         budget.allows_eviction(1, ready=False)
+    # A result that an earlier test left in the cache would be returned without reading the autoscaler's fields.
+    scaling._settled.cache_clear()
     for environment in topology.environments:
         Platform(deployments(topology, environment), default_calibration()).forecast(100, 1.0)
     for contradiction in topology.contradictions:
