@@ -101,6 +101,12 @@ POD_ALERT = "pod-alert"
 """The scrape targets by whose series an alert fires for one pod (``scenarios/observability/checks/pod_state.py``)."""
 LIMITED = "limited"
 
+# Clusters of databases, caches and object stores.
+SURVIVORS_INVENTORY = "survivors-inventory"
+"""Like ``inventory``, but read while the fault is active, within ``took_s``."""
+CLUSTER_COMPLETE = "cluster-complete"
+"""Whether every node is a working member: ``phase`` before or after the fault, ``waited_s``."""
+
 # Backups.
 BACKUP = "backup"
 """One backup of a server: ``logs_only``, ``took_s``, ``size_bytes``."""

@@ -105,7 +105,7 @@ def take_inventory(
     stage: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
 ) -> None:
     """Record all stored entries. ``without`` removes some from the result, which is then marked as simulated."""
-    ledger_store = storage.ledger_store()
+    began_s, ledger_store = stage.clock.now_s(), storage.ledger_store()
     try:
         found = ledger_store.inventory()
     except SimError as error:
@@ -120,6 +120,7 @@ def take_inventory(
         whole=sorted(entry for entry, whole in found.items() if whole and entry not in without),
         broken=sorted(entry for entry, whole in found.items() if not whole and entry not in without),
         simulated=bool(without),
+        took_s=round(stage.clock.now_s() - began_s, 6),
     )
 
 

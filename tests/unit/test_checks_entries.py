@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from scenarios.failover.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
+from sim.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
 from sim.checks.outages import Outage
 from sim.history import Observation, Outcome
 from sim.operations import CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, UNFINISHED, WRITE

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
-from scenarios.failover.checks.durability import DurabilityPromise, judge_durability
 from sim.checks.blast_radius import BlastLimits, judge_blast_radius
+from sim.checks.durability import DurabilityPromise, judge_durability
 from sim.history import Observation, Outcome, only
 from sim.operations import INVENTORY
 from sim.verdict import Status

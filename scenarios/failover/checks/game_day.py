@@ -10,6 +10,7 @@ import math
 from collections.abc import Mapping, Sequence
 
 from sim import operations as ops
+from sim.checks.durability import EVERYSEC_LOSS_S
 from sim.checks.findings import Findings
 from sim.checks.ledger import balance, named, outcomes_by_id
 from sim.checks.outages import INJECT, Outage, outages
@@ -20,7 +21,6 @@ from sim.scenario import Evidence
 from sim.verdict import Fidelity, Verdict
 
 from .broker_drills import check_nothing_left, message_ledger, sent
-from .durability import EVERYSEC_LOSS_S
 
 KEPT: Mapping[str, str] = {ops.ROW: "mysql", ops.ENTRY: "redis", ops.OBJECT: "object-store"}
 """What is written → the kind of server that stores it."""

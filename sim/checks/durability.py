@@ -59,38 +59,47 @@ def judge_durability(promise: DurabilityPromise) -> Callable[[Evidence], Verdict
     """FAIL on loss beyond the bound, or a partial or uncommitted entry; UNKNOWN where evidence is missing."""
 
     def judge(evidence: Evidence) -> Verdict:
-        # The control's own fault is recorded too, but it is not the one to check.
-        seen = [o for o in evidence.observations if not _of_control(o)]
         findings = Findings()
-        writes = only(seen, ops.WRITE)
-        inventory = _inventory(seen, ops.INVENTORY)
-        begun = {str(o.detail["id"]) for o in only(seen, ops.UNFINISHED) if o.outcome is Outcome.OK}
-        tally = balance(outcomes_by_id(writes), (entry for entry in inventory.all if entry not in begun))
-        findings.numbers.update(tally.numbers())
-        found = outages(seen, findings)
-        fault_s = found[0].struck_s(writes) if found else math.inf
-        if not inventory.seen:
-            findings.inconclusive.append("the final inventory was not taken")
-        else:
-            _check_loss(promise, tally, writes, fault_s, findings)
-            if inventory.broken:
-                findings.failures.append(
-                    f"{len(inventory.broken)} {promise.what} are incomplete: {named(inventory.broken)}"
-                )
-            _check_unfinished(promise, begun, inventory, findings)
-        _check_load(seen, tally, findings)
-        if found:
-            _check_recovery(seen, writes, found, findings)
-        _check_control(promise, seen, findings)
+        found = check_durability(promise, evidence.observations, findings)
         return findings.verdict(
             lambda numbers: (
-                f"{len(tally.acknowledged)} of {len(tally.attempted)} {promise.what} acknowledged, {len(tally.lost)} "
-                f"lost, none incomplete; unavailable for {lasted(numbers.get('rto_ms', 0.0))} by {found[0].name} of "
-                f"{found[0].target}, back {lasted(numbers.get('after_heal_ms', 0.0))} after its restart"
+                f"{numbers['acknowledged']:.0f} of {numbers['attempted']:.0f} {promise.what} acknowledged, "
+                f"{numbers['lost']:.0f} lost, none incomplete; unavailable for {lasted(numbers.get('rto_ms', 0.0))} by "
+                f"{found[0].name} of {found[0].target}, back {lasted(numbers.get('after_heal_ms', 0.0))} after its "
+                "restart"
             )
         )
 
     return judge
+
+
+def check_durability(
+    promise: DurabilityPromise, observations: Sequence[Observation], findings: Findings, *, faults: int = 1
+) -> tuple[Outage, ...]:
+    """Add what the ledger and the control show to ``findings``. Returns the faults that took effect."""
+    # The control's own fault is recorded too, but it is not the one to check.
+    seen = [o for o in observations if not _of_control(o)]
+    writes = only(seen, ops.WRITE)
+    inventory = _inventory(seen, ops.INVENTORY)
+    begun = {str(o.detail["id"]) for o in only(seen, ops.UNFINISHED) if o.outcome is Outcome.OK}
+    tally = balance(outcomes_by_id(writes), (entry for entry in inventory.all if entry not in begun))
+    findings.numbers.update(tally.numbers())
+    found = outages(seen, findings, wanted=faults)
+    fault_s = found[0].struck_s(writes) if found else math.inf
+    if not inventory.seen:
+        findings.inconclusive.append("the final inventory was not taken")
+    else:
+        _check_loss(promise, tally, writes, fault_s, findings)
+        if inventory.broken:
+            findings.failures.append(
+                f"{len(inventory.broken)} {promise.what} are incomplete: {named(inventory.broken)}"
+            )
+        _check_unfinished(promise, begun, inventory, findings)
+    _check_load(seen, tally, findings)
+    if found:
+        _check_recovery(seen, writes, found, findings)
+    _check_control(promise, seen, findings)
+    return found
 
 
 def _of_control(observation: Observation) -> bool:
