@@ -8,16 +8,19 @@ from typing import Any
 
 from sim import operations as ops
 from sim.checks.alerted import FIRING
-from sim.checks.facts import ask, until
+from sim.checks.facts import ask
 from sim.scenario import ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
+from sim.waiting import poll
 
 from ..alerting import about_platform
 from .coverage import untested
 
 _QUIET_S = 120.0
 """Alerts about a server that was not yet up when the stack started resolve within this time."""
+_POLL_S = 1.0
+"""Alerts change only when Prometheus evaluates its rules, and each look takes four requests."""
 _LOOK_BACK_S = 1200.0
 """A fault can keep an alert active this long: the longest time range of a rule is 15 minutes."""
 
@@ -45,8 +48,7 @@ def record_alerts(stage: ScenarioContext) -> None:
         return evaluated and not seen["active"] and not seen["unseen"]
 
     def settled(prometheus: MetricsServer) -> Mapping[str, Any]:
-        seen: Mapping[str, Any] = until(stage, partial(read, prometheus), is_calm, _QUIET_S)
-        return seen
+        return poll(partial(read, prometheus), stage.clock, deadline_s=_QUIET_S, satisfied=is_calm, poll_s=_POLL_S)
 
     def watched(prometheus: MetricsServer, since_s: float) -> Mapping[str, Any]:
         seen, firing = settled(prometheus), about_platform(stage.topology, alertstate=FIRING)
