@@ -64,6 +64,9 @@ class SteppedClock:
     A scenario of a minute takes only as long as its computation, and an overloaded machine causes no gaps. A thread
     that waits for another one by other means than this clock does not count as sleeping. So one of the sleepers
     watches, and the clock also jumps when nothing has changed for ``nudge_s`` of real time and no thread needs the CPU.
+
+    Threads that ran before the clock was made are not waited for, until they first sleep on it: each would otherwise
+    cost a nudge at every step.
     """
 
     def __init__(self, nudge_s: float = 0.002) -> None:
@@ -74,6 +77,7 @@ class SteppedClock:
         self._order = itertools.count()
         self._sleepers: list[tuple[float, int, _Sleeper]] = []
         self._watcher: _Sleeper | None = None
+        self._bystanders = set(threading.enumerate()) - {threading.current_thread()}
 
     def now_s(self) -> float:
         return self._now_s
@@ -86,7 +90,8 @@ class SteppedClock:
             heapq.heappush(self._sleepers, (self._now_s + seconds, next(self._order), sleeper))
             self._changes += 1
             self._watcher = self._watcher or sleeper
-            if len(self._sleepers) >= threading.active_count():
+            self._bystanders.discard(threading.current_thread())
+            if len(self._sleepers) >= len(set(threading.enumerate()) - self._bystanders):
                 self._advance()
         while not sleeper.due:
             if sleeper is self._watcher:

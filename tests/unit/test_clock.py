@@ -80,3 +80,13 @@ def test_simulated_time_does_not_advance_for_threads_that_work_between_two_looks
         clock.sleep_s(1.0)
     assert worked_at_s == [0.0] * 6
     assert clock.now_s() == 1.0
+
+
+def test_thread_that_ran_before_the_clock_was_made_is_not_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a thread that an earlier test left behind slows every later one."""
+    monkeypatch.setattr(SteppedClock, "_watch", lambda *_: pytest.fail("the clock waited for the idle thread"))
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()
+        clock = SteppedClock()
+        clock.sleep_s(1.0)
+    assert clock.now_s() == 1.0
