@@ -19,6 +19,7 @@ from sim.operations import RIG_FAULT
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, read_record, read_text
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence, Scenario
+from sim.servers.kinds import KINDS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.verdict import Fidelity, Status, Verdict, furthest, unknown, worst
@@ -71,7 +72,9 @@ def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage,
         return ()
     if kind in _SERVICE_KINDS:
         return tuple(i for name, i in images.items() if name.partition(":")[0] == _STAND_INS)
-    return (images[kind],) if kind in images else ()
+    # A cluster runs the image of its single server.
+    component = KINDS[kind].image if kind in KINDS and kind not in images else kind
+    return (images[component],) if component in images else ()
 
 
 def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
