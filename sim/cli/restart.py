@@ -27,6 +27,7 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
     from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.runtime.restarting import restart as restart_server  # noqa: PLC0415
     from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.servers.kinds import KINDS  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = pods_called(names, found.plan)
@@ -36,7 +37,7 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
         for server in reversed(servers):
             with spinner(f"restarting {server.name}"):
                 done = restart_server(server, found.engine, found.clock)
-                if server.kind == "rabbitmq":
+                if KINDS[server.kind].wait_for_cluster:
                     found.wait_for_cluster()
             ended = f"killed after its grace period of {server.stop_grace_s:g} s" if done.killed else "ended"
             line = (

@@ -126,7 +126,7 @@ def _without(topology: Topology, services: Sequence[ServerSpec], names: Sequence
 def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) -> tuple[str, ...]:
     """Resolve a server's, app's or kind's name, or a service's key, to server names.
 
-    A service also needs the service that declares its queues, and a RabbitMQ node needs the other nodes.
+    A service also needs the service that declares its queues, and a cluster's node needs the other nodes.
     """
     wanted = topology.services[given].name if given in topology.services else given
     found = [server for server in servers if wanted in {server.name, server.app, server.kind}]
@@ -134,9 +134,9 @@ def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) ->
         raise _unknown(topology, servers, given)
     if any(server.kind == "service" for server in found) and COORDINATOR in topology.services:
         found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
-    if any(server.kind == "rabbitmq" for server in found):
-        # A single node would wait for the others until it times out.
-        found += [server for server in servers if server.kind == "rabbitmq"]
+    # A single node would wait for the others until it times out.
+    clustered = {server.kind for server in found if KINDS[server.kind].wait_for_cluster}
+    found += [server for server in servers if server.kind in clustered]
     return tuple(server.name for server in found)
 
 
