@@ -28,6 +28,7 @@ def _ask(stage: ScenarioContext, server: str) -> bool:
         "rabbitmq": lambda: server in servers.broker().running_nodes(server),
         "mysql": lambda: servers.sql(server).version(),
         "redis": lambda: servers.cache().version(),
+        "redis-cluster": lambda: stage.control.ready(server),
         "object-store": lambda: servers.object_store().buckets(),
         "prometheus": lambda: servers.prometheus(server).version(),
         "alertmanager": lambda: servers.alertmanager(server).version(),

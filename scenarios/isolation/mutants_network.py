@@ -80,7 +80,7 @@ def run(stage: ScenarioContext) -> None:
             stage.record(ops.PODS, "", Outcome.OK, **pods_detail(policed, (), enforced=False))
             return
         images = {server.image.component: server.image for server in stage.plan.servers}
-        policies = policies_of(stage.topology, stage.plan.environment, images)
+        policies = policies_of(stage.topology, stage.plan.environment, images, pods=policed.pods)
         for direction in Direction:
             scope = _PolicyScope(stage, network, direction, policed.with_policies(one_way(policies, direction)))
             _mutate_direction(scope, policies)

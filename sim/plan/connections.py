@@ -44,6 +44,8 @@ def service_variables(
 
 def server_variables(server: ServerSpec, published: PublishedPort, secrets: Mapping[str, str]) -> dict[str, str]:
     """One server's address and operator credentials, under the names of the services' contract."""
+    if cluster_variables := KINDS[server.kind].cluster_variables:
+        return cluster_variables(server, published, secrets)
     ports = {port.name: published(server.name, port.number) for port in server.ports if port.published}
     variables = KINDS[server.kind].variables
     prefix = server.app.replace("-", "_").upper()

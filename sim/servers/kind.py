@@ -80,6 +80,10 @@ class Kind:
     """The :class:`sim.servers.data_parts.DataPart` that a reset restores."""
     cluster_name: str = ""
     """What a reset calls its servers where they share their data and settings."""
+    cluster_variables: Callable[[ServerSpec, Callable[[str, int], int], Mapping[str, str]], dict[str, str]] | None = (
+        None
+    )
+    """Replaces ``variables`` where a client needs every node: its second argument gives any server's published port."""
     rotator: Part | None = None
     """The :class:`sim.servers.credentials.Rotator` that changes its credentials."""
     fake_metrics: Part | None = None

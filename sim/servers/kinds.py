@@ -32,6 +32,9 @@ from sim.servers.rabbitmq.variables import variables as rabbitmq_variables
 from sim.servers.redis.plan import plan_redis
 from sim.servers.redis.terminal import terminal as redis_terminal
 from sim.servers.redis.variables import variables as redis_variables
+from sim.servers.redis_cluster.plan import plan_redis_cluster
+from sim.servers.redis_cluster.terminal import terminal as redis_cluster_terminal
+from sim.servers.redis_cluster.variables import variables as redis_cluster_variables
 from sim.servers.service.plan import COMPONENT, plan_gateway, plan_services
 from sim.servers.traefik.plan import PING_PATH, plan_traefik
 from sim.servers.traefik.variables import variables as traefik_variables
@@ -251,6 +254,21 @@ KINDS: Mapping[ServerKind, Kind] = {
         client=Part("sim.servers.exporters.connect:client"),
         on_request=True,
         fake_metrics=Part("sim.servers.kube_state_metrics.fake:page"),
+    ),
+    "redis-cluster": Kind(
+        plan=plan_redis_cluster,
+        image="redis",
+        memory_bytes=16 * _MIB,
+        readiness=Part("sim.servers.redis.readiness:login_probe"),
+        client=Part("sim.servers.redis_cluster.connect:client"),
+        fake=Part("sim.servers.redis_cluster.fake:FakeRedisCluster"),
+        wait_for_cluster=Part("sim.servers.redis_cluster.connect:wait_for_cluster"),
+        cluster_variables=redis_cluster_variables,
+        terminal=redis_cluster_terminal,
+        on_request=True,
+        data=Part("sim.servers.redis_cluster.data:CacheClusterPart"),
+        cluster_name="the cache cluster",
+        workload="StatefulSet",
     ),
 }
 """In the order in which pods get their addresses."""

@@ -44,8 +44,6 @@ ONLY_DOCUMENTED = {
     "DatabaseServer.init_config_map": "one script cannot serve eleven servers (C1)",
     "Probe.http_path": "no documented server is probed so",
     "ObjectStore.planned_replicas": _PLANNED,
-    "Cache.planned_masters": _PLANNED,
-    "Cache.planned_replicas": _PLANNED,
     "Broker.storage_bytes": _SIZE,
     "ObjectStore.storage_bytes": _SIZE,
     "Prometheus.storage_bytes": _SIZE,

@@ -13,14 +13,15 @@ from sim import operations as ops
 from sim.checks.findings import first_and_count
 from sim.history import Observation, only
 from sim.plan.policies import documented_policies, one_way
-from sim.policy.objects import Cluster, Direction, NetworkPolicy, Protocol
+from sim.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
 from sim.policy.verdict import ConnectionResult, oracle_of
 from sim.probing.model import NODE, Edge, Reach
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.servers.object_store.plan import metrics_endpoint
+from sim.servers.redis_cluster.policies import cluster_policies
 from sim.topology.model import Topology
-from sim.topology.names import server_names
+from sim.topology.names import main_namespace, server_names
 from sim.verdict import Verdict, failed, passed, unknown
 
 from .edge_observations import (
@@ -79,13 +80,22 @@ class Findings:
 
 
 def policies_of(
-    topology: Topology, environment: str, images: Mapping[str, ResolvedImage], only_direction: Direction | None = None
+    topology: Topology,
+    environment: str,
+    images: Mapping[str, ResolvedImage],
+    only_direction: Direction | None = None,
+    *,
+    pods: Iterable[Pod] = (),
 ) -> tuple[NetworkPolicy, ...]:
-    """The document's policies for an environment, or only one direction of them."""
+    """The document's policies for an environment, or only one direction of them.
+
+    They include those of the Redis cluster where its nodes are among the ``pods``.
+    """
     store, port = images.get("object-store"), topology.object_store.api_port
     metrics_port = metrics_endpoint(store, port)[0] if store is not None else port
     name = next(known for known in topology.environments if known == environment)
     policies = documented_policies(topology, name, metrics_port)
+    policies += cluster_policies(topology, main_namespace(topology, name), {pod.name for pod in pods})
     return policies if only_direction is None else one_way(policies, only_direction)
 
 
@@ -105,7 +115,7 @@ def judge_edges(claim: Claim, evidence: Evidence) -> Verdict:
         return unknown("no pods were recorded, so no edge was probed")
     pods, policed = seen
     cluster = pods.with_policies(
-        policies_of(evidence.topology, evidence.environment, evidence.images, claim.only_direction)
+        policies_of(evidence.topology, evidence.environment, evidence.images, claim.only_direction, pods=pods.pods)
     )
     expected = expected_edges(cluster, claim.edges(pods, evidence.topology))
     observed = edges_seen(evidence.observations)

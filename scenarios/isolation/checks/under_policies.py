@@ -50,7 +50,7 @@ def judge_names(evidence: Evidence) -> Verdict:
     if seen is None:
         return unknown("no pods were recorded, so no DNS query was sent")
     pods, policed = seen
-    documented = policies_of(evidence.topology, evidence.environment, evidence.images)
+    documented = policies_of(evidence.topology, evidence.environment, evidence.images, pods=pods.pods)
     findings = Findings()
     for phase, policies in ((DOCUMENTED, documented), (WITHOUT_DNS, without_dns(documented))):
         _judge_phase_of_names(findings, pods.with_policies(policies), phase, _answers(evidence.observations, phase))
@@ -102,7 +102,7 @@ def judge_restart(evidence: Evidence) -> Verdict:
         return unknown("no server to kill was recorded")
     pods, policed = seen
     (victim,) = victims
-    cluster = pods.with_policies(policies_of(evidence.topology, evidence.environment, evidence.images))
+    cluster = pods.with_policies(policies_of(evidence.topology, evidence.environment, evidence.images, pods=pods.pods))
     findings = Findings()
     for phase in (BEFORE, DOWN, AFTER):
         _judge_phase(findings, cluster, victim, phase, observations)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from sim.plan.access import cache_commands, cache_users
 from sim.plan.draft import Draft, pod_name, secret_name
 from sim.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.plan.pod_labels import CACHE, own_labels
-from sim.resolved_image import ResolvedImage
 from sim.servers.redis.arguments import PASSWORD, Arguments
 from sim.topology.model import Cache, Topology
 
@@ -21,14 +22,22 @@ def plan_redis(draft: Draft) -> tuple[ServerSpec, ...]:
 
 
 def _server(draft: Draft, cache: Cache) -> ServerSpec:
-    namespace = draft.environment.namespace
-    requests, limits = draft.limits(cache.resources)
     arguments = Arguments.of(cache.args)
     draft.add_deviation(cache.name, *_password(arguments), cache.section)
     for ignored in arguments.ignored:
         draft.add_deviation(
             cache.name, f"{ignored} of its args is not passed", "no file or program of its own", cache.section
         )
+    return redis_server(draft, cache, draft.next_address())
+
+
+def redis_server(
+    draft: Draft, cache: Cache, address: str, *, directives: Sequence[str] = (), more_commands: Sequence[str] = ()
+) -> ServerSpec:
+    """The documented server. A cluster's node has further ``directives``, and allows the services ``more_commands``."""
+    namespace = draft.environment.namespace
+    requests, limits = draft.limits(cache.resources)
+    commands = (*cache_commands(draft.images["redis"].version_tuple), *more_commands)
     liveness = cache.probes.liveness
     return ServerSpec(
         name=cache.name,
@@ -36,12 +45,12 @@ def _server(draft: Draft, cache: Cache) -> ServerSpec:
         namespace=namespace,
         app=cache.name,
         hostname=pod_name(cache.name),
-        address=draft.next_address(),
+        address=address,
         aliases=draft.names(cache.name, namespace),
         image=draft.images["redis"],
         command=("redis-server", _CONFIG),
         environment={},
-        files=(FileSpec(_CONFIG, _configuration(draft.topology, cache, arguments, draft.images["redis"])),),
+        files=(FileSpec(_CONFIG, _configuration(draft.topology, cache, " ".join(commands), directives)),),
         ports=(PortSpec("redis", cache.port),),
         requests=requests,
         limits=limits,
@@ -79,14 +88,13 @@ def _port(cache: Cache) -> str:
     return "" if cache.port == _USUAL_PORT else f" -p {cache.port}"
 
 
-def _configuration(topology: Topology, cache: Cache, arguments: Arguments, image: ResolvedImage) -> str:
+def _configuration(topology: Topology, cache: Cache, commands: str, directives: Sequence[str]) -> str:
     """The Redis configuration file.
 
     The default user is for the operator. Each service has its own user, restricted to its own keys and to no pub/sub
     channel. The documented arguments come last, because Redis uses the last value of a directive, as it does for
     arguments on its command line.
     """
-    commands = " ".join(cache_commands(image.version_tuple))
     lines = (
         "bind 0.0.0.0",
         "protected-mode no",
@@ -99,6 +107,7 @@ def _configuration(topology: Topology, cache: Cache, arguments: Arguments, image
         f"dir {cache.data_path}",
         "appendonly yes",
         "appendfsync everysec",
-        *arguments.lines(f"${{{PASSWORD_SECRET}}}"),
+        *directives,
+        *Arguments.of(cache.args).lines(f"${{{PASSWORD_SECRET}}}"),
     )
     return "".join(f"{line}\n" for line in lines)

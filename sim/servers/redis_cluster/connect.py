@@ -1,0 +1,18 @@
+"""The client of the Redis cluster: the same one for each of its nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sim.clock import Clock
+from sim.plan.model import ServerSpec
+from sim.servers.connector import Connector
+from sim.servers.redis_cluster.client import RedisCluster
+
+
+def client(stack: Connector, server: ServerSpec) -> RedisCluster:
+    return RedisCluster(stack, stack.plan.of_kind(server.kind))
+
+
+def wait_for_cluster(cluster: RedisCluster, _nodes: Sequence[ServerSpec], _clock: Clock) -> None:
+    cluster.join_nodes()
