@@ -20,6 +20,7 @@ from sim.requirements import (
     databases,
     disruption_budget,
     own_bucket,
+    replicated_shards,
     services,
     uses_cache,
 )
@@ -59,6 +60,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "recovery/bad-migration": (binary_log(),),
     "recovery/lost-volume": (binary_log(),),
     "recovery/one-instant": (binary_log(), databases(2)),
+    "recovery/redis-*": (replicated_shards(3),),
     "secrets/rotation": services(*_CHECKOUT),
     "secrets/rotation-shared": (own_bucket("products"), uses_cache("products"), *services(*_CHECKOUT)),
     "secrets/rotation-without-grace": (own_bucket("products"), uses_cache("products")),

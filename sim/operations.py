@@ -106,6 +106,12 @@ SURVIVORS_INVENTORY = "survivors-inventory"
 """Like ``inventory``, but read while the fault is active, within ``took_s``."""
 CLUSTER_COMPLETE = "cluster-complete"
 """Whether every node is a working member: ``phase`` before or after the fault, ``waited_s``."""
+PROMOTION = "promotion"
+"""Whether a replica took over from a Redis master within ``deadline_s``."""
+REPLACEMENT = "replacement"
+"""A new Redis node: whether it ``was_empty``, and that joining the cluster ``took_s``."""
+FAILBACK = "failback"
+"""Whether a new Redis node became master when it was asked to."""
 
 # Backups.
 BACKUP = "backup"

@@ -56,6 +56,16 @@ def uses_cache(service: str) -> Requirement:
     return Requirement(f"cache of {service}", is_met)
 
 
+def replicated_shards(least: int) -> Requirement:
+    """A planned Redis cluster with so many masters, and a replica for each of its masters."""
+
+    def is_met(topology: Topology) -> bool:
+        cache = topology.cache
+        return cache is not None and least <= (cache.planned_masters or 0) <= (cache.planned_replicas or 0)
+
+    return Requirement(f"{least} Redis masters with a replica each (cache.plannedMasters, plannedReplicas)", is_met)
+
+
 def alert(name: str, metric: str = "") -> Requirement:
     """An alerting rule of that name whose expression uses this metric."""
     return Requirement(

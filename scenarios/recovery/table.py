@@ -4,6 +4,6 @@ from __future__ import annotations
 
 from sim.scenario import Scenario
 
-from . import backup_storage, point_in_time
+from . import backup_storage, point_in_time, redis_cluster
 
-SCENARIOS: tuple[Scenario, ...] = (*backup_storage.SCENARIOS, *point_in_time.SCENARIOS)
+SCENARIOS: tuple[Scenario, ...] = (*backup_storage.SCENARIOS, *point_in_time.SCENARIOS, *redis_cluster.SCENARIOS)

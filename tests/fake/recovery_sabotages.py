@@ -8,6 +8,7 @@ from typing import Any
 from sim.runtime.fake.platform import FakePlatform
 from sim.servers.object_store.fake import FakeBucket
 from tests.fake.drill_rehearsal import Sabotage
+from tests.fake.redis_cluster_sabotages import REDIS_CLUSTER_SABOTAGES
 
 
 def without_binary_log(platform: FakePlatform) -> None:
@@ -83,4 +84,5 @@ RECOVERY_SABOTAGES: Mapping[str, tuple[Sabotage, ...]] = {
     "recovery/bad-migration": (without_binary_log, incomplete_binary_log, slow_clocks),
     "recovery/lost-volume": (without_binary_log, incomplete_binary_log),
     "recovery/one-instant": (without_binary_log, incomplete_binary_log, slow_clocks),
+    **REDIS_CLUSTER_SABOTAGES,
 }
