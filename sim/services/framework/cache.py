@@ -1,4 +1,7 @@
-"""Redis with the service's own key prefix. The service works without it: while Redis is down, calls fail at once."""
+"""Redis with the service's own key prefix. The service works without it: while Redis is down, calls fail at once.
+
+Redis is one server or a cluster. On a cluster, deleting several keys is not atomic: the driver deletes slot by slot.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +11,10 @@ from typing import Any, Final, TypeVar
 
 import redis
 from redis.backoff import NoBackoff
+from redis.exceptions import ClusterError, RedisClusterException
 from redis.retry import Retry
 
+from sim.services.framework.cache_cluster import ClusterConnection
 from sim.services.framework.dependency import Dependency
 from sim.services.framework.link import Log
 from sim.services.framework.service import CacheGone
@@ -18,7 +23,26 @@ from sim.services.framework.span_conventions import redis_command
 from sim.services.framework.spans import SpanKind, operation
 
 _TIMEOUT_S: Final = 0.5
+_DOWN: Final = (
+    redis.ConnectionError,
+    redis.TimeoutError,
+    redis.BusyLoadingError,
+    redis.ReadOnlyError,
+    ClusterError,
+    RedisClusterException,
+)
 _Value = TypeVar("_Value")
+
+
+class _ServerConnection:
+    def __init__(self, settings: CacheSettings, options: dict[str, Any]) -> None:
+        self.client = redis.Redis(settings.host, settings.port, retry_on_error=[redis.ConnectionError], **options)
+
+    def check(self) -> None:
+        self.client.ping()
+
+    def close(self) -> None:
+        self.client.close()
 
 
 class RedisCache:
@@ -26,20 +50,20 @@ class RedisCache:
 
     def __init__(self, settings: CacheSettings, *, connections: int, log: Log, random: Random) -> None:
         self._prefix = settings.prefix
-        self._address = settings.host, settings.port
-        # One immediate retry, for a stale connection; after that Redis counts as down.
-        self._client = redis.Redis(
-            host=settings.host,
-            port=settings.port,
-            username=settings.user,
-            password=settings.password,
-            socket_timeout=_TIMEOUT_S,
-            socket_connect_timeout=_TIMEOUT_S,
-            max_connections=connections,
-            retry=Retry(NoBackoff(), 1),
-            retry_on_error=[redis.ConnectionError],
+        self._address = settings.cluster.nodes[0] if settings.cluster else (settings.host, settings.port)
+        options = {
+            "username": settings.user,
+            "password": settings.password,
+            "socket_timeout": _TIMEOUT_S,
+            "socket_connect_timeout": _TIMEOUT_S,
+            "max_connections": connections,
+            # One immediate retry, for a stale connection; after that Redis counts as down.
+            "retry": Retry(NoBackoff(), 1),
+        }
+        self._connection = (
+            ClusterConnection(settings.cluster, options) if settings.cluster else _ServerConnection(settings, options)
         )
-        self.dependency = Dependency("cache", self._try_it, required=False, log=log, random=random)
+        self.dependency = Dependency("cache", self._connection.check, required=False, log=log, random=random)
 
     def get(self, key: str) -> bytes | None:
         found: bytes | None = self._do("GET", lambda client: client.get(self._prefix + key))
@@ -56,15 +80,15 @@ class RedisCache:
         return bool(self._do("SET", lambda client: client.set(self._prefix + key, value, ex=expires_s, nx=True)))
 
     def close(self) -> None:
-        self._client.close()
+        self._connection.close()
 
     def _do(self, command: str, send: Callable[[Any], _Value]) -> _Value:
         if not self.dependency.up:
             raise CacheGone(self.dependency.reason)
         try:
             with operation(SpanKind.CLIENT, redis_command, command, *self._address):
-                value = send(self._client)
-        except (redis.ConnectionError, redis.TimeoutError, redis.BusyLoadingError, redis.ReadOnlyError) as error:
+                value = send(self._connection.client)
+        except _DOWN as error:
             self.dependency.suspect()
             raise CacheGone(str(error)) from error
         except redis.ResponseError as error:
@@ -72,6 +96,3 @@ class RedisCache:
             raise CacheGone(str(error)) from error
         self.dependency.proved()
         return value
-
-    def _try_it(self) -> None:
-        self._client.ping()

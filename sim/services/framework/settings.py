@@ -95,8 +95,17 @@ class Reader:
 
     def addresses(self, name: str, default_port: int) -> tuple[tuple[str, int], ...]:
         """``host`` or ``host:port``, comma-separated."""
+        return self._addresses(name, self.items(name), default_port)
+
+    def address_map(self, name: str, default_port: int) -> Mapping[tuple[str, int], tuple[str, int]]:
+        """``host:port=host:port``, comma-separated."""
+        pairs = self.pairs(name)
+        keys, values = (self._addresses(name, tuple(side), default_port) for side in (pairs, pairs.values()))
+        return dict(zip(keys, values, strict=False))
+
+    def _addresses(self, name: str, items: Sequence[str], default_port: int) -> tuple[tuple[str, int], ...]:
         found: list[tuple[str, int]] = []
-        for item in self.items(name):
+        for item in items:
             host, colon, port = item.rpartition(":")
             if not colon:
                 host, port = item, str(default_port)
@@ -146,12 +155,23 @@ class DatabaseSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class CacheClusterSettings:
+    """``nodes`` are asked for the map of slots. ``address_map``: a node's announced address → where it is reached."""
+
+    nodes: tuple[tuple[str, int], ...]
+    address_map: Mapping[tuple[str, int], tuple[str, int]]
+
+
+@dataclass(frozen=True, slots=True)
 class CacheSettings:
+    """With a ``cluster``, its nodes are used instead of ``host``."""
+
     host: str
     port: int
     user: str
     password: str = field(repr=False)
     prefix: str
+    cluster: CacheClusterSettings | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,12 +268,21 @@ def _database(reader: Reader) -> DatabaseSettings:
 
 
 def _cache(reader: Reader) -> CacheSettings:
+    port = reader.port("REDIS_PORT")
     return CacheSettings(
         host=reader.text("REDIS_HOST"),
-        port=reader.port("REDIS_PORT"),
+        port=port,
         user=reader.text("REDIS_USERNAME"),
         password=reader.text("REDIS_PASSWORD"),
         prefix=reader.text("REDIS_PREFIX"),
+        cluster=_cache_cluster(reader, port) if reader.has("REDIS_CLUSTER_NODES") else None,
+    )
+
+
+def _cache_cluster(reader: Reader, port: int) -> CacheClusterSettings:
+    mapped = "REDIS_CLUSTER_ADDRESS_MAP"
+    return CacheClusterSettings(
+        reader.addresses("REDIS_CLUSTER_NODES", port), reader.address_map(mapped, port) if reader.has(mapped) else {}
     )
 
 

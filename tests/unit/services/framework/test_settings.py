@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from sim.services.contract.environment import EVERY_SERVICE, WITH_BUCKET, WITH_CACHE, WITH_DATABASE
-from sim.services.framework.settings import Reader, SettingsInvalid, read_settings
+from sim.services.framework.settings import CacheClusterSettings, Reader, SettingsInvalid, read_settings
 from tests.unit.services.framework.environment import COMPLETE, SECRETS
 
 
@@ -28,6 +28,18 @@ def test_complete_environment_is_read() -> None:
     assert settings.broker.exchange("headers") == "ecommerce.headers"
     assert settings.database is not None
     assert (settings.workers, settings.database.port) == (8, 3306)
+
+
+def test_cache_is_a_cluster_only_where_its_nodes_are_given() -> None:
+    single = read_settings(COMPLETE, cache=True).cache
+    assert single is not None
+    assert single.cluster is None
+    given = {**COMPLETE, "REDIS_CLUSTER_NODES": "a,b:7001", "REDIS_CLUSTER_ADDRESS_MAP": "192.0.2.1:6379=b:7001"}
+    cache = read_settings(given, cache=True).cache
+    assert cache is not None
+    assert cache.cluster == CacheClusterSettings((("a", single.port), ("b", 7001)), {("192.0.2.1", 6379): ("b", 7001)})
+    wrong = {"REDIS_CLUSTER_NODES": "", "REDIS_CLUSTER_ADDRESS_MAP": "a:1=b:port"}
+    assert set(_mistakes({**COMPLETE, **wrong}, cache=True)) == set(wrong)
 
 
 def test_all_missing_variables_are_reported_at_once() -> None:
