@@ -24,11 +24,20 @@ def faulty_migration(schema: str, table: str) -> tuple[str, ...]:
 
 
 class MySqlLedgerStore:
-    """Implements :class:`.LedgerStore`. ``connect`` opens a connection; ``map_errors`` maps its errors."""
+    """Implements :class:`.LedgerStore`. ``connect`` opens a connection; ``map_errors`` maps its errors.
+
+    Without ``creates_table`` the table must exist: a read-only server refuses even ``CREATE TABLE IF NOT EXISTS``.
+    """
 
     def __init__(
-        self, table: str, connect: Callable[[], Any], map_errors: Callable[[], AbstractContextManager[None]]
+        self,
+        table: str,
+        connect: Callable[[], Any],
+        map_errors: Callable[[], AbstractContextManager[None]],
+        *,
+        creates_table: bool = True,
     ) -> None:
+        self._creates_table = creates_table
         self._table = quoted_identifier(table)
         self._connect = connect
         self._map_errors = map_errors
@@ -83,11 +92,12 @@ class MySqlLedgerStore:
     def _open(self) -> Any:
         if self._connection is None:
             self._connection = self._connect()
-            with self._connection.cursor() as cursor:
-                cursor.execute(
-                    f"CREATE TABLE IF NOT EXISTS {self._table} "
-                    "(id VARCHAR(64) NOT NULL, half TINYINT NOT NULL, PRIMARY KEY (id, half)) ENGINE=InnoDB"
-                )
+            if self._creates_table:
+                with self._connection.cursor() as cursor:
+                    cursor.execute(
+                        f"CREATE TABLE IF NOT EXISTS {self._table} "
+                        "(id VARCHAR(64) NOT NULL, half TINYINT NOT NULL, PRIMARY KEY (id, half)) ENGINE=InnoDB"
+                    )
         return self._connection
 
     def _insert(self, connection: Any, entry: str) -> None:

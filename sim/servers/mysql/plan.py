@@ -6,7 +6,7 @@ from sim.plan.draft import Draft, pod_name, secret_name
 from sim.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.plan.pod_labels import DATABASE, own_labels
 from sim.resolved_image import ResolvedImage
-from sim.topology.model import DatabaseServer, EnvironmentName, Topology
+from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
 
 DATA_PATH = "/var/lib/mysql"
@@ -106,7 +106,7 @@ def _server(draft: Draft, service: str) -> ServerSpec:
         image=image,
         command=("mysqld", *server_flags(image, args), *_port(shape), f"--init-file={INIT_FILE}"),
         environment={},
-        files=(FileSpec(INIT_FILE, _init_sql(database.schema_name, database.user, root_secret, user_secret), 0o644),),
+        files=(FileSpec(INIT_FILE, _init_sql(database, root_secret), 0o644),),
         ports=(PortSpec("mysql", shape.port),),
         requests=requests,
         limits=limits,
@@ -132,16 +132,24 @@ def _port(shape: DatabaseServer) -> tuple[str, ...]:
     return () if shape.port == _USUAL_PORT else (f"--port={shape.port}",)
 
 
-def _init_sql(schema: str, user: str, root_secret: str, user_secret: str) -> str:
+def schema_sql(database: Database) -> tuple[str, ...]:
+    """Repeatable statements that create a service's schema and its account."""
+    schema, user, user_secret = database.schema_name, database.user, secret_name(database.deployment, "password")
+    return (
+        f"CREATE DATABASE IF NOT EXISTS `{schema}`;",
+        f"CREATE USER IF NOT EXISTS '{user}'@'%' IDENTIFIED BY '${{{user_secret}}}';",
+        f"GRANT ALL PRIVILEGES ON `{schema}`.* TO '{user}'@'%';",
+    )
+
+
+def _init_sql(database: Database, root_secret: str) -> str:
     """Create this server's own schema and user, instead of running the document's one shared script (contradiction C1).
 
     ``--init-file`` runs at every start, so each statement must be repeatable. MySQL needs each statement on one line.
     """
     lines = (
         f"ALTER USER 'root'@'localhost' IDENTIFIED BY '${{{root_secret}}}';",
-        f"CREATE DATABASE IF NOT EXISTS `{schema}`;",
-        f"CREATE USER IF NOT EXISTS '{user}'@'%' IDENTIFIED BY '${{{user_secret}}}';",
-        f"GRANT ALL PRIVILEGES ON `{schema}`.* TO '{user}'@'%';",
+        *schema_sql(database),
         f"CREATE USER IF NOT EXISTS '{EXPORTER_USER}'@'%' IDENTIFIED BY '${{{EXPORTER_SECRET}}}';",
         f"GRANT PROCESS, REPLICATION CLIENT ON *.* TO '{EXPORTER_USER}'@'%';",
     )
