@@ -33,7 +33,8 @@ _DUPLICATE: Final = 1062
 # Shutting down, too many connections, access denied (a secret being rotated), killed, no connection, lost connection,
 # timed out by the server, read-only server.
 _GONE: Final = frozenset({1040, 1045, 1053, 1152, 1158, 1159, 1160, 1161, 1184, 1290, 1836, 2002, 2003, 2005, 2006})
-_LOST: Final = frozenset({0, 1053, 1152, 1158, 1159, 1160, 1161, 2006, 2013, 2014, 2055, 4031})
+# 3100: the primary left its replication group during a commit, which the other members may still complete.
+_LOST: Final = frozenset({0, 1053, 1152, 1158, 1159, 1160, 1161, 2006, 2013, 2014, 2055, 3100, 4031})
 _SESSION: Final = (
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
     "SET SESSION innodb_lock_wait_timeout = 3, time_zone = '+00:00'",
