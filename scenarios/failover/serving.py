@@ -27,6 +27,8 @@ def _ask(stage: ScenarioContext, server: str) -> bool:
     asks: Mapping[ServerKind, Callable[[], object]] = {
         "rabbitmq": lambda: server in servers.broker().running_nodes(server),
         "mysql": lambda: servers.sql(server).version(),
+        "mysql-cluster": lambda: stage.control.ready(server),
+        "mysql-router": lambda: stage.control.ready(server),
         "redis": lambda: servers.cache().version(),
         "redis-cluster": lambda: stage.control.ready(server),
         "object-store": lambda: servers.object_store().buckets(),

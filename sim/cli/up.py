@@ -47,7 +47,8 @@ _READY_AGAIN_S = 10.0
     "also",
     default="",
     metavar="NAME,…",
-    help="Also servers on request: vault, acme-server, certificate-monitor, kube-state-metrics, redis-cluster.",
+    help="Also servers on request: vault, acme-server, certificate-monitor, kube-state-metrics, redis-cluster, "
+    "mysql-cluster.",
 )
 @options.new_stack_option
 @options.port_option

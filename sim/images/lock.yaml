@@ -29,6 +29,17 @@ components:
       - {recipe: mysql, software: mysql, fidelity: same-software, from: Debian unstable packages}
       - {recipe: mariadb, software: mariadb, fidelity: stand-in, from: Debian trixie packages}
 
+  # Only stacks that were asked for the InnoDB cluster run it. Oracle's own image configures itself from metadata that
+  # MySQL Shell writes, which Debian does not have.
+  mysql-router:
+    image: null
+    section: "5"
+    software: mysql-router
+    version: [mysqlrouter, --version]
+    optional: true
+    build:
+      - {recipe: mysql-router, software: mysql-router, fidelity: same-software, from: Debian unstable packages}
+
   rabbitmq:
     image: rabbitmq:3.12-management
     section: "6"

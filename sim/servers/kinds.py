@@ -24,6 +24,8 @@ from sim.servers.log_agent.plan import HEALTH, plan_log_agent
 from sim.servers.mysql.plan import plan_mysql
 from sim.servers.mysql.terminal import terminal as mysql_terminal
 from sim.servers.mysql.variables import variables as mysql_variables
+from sim.servers.mysql_cluster.plan import plan_nodes, plan_router
+from sim.servers.mysql_cluster.variables import node_variables, router_variables
 from sim.servers.object_store.plan import plan_object_store
 from sim.servers.object_store.variables import variables as object_store_variables
 from sim.servers.prometheus.plan import plan_prometheuses
@@ -269,6 +271,30 @@ KINDS: Mapping[ServerKind, Kind] = {
         data=Part("sim.servers.redis_cluster.data:CacheClusterPart"),
         cluster_name="the cache cluster",
         workload="StatefulSet",
+    ),
+    "mysql-cluster": Kind(
+        plan=plan_nodes,
+        image="mysql",
+        memory_bytes=500 * _MIB,
+        readiness=Part("sim.servers.mysql_cluster.readiness:node_probe"),
+        client=Part("sim.servers.mysql.connect:client"),
+        set_up=Part("sim.servers.mysql_cluster.connect:set_up"),
+        variables=node_variables,
+        terminal=mysql_terminal,
+        on_request=True,
+        workload="StatefulSet",
+    ),
+    "mysql-router": Kind(
+        plan=plan_router,
+        image="mysql-router",
+        memory_bytes=16 * _MIB,
+        readiness=Part("sim.servers.mysql.readiness:login_probe"),
+        client=Part("sim.servers.mysql_cluster.connect:client"),
+        fake=Part("sim.servers.mysql_cluster.fake:FakeSqlCluster"),
+        variables=router_variables,
+        data=Part("sim.servers.mysql_cluster.data:ClusterPart"),
+        on_request=True,
+        own_software="mysql-router",
     ),
 }
 """In the order in which pods get their addresses."""

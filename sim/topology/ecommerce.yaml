@@ -269,6 +269,10 @@ databaseServer:  # the shape all eleven share; section 5 shows it for auth
       command: [mysqladmin, ping, -h, localhost]
       initialDelaySeconds: 45
       periodSeconds: 10
+  cluster:  # planned for production; runs on request (sim up --with mysql-cluster)
+    members: 3
+    readReplicas: 1  # Open: the document gives no number
+    expelTimeoutSeconds: 0  # Open: with MySQL's default of 5, writes pause far longer when the primary is lost
   section: "5"
 
 databases:  # keyed by owner: one service, one database. Secret and claim names follow the example of auth.

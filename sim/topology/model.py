@@ -194,6 +194,14 @@ class Database(Frozen):
     section: Section = ""
 
 
+class DatabaseCluster(Frozen):
+    """The InnoDB cluster that section 5 plans. The bounds are those of group replication."""
+
+    members: int = Field(ge=3, le=9)
+    read_replicas: int = Field(default=0, ge=0, le=MAX_REPLICAS, alias="readReplicas")
+    expel_timeout_s: int = Field(default=5, ge=0, le=3600, alias="expelTimeoutSeconds")
+
+
 class DatabaseServer(Frozen):
     """The common settings of the 11 MySQL deployments (section 5)."""
 
@@ -205,6 +213,7 @@ class DatabaseServer(Frozen):
     init_config_map: DnsLabel | None = Field(default=None, alias="initConfigMap")
     resources: Resources
     probes: Probes
+    cluster: DatabaseCluster | None = None
     section: Section = ""
 
 
