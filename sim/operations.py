@@ -73,6 +73,16 @@ KILL = "kill"
 REST = "rest"
 """After a drill: one inspected item. In the capacity model's run: the CPU time of idle servers."""
 
+# The InnoDB cluster.
+PRIMARY = "primary"
+"""The group's primary in this ``phase``; FAILED when it has none."""
+EXPEL_TIMEOUT = "expel-timeout"
+"""The group's ``group_replication_member_expel_timeout`` in ``seconds``."""
+DIRECT_WRITE, DIRECT_INVENTORY = "direct-write", "direct-inventory"
+"""A write that bypasses the router, and the group's final inventory of such writes."""
+REPLICA_SOURCE, REPLICA_INVENTORY = "replica-source", "replica-inventory"
+"""The member that a read replica replicates from (``source``), and the entries that it has."""
+
 # RabbitMQ.
 LEADER, ELECTION = "leader", "election"
 """Who leads a queue: as the broker reported it, and as the nodes' logs have it (:mod:`sim.leadership`)."""

@@ -31,6 +31,16 @@ def databases(least: int) -> Requirement:
     return Requirement(f"{least} databases", lambda topology: len(topology.databases) >= least)
 
 
+def read_replica() -> Requirement:
+    """Of the planned InnoDB cluster."""
+
+    def is_met(topology: Topology) -> bool:
+        cluster = topology.database_server.cluster
+        return cluster is not None and cluster.read_replicas > 0
+
+    return Requirement("read replica (databaseServer.cluster.readReplicas)", is_met)
+
+
 def bucket(policy: str) -> Requirement:
     """A bucket with that policy, ``public-read`` or ``private``."""
     return Requirement(

@@ -8,6 +8,7 @@ from typing import Any
 from sim.runtime.fake.platform import FakePlatform
 from sim.servers.object_store.fake import FakeBucket
 from tests.fake.drill_rehearsal import Sabotage
+from tests.fake.mysql_cluster_sabotages import MYSQL_CLUSTER_SABOTAGES
 from tests.fake.redis_cluster_sabotages import REDIS_CLUSTER_SABOTAGES
 
 
@@ -85,4 +86,5 @@ RECOVERY_SABOTAGES: Mapping[str, tuple[Sabotage, ...]] = {
     "recovery/lost-volume": (without_binary_log, incomplete_binary_log),
     "recovery/one-instant": (without_binary_log, incomplete_binary_log, slow_clocks),
     **REDIS_CLUSTER_SABOTAGES,
+    **MYSQL_CLUSTER_SABOTAGES,
 }
