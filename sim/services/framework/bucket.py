@@ -11,7 +11,7 @@ from urllib.parse import quote, urlsplit
 
 import urllib3
 from minio import Minio
-from minio.error import S3Error
+from minio.error import MinioException, S3Error
 from urllib3.exceptions import HTTPError
 
 from sim.services.contract.problem import Problem, not_found, unavailable
@@ -93,7 +93,7 @@ class S3Bucket:
                 raise not_found("The object") from error
             self.dependency.suspect()
             raise unavailable("The object store") from error
-        except (HTTPError, OSError, ValueError) as error:
+        except (MinioException, HTTPError, OSError, ValueError) as error:
             self.dependency.suspect()
             raise unavailable("The object store") from error
         self.dependency.proved()
