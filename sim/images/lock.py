@@ -21,6 +21,7 @@ RECIPES = Path(__file__).with_name("recipes")
 _LARGEST_BYTES = 1_000_000
 
 Digest = Annotated[str, StringConstraints(pattern=r"^sha256:[0-9a-f]{64}$")]
+Sha256 = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 Reference = Annotated[str, StringConstraints(pattern=REFERENCE)]
 Name = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]*$")]
 # Only paths inside the project.
@@ -36,9 +37,10 @@ class BuildEntry(_Strict):
 
     ``from`` describes in words what the image is made of. ``on_request`` is the name that ``--from-source`` must give
     for this build to be made. ``files`` (paths below the package) are added to the recipe's own files; the file from
-    ``wheel`` or ``go_module`` is added under the name in ``put``. ``sources`` (files and folders of the package) are
-    added under their own paths, ``sim/…``. ``requirements`` is a file of the recipe that pins Python libraries by hash;
-    their wheels for ``python`` are added under ``wheels/``.
+    ``wheel``, ``conda`` or ``go_module`` is added under the name in ``put``. ``conda`` is a package of conda-forge,
+    and ``conda_sha256`` the hash of its program by processor. ``sources`` (files and folders of the package) are added
+    under their own paths, ``sim/…``. ``requirements`` is a file of the recipe that pins Python libraries by hash; their
+    wheels for ``python`` are added under ``wheels/``.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -54,7 +56,9 @@ class BuildEntry(_Strict):
     requirements: Annotated[str, StringConstraints(pattern=r"^[a-z-]+\.txt$")] | None = None
     python: Annotated[str, StringConstraints(pattern=r"^3\.[0-9]+$")] | None = None
     wheel: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9._-]+==[0-9][A-Za-z0-9.]*$")] | None = None
-    wheel_sha256: Mapping[str, Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]] = {}
+    wheel_sha256: Mapping[str, Sha256] = {}
+    conda: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9._-]*=[0-9][a-z0-9.]*=[a-z0-9_]+$")] | None = None
+    conda_sha256: Mapping[str, Sha256] = {}
     go_module: (
         Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")] | None
     ) = None
@@ -70,8 +74,8 @@ class BuildEntry(_Strict):
 
     @model_validator(mode="after")
     def _fetched_is_put(self) -> BuildEntry:
-        if (self.put is None) != (self.wheel is None and self.go_module is None):
-            raise ValueError("'put' names the file that 'wheel' or 'go_module' gives: give both or neither")
+        if (self.put is None) != (self.wheel is None and self.conda is None and self.go_module is None):
+            raise ValueError("'put' names the file that 'wheel', 'conda' or 'go_module' gives: give both or neither")
         if (self.python is None) != (self.requirements is None):
             raise ValueError("'python' is the version whose wheels 'requirements' asks for: give both or neither")
         return self

@@ -49,13 +49,9 @@ class Source(Protocol):
 
 
 def eligible_candidates(ways: Sequence[Candidate], from_source: frozenset[str]) -> tuple[Candidate, ...]:
-    """The ways to try for this request. A requested build from source excludes every way after it."""
-    opened: list[Candidate] = []
-    for way in ways:
-        opened.append(way)
-        if way.build is not None and way.build.on_request in from_source and way.build.on_request is not None:
-            break
-    return tuple(opened)
+    """The ways to try for this request. The requested builds exclude every way after them."""
+    requested = [index for index, way in enumerate(ways) if way.build and way.build.on_request in from_source]
+    return tuple(ways[: requested[-1] + 1] if requested else ways)
 
 
 def find_present(ways: Sequence[Candidate], local: Local, *, as_it_is: bool = False) -> ResolvedImage | None:
@@ -84,9 +80,10 @@ def obtain_best(
 ) -> ResolvedImage:
     """Try each way in order. Raises RigError with every way's reason when all fail."""
     refusals: list[str] = []
-    evidence = ""
+    evidence = on_request = ""
     for way in ways:
         if way.build is not None and way.build.on_request is not None and way.build.on_request not in from_source:
+            on_request = f", or sim images ensure {way.component} --from-source {way.build.on_request}"
             continue
         try:
             return _resolved(way, local.present(way) or source.obtain(way))
@@ -98,10 +95,11 @@ def obtain_best(
                 say(f"{way.component}: {tried}: {refusal.reason}")
     component = ways[0].component if ways else "?"
     told = "; ".join(refusals)
+    again = f"reach a registry or a package mirror and run sim images ensure {component}"
     raise RigError(
         f"No image for {component}: {told}.",
         evidence=evidence,
-        next_step="reach a registry or a package mirror and run sim images ensure again, or sim images import FILE",
+        next_step=f"{again}, or sim images import FILE{on_request}",
     )
 
 

@@ -15,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from sim.images.resolution import ImageUnavailableError
-from sim.images.tools import cache_folder, run_tool
+from sim.images.tools import cache_folder, run_tool, sha256_of
 
 _DEADLINE_S = 300
 _PINNED = re.compile(r"^[A-Za-z0-9._-]+==", re.MULTILINE)
@@ -42,7 +42,7 @@ def download_wheel(wheel: str, folder: Path, *, sha256: str | None) -> Path:
     wheels = list(folder.glob("*.whl"))
     if len(wheels) != 1:
         raise ImageUnavailableError(f"pip gave {len(wheels)} wheels for {wheel}")
-    found = _sha256(wheels[0])
+    found = sha256_of(wheels[0])
     if sha256 is not None and found != sha256:
         raise ImageUnavailableError(f"{wheels[0].name} is not the locked file", f"sha256 {found}, locked {sha256}")
     return wheels[0]
@@ -88,7 +88,7 @@ def _all_verified(kept: Path, requirements: str) -> bool:
     """Whether all wheels are there, each with its locked hash."""
     locked = set(_HASH.findall(requirements))
     found = list(kept.glob("*.whl"))
-    return len(found) == len(_PINNED.findall(requirements)) and all(_sha256(path) in locked for path in found)
+    return len(found) == len(_PINNED.findall(requirements)) and all(sha256_of(path) in locked for path in found)
 
 
 def _listed(folder: Path) -> str:
@@ -108,8 +108,3 @@ def _pip() -> list[str]:
     if found is None:
         raise ImageUnavailableError("there is no pip to download it with")
     return [found]
-
-
-def _sha256(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -20,6 +20,7 @@ _OWN: Mapping[str, tuple[str, Mapping[str, str]]] = {
     "mysql": ("MySQL", {"mysql": "mysql", "mariadb": "mariadb", "percona": "mysql"}),
     "rabbitmq": ("RabbitMQ", {"rabbitmq": "rabbitmq"}),
     "object-store": ("MinIO", {"minio": "minio", "seaweedfs": "seaweedfs"}),
+    "object-store-cluster": ("MinIO", {"minio": "minio", "seaweedfs": "seaweedfs"}),
     "redis": ("Redis", {"redis": "redis", "valkey": "valkey"}),
     "prometheus": ("Prometheus", {"prometheus": "prometheus"}),
     "alertmanager": ("Alertmanager", {"alertmanager": "alertmanager"}),
@@ -43,7 +44,8 @@ _OTHERS = re.compile(
 
 def component_images(topology: Topology) -> Mapping[str, str]:
     """Component (a key of the image lock) → its image reference in the topology."""
-    return {component: image for component, (_, image) in _placed(topology).items()}
+    placed = {component: image for component, (_, image) in _placed(topology).items()}
+    return {**placed, "object-store-cluster": topology.object_store.image}
 
 
 def software_of(component: str, reference: str) -> str | None:

@@ -1,0 +1,40 @@
+"""Takes a program from a conda-forge package, with this machine's micromamba and its configured mirror."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+from sim.images.resolution import ImageUnavailableError
+from sim.images.tools import run_tool, sha256_of
+from sim.images.wheels import machine
+
+_CHANNEL = "conda-forge"
+_DEADLINE_S = 600
+
+
+def conda_binary(package: str, name: str, folder: Path, *, sha256: str | None) -> Path:
+    """Install ``package`` (``name=version=build``) below the folder and return its program ``name``.
+
+    The program must be statically linked, because no dependency is installed. ``sha256`` is the program's locked hash
+    for this processor. Raises ImageUnavailableError, also when the hash differs or none is locked.
+    """
+    if sha256 is None:
+        raise ImageUnavailableError(f"no checksum of {package} is locked for {machine()}")
+    micromamba = shutil.which("micromamba")
+    if micromamba is None:
+        raise ImageUnavailableError(f"there is no micromamba on the PATH to get it from {_CHANNEL} with")
+    prefix = folder / "environment"
+    # The download does not stay in the user's package cache.
+    environment = {**os.environ, "CONDA_PKGS_DIRS": str(folder / "packages")}
+    source = ["--override-channels", "--channel", _CHANNEL, "--no-deps"]
+    command = [micromamba, "create", "--yes", "--quiet", "--prefix", str(prefix), *source, package]
+    run_tool(command, _DEADLINE_S, f"micromamba could not install {package}", environment)
+    program = prefix / "bin" / name
+    if not program.is_file():
+        raise ImageUnavailableError(f"{package} has no program {name!r}")
+    found = sha256_of(program)
+    if found != sha256:
+        raise ImageUnavailableError(f"{name} of {package} is not the locked file", f"sha256 {found}, locked {sha256}")
+    return program

@@ -1,0 +1,68 @@
+"""A program from conda-forge: only the locked file, only from that channel, and a next step without micromamba."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+
+import pytest
+
+from sim.errors import RigError
+from sim.images.candidate import candidates
+from sim.images.conda import conda_binary
+from sim.images.lock import load_lock
+from sim.images.resolution import ImageUnavailableError, eligible_candidates, obtain_best
+from tests.unit.test_images_resolution import ImageSources
+
+_PACKAGE = "thing=1.0=h0_0"
+_SHA256 = hashlib.sha256(b"program").hexdigest()
+_MICROMAMBA = """#!/bin/sh
+echo "$@" > "$0.arguments"
+while [ "$1" != --prefix ]; do shift; done
+/bin/mkdir -p "$2/bin" && printf program > "$2/bin/thing"
+"""
+
+
+@pytest.fixture
+def micromamba(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The only program on the PATH. It installs ``thing``."""
+    path = tmp_path / "micromamba"
+    path.write_text(_MICROMAMBA)
+    path.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    return path
+
+
+def test_locked_program_is_taken_from_conda_forge_alone(micromamba: Path, tmp_path: Path) -> None:
+    assert conda_binary(_PACKAGE, "thing", tmp_path, sha256=_SHA256).read_text() == "program"
+    assert "--override-channels --channel conda-forge" in micromamba.with_suffix(".arguments").read_text()
+
+
+@pytest.mark.usefixtures("micromamba")
+@pytest.mark.parametrize(
+    ("name", "sha256", "reason"),
+    [("thing", "0" * 64, "not the locked file"), ("thing", None, "no checksum"), ("other", _SHA256, "no program")],
+)
+def test_any_other_file_is_refused(tmp_path: Path, name: str, sha256: str | None, reason: str) -> None:
+    with pytest.raises(ImageUnavailableError, match=reason):
+        conda_binary(_PACKAGE, name, tmp_path, sha256=sha256)
+
+
+def test_missing_micromamba_is_named(micromamba: Path, tmp_path: Path) -> None:
+    micromamba.unlink()
+    with pytest.raises(ImageUnavailableError, match="no micromamba"):
+        conda_binary(_PACKAGE, "thing", tmp_path, sha256=_SHA256)
+
+
+def test_cluster_without_an_image_names_the_build_from_source_and_does_not_make_it() -> None:
+    sources = ImageSources()
+    with pytest.raises(RigError) as refused:
+        obtain_best(candidates(load_lock(), "object-store-cluster"), sources, sources, frozenset(), lambda _: None)
+    assert sources.tried.count("minio") == 1
+    assert "sim images ensure object-store-cluster --from-source minio" in refused.value.next_step
+
+
+def test_requested_minio_for_the_single_store_is_the_package_first_then_the_go_module() -> None:
+    ways = eligible_candidates(candidates(load_lock(), "object-store"), frozenset({"minio"}))
+    builds = [(bool(way.build.conda), bool(way.build.go_module)) for way in ways if way.build]
+    assert builds == [(True, False), (False, True)]
