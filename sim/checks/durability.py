@@ -98,7 +98,7 @@ def check_durability(
     _check_load(seen, tally, findings)
     if found:
         _check_recovery(seen, writes, found, findings)
-    _check_control(promise, seen, findings)
+    check_control(promise, seen, findings)
     return found
 
 
@@ -206,7 +206,7 @@ def _check_recovery(
         findings.inconclusive.append(f"nothing was acknowledged again, tried for {until_s - from_s:.1f} s only")
 
 
-def _check_control(promise: DurabilityPromise, seen: Sequence[Observation], findings: Findings) -> None:
+def check_control(promise: DurabilityPromise, seen: Sequence[Observation], findings: Findings) -> None:
     inventory = _inventory(seen, ops.CONTROL_INVENTORY)
     tally = balance(outcomes_by_id(only(seen, ops.CONTROL_WRITE)), inventory.all)
     findings.numbers["control_acknowledged"] = float(len(tally.acknowledged))

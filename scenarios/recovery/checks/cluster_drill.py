@@ -53,7 +53,7 @@ def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evid
 
     def judge(evidence: Evidence) -> Verdict:
         findings, seen = Findings(), evidence.observations
-        _check_membership(seen, findings)
+        check_membership(seen, findings)
         found = check_durability(
             DurabilityPromise(promise.what, promise.control), seen, findings, faults=promise.faults
         )
@@ -72,7 +72,7 @@ def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evid
     return judge
 
 
-def _check_membership(seen: Sequence[Observation], findings: Findings) -> None:
+def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
     by_phase = {o.detail["phase"]: o for o in only(seen, ops.CLUSTER_COMPLETE)}
     before, after = by_phase.get(BEFORE), by_phase.get(AFTER)
     if before is None or before.outcome is not Outcome.OK:
