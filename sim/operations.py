@@ -122,6 +122,8 @@ REPLACEMENT = "replacement"
 """A new Redis node: whether it ``was_empty``, and that joining the cluster ``took_s``."""
 FAILBACK = "failback"
 """Whether a new Redis node became master when it was asked to."""
+SHARDS = "shards"
+"""How many ``intact`` shards one node of the object store has on its drive: ``phase``, ``waited_s``."""
 
 # Backups.
 BACKUP = "backup"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -15,6 +15,7 @@ from pathlib import Path
 
 from sim.clock import Clock, ScaledClock, SteppedClock, SystemClock
 from sim.compose_run import open_project, supported_scenarios
+from sim.errors import RigError
 from sim.plan.model import Plan, ServerKind
 from sim.policy_options import check_policies
 from sim.preparing import (
@@ -24,6 +25,7 @@ from sim.preparing import (
     check_names,
     complete_plan,
     fake_stack,
+    missing_optional_images,
     prepare,
     read_topology_file,
 )
@@ -112,6 +114,11 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     planned = check_names(file, options, fake=request.runtime == "fake")
     if options.policies is not None:
         check_policies(options.policies, planned, complete_plan(file, environment), output.say)
+    planned_kinds = {server.kind for server in planned.servers}
+    if request.runtime != "fake" and (missing := missing_optional_images(file.topology, planned_kinds, output.say)):
+        selected = _without_kinds(selected, missing, output)
+        options = replace(options, kinds=needed_kinds(selected.scenarios, watched=request.watched))
+        planned = check_names(file, options)
     # --keep and --only describe a single stack, and a run in memory does not wait in real time.
     single = request.keep.policy != "never" or bool(options.only) or request.runtime == "fake"
     jobs = request.jobs or (1 if single else default_jobs(file, selected.scenarios, options, planned))
@@ -123,6 +130,18 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
             stack = fake_stack(file.topology, options, run.clock, run.seed, planned)
             return replace(run, resets=True).on(stack, {})
         return _on_own_stack(run, options, planned, request.keep, output)
+
+
+def _without_kinds(selected: _Selected, missing: Mapping[ServerKind, RigError], output: Output) -> _Selected:
+    """Leave out the scenarios that need a kind without an image. Raises that kind's error when none remains."""
+    lacking = {s.name: missing[kind] for s in selected.scenarios for kind in s.needs if kind in missing}
+    kept = tuple(scenario for scenario in selected.scenarios if scenario.name not in lacking)
+    if not kept:
+        raise next(iter(missing.values()))
+    for kind, error in missing.items():
+        output.say(f"The scenarios that need {kind} are left out. To run them: {error.next_step}")
+    left_out = (LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in selected.scenarios if s not in kept)
+    return replace(selected, scenarios=kept, left_out=(*selected.left_out, *left_out))
 
 
 def running_topology(stack: str | None) -> tuple[TopologyFile, Plan]:

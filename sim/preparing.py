@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 import functools
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -241,6 +241,23 @@ def images_for(
         flags = server_flags(images["mysql"], topology.database_server.args)
         images["mysql"] = golden_mysql(images["mysql"], flags, say)
     return images
+
+
+def missing_optional_images(topology: Topology, kinds: Iterable[ServerKind], say: Say) -> Mapping[ServerKind, RigError]:
+    """Get the images of those kinds whose image is optional; returns the error for each that is not available."""
+    optional = [kind for kind in sorted(kinds) if KINDS[kind].optional_image]
+    if not optional:
+        return {}
+    from sim.images.ensure import ensure_images  # noqa: PLC0415 - the engine's libraries load only when one is used
+    from sim.runtime.engine import connect  # noqa: PLC0415
+
+    client, missing = connect(), {}
+    for kind in optional:
+        try:
+            ensure_images([KINDS[kind].image], say=say, client=client, named=component_images(topology))
+        except RigError as error:
+            missing[kind] = error
+    return missing
 
 
 def _components(planned: Plan) -> Sequence[str]:

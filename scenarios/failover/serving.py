@@ -32,6 +32,7 @@ def _ask(stage: ScenarioContext, server: str) -> bool:
         "redis": lambda: servers.cache().version(),
         "redis-cluster": lambda: stage.control.ready(server),
         "object-store": lambda: servers.object_store().buckets(),
+        "object-store-cluster": lambda: servers.client(server).has_read_quorum(),
         "prometheus": lambda: servers.prometheus(server).version(),
         "alertmanager": lambda: servers.alertmanager(server).version(),
         "alert-sink": lambda: servers.alert_sink().deliveries("") is not None,

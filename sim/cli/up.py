@@ -48,7 +48,7 @@ _READY_AGAIN_S = 10.0
     default="",
     metavar="NAME,…",
     help="Also servers on request: vault, acme-server, certificate-monitor, kube-state-metrics, redis-cluster, "
-    "mysql-cluster.",
+    "mysql-cluster, object-store-cluster.",
 )
 @options.new_stack_option
 @options.port_option

@@ -76,6 +76,8 @@ class Kind:
     terminal: Callable[[ServerSpec, Mapping[str, str], bool], tuple[tuple[str, ...], dict[str, str]]] | None = None
     console: tuple[str, str] | None = None
     on_request: bool = False
+    optional_image: bool = False
+    """Not every machine can get its image. A run then leaves out the scenarios that need it, instead of failing."""
     data: Part | None = None
     """The :class:`sim.servers.data_parts.DataPart` that a reset restores."""
     cluster_name: str = ""

@@ -28,6 +28,8 @@ from sim.servers.mysql_cluster.plan import plan_nodes, plan_router
 from sim.servers.mysql_cluster.variables import node_variables, router_variables
 from sim.servers.object_store.plan import plan_object_store
 from sim.servers.object_store.variables import variables as object_store_variables
+from sim.servers.object_store_cluster.plan import plan_object_store_cluster
+from sim.servers.object_store_cluster.variables import variables as object_store_cluster_variables
 from sim.servers.prometheus.plan import plan_prometheuses
 from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
 from sim.servers.rabbitmq.variables import variables as rabbitmq_variables
@@ -295,6 +297,20 @@ KINDS: Mapping[ServerKind, Kind] = {
         data=Part("sim.servers.mysql_cluster.data:ClusterPart"),
         on_request=True,
         own_software="mysql-router",
+    ),
+    "object-store-cluster": Kind(
+        plan=plan_object_store_cluster,
+        image="object-store-cluster",
+        memory_bytes=120 * _MIB,
+        readiness=Part("sim.servers.object_store.readiness:login_probe"),
+        client=Part("sim.servers.object_store_cluster.connect:client"),
+        fake=Part("sim.servers.object_store_cluster.fake:FakeStoreNode"),
+        set_up=Part("sim.servers.object_store_cluster.connect:set_up"),
+        wait_for_cluster=Part("sim.servers.object_store_cluster.connect:wait_for_cluster"),
+        variables=object_store_cluster_variables,
+        on_request=True,
+        optional_image=True,
+        workload="StatefulSet",
     ),
 }
 """In the order in which pods get their addresses."""

@@ -11,7 +11,6 @@ from sim.topology.load import load_topology
 from tests.unit.topology_consequences import derive_everything
 
 _CLUSTER = "documents a cluster; nothing of it runs or is rendered here"
-_PLANNED = "documents what is planned, not what there is"
 _SIZE = "a local volume has no size of its own"
 
 # Class, or class and field → why nothing reads it.
@@ -43,7 +42,6 @@ ONLY_DOCUMENTED = {
     "Database.volume_claim": "volumes are named after their servers",
     "DatabaseServer.init_config_map": "one script cannot serve eleven servers (C1)",
     "Probe.http_path": "no documented server is probed so",
-    "ObjectStore.planned_replicas": _PLANNED,
     "Broker.storage_bytes": _SIZE,
     "ObjectStore.storage_bytes": _SIZE,
     "Prometheus.storage_bytes": _SIZE,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from typing import Any
 
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
@@ -23,6 +24,7 @@ class FakeProcess:
     ``log``: (time, line) of its output; ``starts`` distinguishes connections made before a restart from later ones;
     ``cpu_s`` is the CPU time of its work. Started with less memory than ``needs_bytes``, it is OOM-killed.
     ``variables`` override the plan's environment; ``finished`` are the starts after which it ended by itself.
+    ``files`` are what it wrote into its container.
     """
 
     spec: ServerSpec
@@ -43,6 +45,7 @@ class FakeProcess:
     log: list[tuple[float, str]] = field(default_factory=list)
     variables: dict[str, str] = field(default_factory=dict)
     finished: set[int] = field(default_factory=set)
+    files: dict[str, Any] = field(default_factory=dict)
 
     def completes(self, starts: int) -> bool:
         """Whether a request received after that start is answered: a graceful stop finishes running requests."""
@@ -152,14 +155,14 @@ class FakeProcesses:
                     process.state, process.exit_code = "exited", 137
 
     def replace(self, server: str, digest: str) -> None:
-        """Replace the pod's container with one of another image and start it. The old container's log is lost."""
+        """Replace the pod's container with one of another image and start it. Its log and files are lost."""
         with self.lock:
             process = self._processes[server]
             if process.state == "running" and (process.image_digest or process.spec.image.digest) == digest:
                 return
             if process.state != "exited":
                 self.end(server, 0)
-            process.image_digest, process.log = digest, []
+            process.image_digest, process.log, process.files = digest, [], {}
             self.start(server)
 
     def talk(self, one: str, other: str) -> bool:

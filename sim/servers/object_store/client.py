@@ -23,7 +23,14 @@ from sim.servers.object_store import bulk, restoring
 from sim.servers.object_store.contents import Objects
 from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.object_store.policies import EXPIRY_RULE
-from sim.servers.object_store.s3_connection import REGION, connection_pool, list_buckets, mapped_errors, s3_client
+from sim.servers.object_store.s3_connection import (
+    READ_TIMEOUT_S,
+    REGION,
+    connection_pool,
+    list_buckets,
+    mapped_errors,
+    s3_client,
+)
 from sim.servers.object_store.s3_error import s3_error_code
 from sim.servers.protocol import ObjectAnswer
 from sim.servers.web import HttpAnswer, http_get, http_request
@@ -44,8 +51,10 @@ class S3Server:
         access_key: str,
         secret_key: str,
         console: Callable[[], Endpoint] | None = None,
+        timeout_s: float = READ_TIMEOUT_S,
     ) -> None:
         self.name = name
+        self._timeout_s = timeout_s
         self._endpoint = endpoint
         self._console = console
         self._access_key = access_key
@@ -54,9 +63,10 @@ class S3Server:
     def buckets(self) -> tuple[str, ...]:
         return list_buckets(self.name, self._endpoint(), self._access_key, self._secret_key)
 
-    def put(self, bucket: str, key: str, body: bytes) -> ObjectAnswer:
+    def put(self, bucket: str, key: str, body: bytes, *, storage_class: str = "") -> ObjectAnswer:
         def put(client: Minio) -> ObjectAnswer:
-            done = client.put_object(bucket, key, BytesIO(body), len(body))
+            headers: Any = {"x-amz-storage-class": storage_class} if storage_class else None
+            done = client.put_object(bucket, key, BytesIO(body), len(body), metadata=headers)
             return ObjectAnswer(200, version_id=done.version_id or "")
 
         return self._ask(put)
@@ -246,7 +256,7 @@ class S3Server:
 
     def _ask(self, work: Callable[[Minio], ObjectAnswer], *, secret_key: str | None = None) -> ObjectAnswer:
         """The result of ``work``; a refusal is returned as an answer too."""
-        client = s3_client(self._endpoint(), self._access_key, secret_key or self._secret_key)
+        client = s3_client(self._endpoint(), self._access_key, secret_key or self._secret_key, self._timeout_s)
         try:
             with mapped_errors(self.name):
                 return work(client)
@@ -258,7 +268,7 @@ class S3Server:
     @contextmanager
     def _map_driver_errors(self) -> Iterator[Minio]:
         with mapped_errors(self.name):
-            yield s3_client(self._endpoint(), self._access_key, self._secret_key)
+            yield s3_client(self._endpoint(), self._access_key, self._secret_key, self._timeout_s)
 
 
 class _Parts:

@@ -28,15 +28,16 @@ def body_of(key: str, size: int = OBJECT_BYTES) -> bytes:
 class ObjectLedgerStore:
     """Implements :class:`.LedgerStore`. ``store`` is an S3 client that also lists, streams and reads."""
 
-    def __init__(self, store: Any, bucket: str, prefix: str) -> None:
+    def __init__(self, store: Any, bucket: str, prefix: str, size_bytes: int = OBJECT_BYTES) -> None:
         self._store = store
+        self._size_bytes = size_bytes
         self._bucket = bucket
         self._prefix = prefix
         self._uploads: list[_Upload] = []
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
         try:
-            answer = self._store.put(self._bucket, f"{self._prefix}{id}", body_of(id))
+            answer = self._store.put(self._bucket, f"{self._prefix}{id}", body_of(id, self._size_bytes))
         except SimError as error:
             return OperationResult(id, Outcome.INDETERMINATE, f"{error.what} {error.evidence}")
         if answer.accepted:
@@ -54,7 +55,7 @@ class ObjectLedgerStore:
         found: dict[str, bool] = {}
         for key, body in self._store.bodies(self._bucket, self._prefix):
             entry = key.removeprefix(self._prefix)
-            found[entry] = body == body_of(entry, OBJECT_BYTES if len(body) <= OBJECT_BYTES else 2 * PART_BYTES)
+            found[entry] = body == body_of(entry, self._size_bytes if len(body) <= self._size_bytes else 2 * PART_BYTES)
         return found
 
     def clear(self) -> None:

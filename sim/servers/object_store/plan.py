@@ -15,7 +15,7 @@ from sim.topology.model import Topology
 
 ACCESS_KEY_SECRET = secret_name("minio", "access-key")
 SECRET_KEY_SECRET = secret_name("minio", "secret-key")
-_DATA_PATH = "/data"
+DATA_PATH = "/data"
 S3_CONFIG = "/etc/seaweedfs/s3.json"
 _STAND_IN_METRICS_PORT = 9324
 _HEAP_SHARE = 0.8
@@ -58,30 +58,37 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
         aliases=draft.names(store.name, store.namespace),
         image=image,
         command=_minio_command(store.console_port) if minio else _seaweedfs_command(store.api_port),
-        environment={
-            "MINIO_ROOT_USER": f"${{{ACCESS_KEY_SECRET}}}",
-            "MINIO_ROOT_PASSWORD": f"${{{SECRET_KEY_SECRET}}}",
-            "MINIO_PROMETHEUS_AUTH_TYPE": "public",
-        }
-        if minio
-        else _seaweedfs_environment(limits),
+        environment=minio_environment() if minio else _seaweedfs_environment(limits),
         files=() if minio else (FileSpec(S3_CONFIG, _seaweedfs_identities(draft.topology)),),
         ports=tuple(ports),
         requests=requests,
         limits=limits,
         section=store.section,
-        data_path=_DATA_PATH,
+        data_path=DATA_PATH,
         persistent=draft.persistent,
         healthcheck=open_port_check(store.api_port),
         start_cost_cpu_s=0.8,
         labels=own_labels(store.name, OBJECT_STORE),
-        facts={
-            "access_key_secret": ACCESS_KEY_SECRET,
-            "secret_key_secret": SECRET_KEY_SECRET,
-            **{f"{user.bucket}_secret_key_secret": user.secret_key_secret for user in bucket_users(draft.topology)},
-        },
+        facts=credential_facts(draft.topology),
     )
     return (server,)
+
+
+def credential_facts(topology: Topology) -> Mapping[str, str]:
+    """The names of the secrets with the administrator's key and with each service's."""
+    return {
+        "access_key_secret": ACCESS_KEY_SECRET,
+        "secret_key_secret": SECRET_KEY_SECRET,
+        **{f"{user.bucket}_secret_key_secret": user.secret_key_secret for user in bucket_users(topology)},
+    }
+
+
+def minio_environment() -> Mapping[str, str]:
+    return {
+        "MINIO_ROOT_USER": f"${{{ACCESS_KEY_SECRET}}}",
+        "MINIO_ROOT_PASSWORD": f"${{{SECRET_KEY_SECRET}}}",
+        "MINIO_PROMETHEUS_AUTH_TYPE": "public",
+    }
 
 
 def metrics_endpoint(
@@ -94,7 +101,7 @@ def metrics_endpoint(
 
 
 def _minio_command(console_port: int) -> tuple[str, ...]:
-    return ("minio", "server", _DATA_PATH, "--console-address", f":{console_port}")
+    return ("minio", "server", DATA_PATH, "--console-address", f":{console_port}")
 
 
 def _seaweedfs_environment(limits: Limits) -> Mapping[str, str]:
@@ -112,7 +119,7 @@ def _seaweedfs_command(api_port: int) -> tuple[str, ...]:
     return (
         "weed",
         "server",
-        f"-dir={_DATA_PATH}",
+        f"-dir={DATA_PATH}",
         "-ip=127.0.0.1",
         "-ip.bind=127.0.0.1",
         "-master.peers=none",

@@ -15,22 +15,22 @@ from sim.servers.object_store import bulk
 
 REGION = "us-east-1"
 _CONNECT_TIMEOUT_S = 2.0
-_READ_TIMEOUT_S = 10.0
+READ_TIMEOUT_S = 10.0
 
 
-def s3_client(endpoint: Endpoint, access_key: str, secret_key: str) -> Minio:
+def s3_client(endpoint: Endpoint, access_key: str, secret_key: str, timeout_s: float = READ_TIMEOUT_S) -> Minio:
     return Minio(
         str(endpoint),
         access_key=access_key,
         secret_key=secret_key,
         secure=False,
         region=REGION,
-        http_client=connection_pool(),
+        http_client=connection_pool(timeout_s),
     )
 
 
-def connection_pool() -> urllib3.PoolManager:
-    timeout = urllib3.Timeout(connect=_CONNECT_TIMEOUT_S, read=_READ_TIMEOUT_S)
+def connection_pool(timeout_s: float = READ_TIMEOUT_S) -> urllib3.PoolManager:
+    timeout = urllib3.Timeout(connect=_CONNECT_TIMEOUT_S, read=timeout_s)
     return urllib3.PoolManager(timeout=timeout, retries=urllib3.Retry(0), maxsize=bulk.READERS)
 
 

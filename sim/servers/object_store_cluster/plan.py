@@ -1,0 +1,90 @@
+"""The distributed object store that section 7 plans: MinIO nodes with one drive each, in one erasure set."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from sim.plan.draft import Draft, open_port_check
+from sim.plan.model import PortSpec, ServerSpec
+from sim.plan.pod_labels import OBJECT_STORE, own_labels
+from sim.servers.object_store.plan import DATA_PATH, credential_facts, minio_environment
+from sim.topology.model import ObjectStore
+from sim.topology.software import software_of
+
+KIND: Final = "object-store-cluster"
+NO_PARITY: Final = "REDUCED_REDUNDANCY"
+"""The storage class whose objects have no parity shard in this cluster. The drills' controls use it."""
+
+_FEWEST_NODES, _MOST_NODES = 4, 16
+"""Fewer nodes cannot lose two; more are split into several erasure sets."""
+_MOST_PARITY = 4
+
+
+def is_planned(store: ObjectStore) -> bool:
+    """Whether the topology plans a MinIO cluster of one erasure set."""
+    return _FEWEST_NODES <= store.planned_replicas <= _MOST_NODES and software_of(KIND, store.image) in {"minio", None}
+
+
+def parity_of(store: ObjectStore) -> int:
+    """How many of an object's shards are parity, and so how many may be lost. This is MinIO's default."""
+    return min(store.planned_replicas // 2, _MOST_PARITY)
+
+
+def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
+    """None for a topology that plans no such cluster."""
+    store = draft.topology.object_store
+    if not is_planned(store):
+        return ()
+    app = f"{store.name}-cluster"
+    draft.add_deviation(
+        app,
+        "it runs beside the single store, and no network policy selects its pods",
+        "a distributed store is planned in the document, not described",
+        store.section,
+    )
+    draft.add_deviation(
+        app,
+        "a node's drive is a folder in its container",
+        "a new container is a node with an empty drive",
+        store.section,
+    )
+    return tuple(_node(draft, app, number) for number in range(store.planned_replicas))
+
+
+def _node(draft: Draft, app: str, number: int) -> ServerSpec:
+    store, name = draft.topology.object_store, f"{app}-{number}"
+    requests, limits = draft.limits(store.resources)
+    headless = draft.names(f"{app}-nodes", store.namespace)[-1]
+    drives = f"http://{app}-{{0...{store.planned_replicas - 1}}}.{headless}:{store.api_port}{DATA_PATH}"
+    return ServerSpec(
+        name=name,
+        kind=KIND,
+        namespace=store.namespace,
+        app=app,
+        hostname=name,
+        address=draft.next_address(),
+        aliases=(f"{name}.{headless}", *draft.names(app, store.namespace)),
+        image=draft.images[KIND],
+        command=("minio", "server", drives, "--address", f":{store.api_port}"),
+        environment={
+            **minio_environment(),
+            "MINIO_BROWSER": "off",
+            "MINIO_UPDATE": "off",
+            "MINIO_STORAGE_CLASS_STANDARD": f"EC:{parity_of(store)}",
+            "MINIO_STORAGE_CLASS_RRS": "EC:0",
+            # Otherwise MinIO adds parity to an object that is written while a drive is offline.
+            "MINIO_STORAGE_CLASS_OPTIMIZE": "capacity",
+            # A distributed MinIO refuses a drive on the root file system, unless it tells that one by its size.
+            "MINIO_ROOTDRIVE_THRESHOLD_SIZE": "1MiB",
+        },
+        files=(),
+        ports=(PortSpec("s3", store.api_port),),
+        requests=requests,
+        limits=limits,
+        section=store.section,
+        data_path=DATA_PATH,
+        healthcheck=open_port_check(store.api_port),
+        start_cost_cpu_s=0.8,
+        labels=own_labels(app, OBJECT_STORE),
+        facts={**credential_facts(draft.topology), "parity": str(parity_of(store))},
+    )
