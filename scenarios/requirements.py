@@ -63,6 +63,11 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "recovery/one-instant": (binary_log(), databases(2)),
     "recovery/redis-*": (replicated_shards(3),),
     "recovery/mysql-*": (read_replica(),),
+    "recovery/store-two-nodes-down": (
+        Requirement(
+            "an object store planned with 4 nodes", lambda topology: topology.object_store.planned_replicas == 4
+        ),
+    ),
     "secrets/rotation": services(*_CHECKOUT),
     "secrets/rotation-shared": (own_bucket("products"), uses_cache("products"), *services(*_CHECKOUT)),
     "secrets/rotation-without-grace": (own_bucket("products"), uses_cache("products")),

@@ -10,6 +10,7 @@ from sim.servers.object_store.fake import FakeBucket
 from tests.fake.drill_rehearsal import Sabotage
 from tests.fake.mysql_cluster_sabotages import MYSQL_CLUSTER_SABOTAGES
 from tests.fake.redis_cluster_sabotages import REDIS_CLUSTER_SABOTAGES
+from tests.fake.store_cluster_sabotages import STORE_CLUSTER_SABOTAGES
 
 
 def without_binary_log(platform: FakePlatform) -> None:
@@ -87,4 +88,5 @@ RECOVERY_SABOTAGES: Mapping[str, tuple[Sabotage, ...]] = {
     "recovery/one-instant": (without_binary_log, incomplete_binary_log, slow_clocks),
     **REDIS_CLUSTER_SABOTAGES,
     **MYSQL_CLUSTER_SABOTAGES,
+    **STORE_CLUSTER_SABOTAGES,
 }
