@@ -216,7 +216,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         "every object is read from them by a client that waits 45 s.",
         partial(_lose_nodes, promise=_CUT_OFF, fault=_cut_off_first),
         judge_cluster(_CUT_OFF),
-        80.0,
+        70.0,
     ),
     _scenario(
         "store-two-nodes-down",

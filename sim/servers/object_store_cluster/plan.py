@@ -38,7 +38,7 @@ def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     app = f"{store.name}-cluster"
     draft.add_deviation(
         app,
-        "it runs beside the single store, and no network policy selects its pods",
+        "it runs beside the single store; no network policy isolates it, and none lets the services reach it",
         "a distributed store is planned in the document, not described",
         store.section,
     )
