@@ -15,6 +15,7 @@ from sim.plan.policies import documented_policies
 from sim.resolved_image import ResolvedImage
 from sim.servers.kinds import KINDS
 from sim.servers.object_store.plan import metrics_endpoint
+from sim.servers.object_store_cluster.policies import store_cluster_policies
 from sim.servers.redis_cluster.policies import cluster_policies
 from sim.topology.model import EnvironmentName, Topology
 
@@ -74,7 +75,8 @@ def build_plan(
         policies=documented_policies(
             topology, environment, metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
         )
-        + cluster_policies(topology, draft.environment.namespace, chosen),
+        + cluster_policies(topology, draft.environment.namespace, chosen)
+        + store_cluster_policies(topology, draft.environment.namespace, chosen),
     )
 
 

@@ -307,9 +307,11 @@ KINDS: Mapping[ServerKind, Kind] = {
         fake=Part("sim.servers.object_store_cluster.fake:FakeStoreNode"),
         set_up=Part("sim.servers.object_store_cluster.connect:set_up"),
         wait_for_cluster=Part("sim.servers.object_store_cluster.connect:wait_for_cluster"),
-        variables=object_store_cluster_variables,
+        cluster_variables=object_store_cluster_variables,
         on_request=True,
         optional_image=True,
+        data=Part("sim.servers.object_store_cluster.data:StoreClusterPart"),
+        cluster_name="the store cluster",
         workload="StatefulSet",
     ),
 }

@@ -42,10 +42,13 @@ def test_its_address_does_not_replace_that_of_the_single_store() -> None:
     planned = plan(only=("minio", KIND))
     secrets = dict.fromkeys(planned.secret_names, "secret")
     found = stack_variables(planned, lambda server, _: 1 if server == "minio" else 2, secrets)
-    assert (found["AWS_ENDPOINT_URL"], found["OBJECT_STORE_CLUSTER_URL"]) == (
-        "http://127.0.0.1:1",
-        "http://127.0.0.1:2",
-    )
+    assert found["AWS_ENDPOINT_URL"] == "http://127.0.0.1:1"
+    assert found["OBJECT_STORE_CLUSTER_URLS"].split(",") == ["http://127.0.0.1:2"] * 4
+
+
+def test_its_policies_exist_only_in_a_stack_that_runs_it() -> None:
+    added = set(plan(only=(KIND,)).policies) - set(plan().policies)
+    assert {policy.name for policy in added} == {"allow-store-cluster-ingress", "allow-store-cluster-egress"}
 
 
 def _nodes(count: int) -> list[Any]:

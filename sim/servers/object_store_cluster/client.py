@@ -60,30 +60,30 @@ class MinioNode:
 
     def unusable_drives(self) -> tuple[str, ...]:
         with mapped_errors(self.name):
-            info = json.loads(self._s3().administration().info())
+            info = json.loads(self.s3().administration().info())
         if info.get("mode") != "online":
             raise Unreachable(f"{self.name} is {info.get('mode')}.")
         return tuple(server["endpoint"] for server in info["servers"] if not _is_usable(server))
 
     def writes_to_every_drive(self, bucket: str) -> bool:
         """An object without parity is acknowledged only when every drive has its shard."""
-        store, key = self._s3(), f"probe-{self.name}.0"
+        store, key = self.s3(), f"probe-{self.name}.0"
         return store.put(bucket, key, b"probe", storage_class=NO_PARITY).accepted and store.delete(bucket, key).accepted
 
     def make_bucket(self, bucket: str) -> None:
-        self._s3().make_bucket(bucket)
+        self.s3().make_bucket(bucket)
 
     def discard_bucket(self, bucket: str) -> None:
         self._signed("DELETE", f"/{bucket}", headers={"x-minio-force-delete": "true"})
 
     def put(self, bucket: str, key: str, body: bytes, *, storage_class: str, timeout_s: float) -> ObjectAnswer:
-        return self._s3(timeout_s).put(bucket, key, body, storage_class=storage_class)
+        return self.s3(timeout_s).put(bucket, key, body, storage_class=storage_class)
 
     def get(self, bucket: str, key: str) -> ObjectAnswer:
-        return self._s3().get(bucket, key)
+        return self.s3().get(bucket, key)
 
     def keys(self, bucket: str) -> tuple[str, ...]:
-        return self._s3().keys(bucket, "")
+        return self.s3().keys(bucket, "")
 
     def start_deep_scan(self, bucket: str) -> None:
         self._signed("POST", f"/minio/admin/v3/heal/{bucket}", body=json.dumps(_DEEP_SCAN).encode())
@@ -97,7 +97,7 @@ class MinioNode:
     def erase_shards(self, bucket: str) -> None:
         self._on_drive(_ERASE, bucket)
 
-    def _s3(self, timeout_s: float = _PATIENT_S) -> S3Server:
+    def s3(self, timeout_s: float = _PATIENT_S) -> S3Server:
         access_key, secret_key = self._key
         return S3Server(self.name, self._endpoint, access_key=access_key, secret_key=secret_key, timeout_s=timeout_s)
 

@@ -20,9 +20,15 @@ _FEWEST_NODES, _MOST_NODES = 4, 16
 _MOST_PARITY = 4
 
 
-def is_planned(store: ObjectStore) -> bool:
-    """Whether the topology plans a MinIO cluster of one erasure set."""
-    return _FEWEST_NODES <= store.planned_replicas <= _MOST_NODES and software_of(KIND, store.image) in {"minio", None}
+def cluster_name(store: ObjectStore) -> str:
+    return f"{store.name}-cluster"
+
+
+def node_names(store: ObjectStore) -> tuple[str, ...]:
+    """Empty unless the topology plans a MinIO cluster of one erasure set."""
+    if not _FEWEST_NODES <= store.planned_replicas <= _MOST_NODES or software_of(KIND, store.image) == "seaweedfs":
+        return ()
+    return tuple(f"{cluster_name(store)}-{number}" for number in range(store.planned_replicas))
 
 
 def parity_of(store: ObjectStore) -> int:
@@ -33,12 +39,10 @@ def parity_of(store: ObjectStore) -> int:
 def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     """None for a topology that plans no such cluster."""
     store = draft.topology.object_store
-    if not is_planned(store):
-        return ()
-    app = f"{store.name}-cluster"
+    app = cluster_name(store)
     draft.add_deviation(
         app,
-        "it runs beside the single store; no network policy isolates it, and none lets the services reach it",
+        f"it runs beside {store.name}, which the services use",
         "a distributed store is planned in the document, not described",
         store.section,
     )
@@ -48,11 +52,11 @@ def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
         "a new container is a node with an empty drive",
         store.section,
     )
-    return tuple(_node(draft, app, number) for number in range(store.planned_replicas))
+    return tuple(_node(draft, app, name) for name in node_names(store))
 
 
-def _node(draft: Draft, app: str, number: int) -> ServerSpec:
-    store, name = draft.topology.object_store, f"{app}-{number}"
+def _node(draft: Draft, app: str, name: str) -> ServerSpec:
+    store = draft.topology.object_store
     requests, limits = draft.limits(store.resources)
     headless = draft.names(f"{app}-nodes", store.namespace)[-1]
     drives = f"http://{app}-{{0...{store.planned_replicas - 1}}}.{headless}:{store.api_port}{DATA_PATH}"
@@ -62,7 +66,8 @@ def _node(draft: Draft, app: str, number: int) -> ServerSpec:
         namespace=store.namespace,
         app=app,
         hostname=name,
-        address=draft.next_address(),
+        # Only a stack that runs the cluster spends addresses on it.
+        address=draft.next_address() if draft.requested(name) else "",
         aliases=(f"{name}.{headless}", *draft.names(app, store.namespace)),
         image=draft.images[KIND],
         command=("minio", "server", drives, "--address", f":{store.api_port}"),
@@ -86,5 +91,10 @@ def _node(draft: Draft, app: str, number: int) -> ServerSpec:
         healthcheck=open_port_check(store.api_port),
         start_cost_cpu_s=0.8,
         labels=own_labels(app, OBJECT_STORE),
-        facts={**credential_facts(draft.topology), "parity": str(parity_of(store))},
+        facts={
+            **credential_facts(draft.topology),
+            "parity": str(parity_of(store)),
+            "nodes": ",".join(node_names(store)),
+            "buckets": " ".join(bucket.name for bucket in store.buckets),
+        },
     )

@@ -1,0 +1,58 @@
+"""The network policies that isolate the distributed object store, as the single one is."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+
+from sim.plan.access import bucket_users
+from sim.plan.pod_labels import APP
+from sim.policy.objects import (
+    NAMESPACE_NAME_LABEL,
+    Direction,
+    LabelSelector,
+    NetworkPolicy,
+    Operator,
+    Peer,
+    PortRule,
+    Requirement,
+    Rule,
+)
+from sim.servers.object_store_cluster.plan import cluster_name, node_names
+from sim.topology.model import Topology
+
+_NAME = "allow-store-cluster"
+_REASON = "the document plans a distributed object store, but no policy that lets its nodes and clients connect"
+
+
+def store_cluster_policies(topology: Topology, namespace: str, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
+    """Only the nodes and the services of ``namespace`` with a bucket reach a node. Empty unless ``pods`` names one."""
+    store = topology.object_store
+    if not any(name in pods for name in node_names(store)):
+        return ()
+
+    def policy(direction: Direction, where: str, subject: LabelSelector, *peers: Peer) -> NetworkPolicy:
+        rules = (Rule(peers, (PortRule(port=store.api_port),)),)
+        return NetworkPolicy(
+            f"{_NAME}-{direction}",
+            where,
+            subject,
+            (direction,),
+            ingress=rules if direction is Direction.INGRESS else (),
+            egress=rules if direction is Direction.EGRESS else (),
+            added=_REASON,
+            source=f"section {store.section}",
+        )
+
+    nodes = LabelSelector.of({APP: cluster_name(store)})
+    to_nodes = _peer(nodes, store.namespace)
+    # Where the store shares the services' namespace, its deny-all closes the nodes' egress, too.
+    senders = (*(user.name for user in bucket_users(topology)), cluster_name(store))
+    clients = LabelSelector((), (Requirement(APP, Operator.IN, senders),))
+    return (
+        policy(Direction.EGRESS, namespace, clients, to_nodes),
+        policy(Direction.INGRESS, store.namespace, nodes, to_nodes, _peer(clients, namespace)),
+    )
+
+
+def _peer(pods: LabelSelector, namespace: str) -> Peer:
+    return Peer(pods, LabelSelector.of({NAMESPACE_NAME_LABEL: namespace}))
