@@ -19,6 +19,7 @@ from sim.probing.model import NODE, Edge, Reach
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.servers.object_store.plan import metrics_endpoint
+from sim.servers.object_store_cluster.policies import store_cluster_policies
 from sim.servers.redis_cluster.policies import cluster_policies
 from sim.topology.model import Topology
 from sim.topology.names import main_namespace, server_names
@@ -89,13 +90,14 @@ def policies_of(
 ) -> tuple[NetworkPolicy, ...]:
     """The document's policies for an environment, or only one direction of them.
 
-    They include those of the Redis cluster where its nodes are among the ``pods``.
+    They include those of a cluster where its nodes are among the ``pods``.
     """
     store, port = images.get("object-store"), topology.object_store.api_port
     metrics_port = metrics_endpoint(store, port)[0] if store is not None else port
     name = next(known for known in topology.environments if known == environment)
     policies = documented_policies(topology, name, metrics_port)
-    policies += cluster_policies(topology, main_namespace(topology, name), {pod.name for pod in pods})
+    namespace, names = main_namespace(topology, name), {pod.name for pod in pods}
+    policies += cluster_policies(topology, namespace, names) + store_cluster_policies(topology, namespace, names)
     return policies if only_direction is None else one_way(policies, only_direction)
 
 
