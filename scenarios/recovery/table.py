@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from sim.scenario import Scenario
 
-from . import backup_storage, mysql_cluster, point_in_time, redis_cluster
-from . import backup_storage, point_in_time, redis_cluster, store_cluster
+from . import backup_storage, mysql_cluster, point_in_time, redis_cluster, store_cluster
 
 SCENARIOS: tuple[Scenario, ...] = (
     *backup_storage.SCENARIOS,
