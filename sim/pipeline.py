@@ -8,14 +8,16 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sim.clock import Clock, ScaledClock, SteppedClock, SystemClock
 from sim.compose_run import open_project, supported_scenarios
 from sim.errors import RigError
+from sim.own_stack import after_own_stack, set_apart
 from sim.plan.model import Plan, ServerKind
 from sim.policy_options import check_policies
 from sim.preparing import (
@@ -39,6 +41,9 @@ from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.workers.parallel_run import Parallel, default_jobs, run_parallel, stacks_for
+
+if TYPE_CHECKING:
+    from sim.runtime.stack import LiveStack
 
 FAKE_SPEED = 20.0
 """A run in memory has no real servers to wait for, so its time can pass faster."""
@@ -109,27 +114,41 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     if request.reuse:
         with _new_run(request, output, selected) as run:
             return _on_running_stack(run, request.stack)
-    needed = needed_kinds(selected.scenarios, watched=request.watched)
-    options = replace(request.options, environment=environment, kinds=needed)
-    planned = check_names(file, options, fake=request.runtime == "fake")
-    if options.policies is not None:
-        check_policies(options.policies, planned, complete_plan(file, environment), output.say)
-    planned_kinds = {server.kind for server in planned.servers}
-    if request.runtime != "fake" and (missing := missing_optional_images(file.topology, planned_kinds, output.say)):
-        selected = _without_kinds(selected, missing, output)
-        options = replace(options, kinds=needed_kinds(selected.scenarios, watched=request.watched))
-        planned = check_names(file, options)
+    return _on_new_stacks(request, selected, replace(request.options, environment=environment), output)
+
+
+def _on_new_stacks(request: RunRequest, selected: _Selected, given: StackOptions, output: Output) -> Record:
+    file, fake = selected.file, request.runtime == "fake"
     # --keep and --only describe a single stack, and a run in memory does not wait in real time.
-    single = request.keep.policy != "never" or bool(options.only) or request.runtime == "fake"
-    jobs = request.jobs or (1 if single else default_jobs(file, selected.scenarios, options, planned))
-    stacks = stacks_for(selected.scenarios, jobs, request.keep, output.say)
-    with _new_run(request, output, selected, stacks) as run:
+    single = request.keep.policy != "never" or bool(given.only) or fake
+
+    def plan(scenarios: Sequence[Scenario]) -> tuple[Sequence[Scenario], Sequence[Scenario], StackOptions, Plan]:
+        apart = () if single else set_apart(scenarios)
+        rest = [scenario for scenario in scenarios if scenario not in apart]
+        options = replace(given, kinds=needed_kinds(rest, watched=request.watched))
+        return apart, rest, options, check_names(file, options, fake=fake)
+
+    apart, rest, options, planned = plan(selected.scenarios)
+    if options.policies is not None:
+        check_policies(options.policies, planned, complete_plan(file, given.environment), output.say)
+    kinds = {server.kind for server in planned.servers} | needed_kinds(apart, watched=False)
+    if not fake and (missing := missing_optional_images(file.topology, kinds, output.say)):
+        selected = _without_kinds(selected, missing, output)
+        apart, rest, options, planned = plan(selected.scenarios)
+    jobs = request.jobs or (1 if single else default_jobs(file, rest, options, planned))
+    stacks = stacks_for(rest, jobs, request.keep, output.say)
+    with ExitStack() as opened:
+        run = opened.enter_context(_new_run(request, output, selected, stacks))
+        if apart:
+            # The user's images and policies are for the platform, which does not run there.
+            own = replace(given, kinds=needed_kinds(apart, watched=False), images={}, policies=None)
+            first = _started(file, own, check_names(file, own), Keep(), output)
+            run = opened.enter_context(after_own_stack(run, apart, first, output.say))
         if stacks > 1:
             return run_parallel(run, options, planned, Parallel(stacks, request.keep, request.worker), output)
-        if request.runtime == "fake":
-            stack = fake_stack(file.topology, options, run.clock, run.seed, planned)
-            return replace(run, resets=True).on(stack, {})
-        return _on_own_stack(run, options, planned, request.keep, output)
+        if fake:
+            return replace(run, resets=True).on(fake_stack(file.topology, options, run.clock, run.seed, planned), {})
+        return _on_one_stack(run, options, planned, request.keep, output)
 
 
 def _without_kinds(selected: _Selected, missing: Mapping[ServerKind, RigError], output: Output) -> _Selected:
@@ -202,26 +221,34 @@ def _clock(request: RunRequest, stacks: int) -> Clock:
     return ScaledClock(FAKE_SPEED) if stacks > 1 or request.watched else SteppedClock()
 
 
-def _on_own_stack(run: Run, options: StackOptions, planned: Plan, keep: Keep, output: Output) -> Record:
+def _on_one_stack(run: Run, options: StackOptions, planned: Plan, keep: Keep, output: Output) -> Record:
     """Start a stack for this run alone, and remove it unless it is to be kept."""
+    with _started(run.document, options, planned, keep, output) as (stack, durations):
+        record = replace(run, resets=True).on(stack, durations)
+        stack.keep = keep.after(record.verdict)
+        if stack.keep:
+            output.say(f"kept: stack {stack.id} (sim down --stack {stack.id})")
+    return record
+
+
+@contextmanager
+def _started(
+    file: TopologyFile, options: StackOptions, planned: Plan, keep: Keep, output: Output
+) -> Iterator[tuple[LiveStack, Mapping[str, float]]]:
+    """A new stack, and how long its images and its start took."""
     from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
 
     client = connect()
     began_s = time.monotonic()
-    spec = prepare(client, run.document, options, output.say, planned)
+    spec = prepare(client, file, options, output.say, planned)
     prepared_s = time.monotonic()
     with (
         output.startup(tuple(server.name for server in planned.servers)) as progress,
         start_stack(client, spec, progress, keep_on_failure=keep.policy != "never") as stack,
     ):
         progress.close()
-        durations = {"images_s": round(prepared_s - began_s, 3), "up_s": round(time.monotonic() - prepared_s, 3)}
-        record = replace(run, resets=True).on(stack, durations)
-        stack.keep = keep.after(record.verdict)
-        if stack.keep:
-            output.say(f"kept: stack {stack.id} (sim down --stack {stack.id})")
-    return record
+        yield stack, {"images_s": round(prepared_s - began_s, 3), "up_s": round(time.monotonic() - prepared_s, 3)}
 
 
 def _on_running_stack(run: Run, stack: str | None) -> Record:

@@ -12,9 +12,9 @@ from typing import Protocol
 from sim import __version__
 from sim.clock import Clock
 from sim.failed_requests.monitoring import record_signals
-from sim.history import History, Observation, read_history
+from sim.history import History, Observation, Outcome, read_history
 from sim.judging import judge_history, overall
-from sim.operations import RESET
+from sim.operations import RESET, RIG_FAULT
 from sim.plan.model import Plan
 from sim.preparing import TopologyFile
 from sim.record import (
@@ -125,6 +125,16 @@ def images_of(plan: Plan) -> dict[str, ResolvedImage]:
 
 
 @dataclass(frozen=True, slots=True)
+class EarlierPart:
+    """The scenarios of a run that had a stack of their own before; without ``results`` that stack did not start."""
+
+    scenarios: frozenset[str]
+    started_at: datetime
+    results: tuple[StackResult, ...] = ()
+    durations: Mapping[str, float] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
 class Run:
     """The settings of one run.
 
@@ -146,10 +156,21 @@ class Run:
     resets: bool = False
     left_out: tuple[LeftOut, ...] = ()
     options: tuple[str, ...] = ()
+    earlier: EarlierPart | None = None
 
     @property
     def history(self) -> Path:
         return self.directory / HISTORY_FILE
+
+    @property
+    def remaining(self) -> tuple[Scenario, ...]:
+        done = self.earlier.scenarios if self.earlier else ()
+        return tuple(scenario for scenario in self.scenarios if scenario.name not in done)
+
+    @property
+    def earlier_s(self) -> float:
+        """The history's times go on from here, so that those of two stacks do not overlap."""
+        return self.earlier.durations.get("scenarios_s", 0.0) if self.earlier else 0.0
 
     def on(self, stack: StackUnderTest, durations: Mapping[str, float]) -> Record:
         """Run the scenarios, judge them and write the report.
@@ -157,27 +178,42 @@ class Run:
         On Ctrl-C, the observations so far are judged and reported before the interrupt is raised again.
         """
         started_at = datetime.now(UTC)
+        account, spent, interrupted = self.observe(stack, self.remaining)
+        record = self.report((account,), started_at, {**durations, **spent}, interrupted=interrupted is not None)
+        if interrupted is not None:
+            raise interrupted
+        return record
+
+    def observe(
+        self, stack: StackUnderTest, scenarios: Sequence[Scenario]
+    ) -> tuple[StackResult, Mapping[str, float], KeyboardInterrupt | None]:
+        """Run and judge these scenarios. Also returns how long that took, and the interrupt that ended it early."""
         self.begin()
         interrupted: KeyboardInterrupt | None = None
         began_s = self.clock.now_s()
+        origin_s, total = began_s - self.earlier_s, len(self.scenarios)
+        done = total - len(self.remaining)
         history = History(self.history, self.listen)
         try:
             runner = ScenarioRunner(
-                self.document.topology, stack, self.clock, self.seed, history, began_s, resets=self.resets
+                self.document.topology, stack, self.clock, self.seed, history, origin_s, resets=self.resets
             )
-            runner.run(self.scenarios, self.announce)
-            record_signals(stack, self.document.topology, self.clock, history, began_s)
+            runner.run(scenarios, lambda scenario, number, _: self.announce(scenario, done + number, total))
+            record_signals(stack, self.document.topology, self.clock, history, origin_s)
         except KeyboardInterrupt as error:
             interrupted = error
         finally:
             history.close()
         resets_s = sum(float(o.detail.get("took_s", 0.0)) for o in history.of(RESET))
-        spent = {**durations, "scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
-        account = result_of(stack, self.judged(self.history, self.scenarios, stack.plan))
-        record = self.report((account,), started_at, spent, interrupted=interrupted is not None)
-        if interrupted is not None:
-            raise interrupted
-        return record
+        spent = {"scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
+        return result_of(stack, self.judged(self.history, scenarios, stack.plan)), spent, interrupted
+
+    def record_rig_fault(self, scenarios: Sequence[Scenario], message: str, t_s: float) -> None:
+        """Record why these scenarios did not run."""
+        history = History(self.history)
+        for scenario in scenarios:
+            history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
+        history.close()
 
     def begin(self) -> None:
         """Write the files that a run's folder has from the start."""
@@ -199,6 +235,12 @@ class Run:
 
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
+        if self.earlier is not None:
+            accounts, started_at = (*self.earlier.results, *accounts), self.earlier.started_at
+            before = self.earlier.durations
+            durations = {
+                key: round(before.get(key, 0.0) + durations.get(key, 0.0), 3) for key in {**before, **durations}
+            }
         told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
         largest = max(told, key=lambda account: len(account.plan.servers))
         played = {result.name: result for account in told for result in account.results}
@@ -206,7 +248,8 @@ class Run:
         if unplayed:
             played |= {result.name: result for result in self.judged(self.history, unplayed, largest.plan)}
         results = tuple(played[scenario.name] for scenario in self.scenarios)
-        images = images_of(largest.plan)
+        images = {component: image for account in told for component, image in images_of(account.plan).items()}
+        departures = dict.fromkeys(one for account in (largest, *told) for one in account.plan.departures)
         record = Record(
             run_id=self.directory.name,
             started_at=started_at.isoformat(timespec="seconds"),
@@ -224,7 +267,7 @@ class Run:
             version=__version__,
             servers=tuple(server for account in told for server in account.servers),
             timeline=tuple(span for account in told for span in account.timeline),
-            departures=largest.plan.departures,
+            departures=tuple(departures),
             contradictions=tuple(ContradictionRow.of(c) for c in self.document.topology.contradictions),
             durations=durations,
             left_out=self.left_out,

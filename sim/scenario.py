@@ -106,7 +106,8 @@ class Scenario:
     ``needs_reset_after``: the scenario leaves data such as orders behind, so a stack that belongs to the run is reset
     before the next one. ``tolerates_load``: it mostly waits and has no tight time limit, so it may begin on one stack
     while the next stack still starts. ``self_contained``: servers beyond its ``needs`` add nothing to its evidence, so
-    a parallel run may give it a small stack.
+    a parallel run may give it a small stack. ``own_stack``: its servers and the platform's would disturb each other, so
+    in a run with other scenarios it goes first, on a stack that is removed before theirs starts.
     """
 
     name: str
@@ -126,6 +127,7 @@ class Scenario:
     requires: tuple[Requirement, ...] = ()
     tolerates_load: bool = False
     self_contained: bool = False
+    own_stack: bool = False
 
     @property
     def group(self) -> str:

@@ -188,7 +188,7 @@ def _scenario(
         essential=False,
         source="MySQL manual, Group Replication: Responses to Failure Detection and Network Partitioning",
         expected_duration_s=duration_s,
-        self_contained=True,
+        own_stack=True,
     )
 
 

@@ -244,7 +244,7 @@ def _scenario(
         source="Redis cluster specification, Write safety and Availability; Redis documentation, WAIT",
         parameters={"rate_per_s": _LOAD.rate_per_s, "node_timeout_s": NODE_TIMEOUT_S},
         expected_duration_s=duration_s,
-        self_contained=True,
+        own_stack=True,
     )
 
 

@@ -196,7 +196,7 @@ def _scenario(
         product_claim=True,
         essential=False,
         expected_duration_s=takes_s,
-        self_contained=True,
+        own_stack=True,
         source="MinIO, docs/erasure/README.md and docs/distributed/README.md",
     )
 

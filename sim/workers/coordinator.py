@@ -18,9 +18,7 @@ from types import FrameType
 from typing import Any
 
 from sim.errors import SimError
-from sim.history import History, Observation, Outcome
 from sim.judging import counts
-from sim.operations import RIG_FAULT
 from sim.record import Record
 from sim.run import Run, StackResult
 from sim.runtime.startup import Progress
@@ -89,13 +87,13 @@ class Coordinator:
         Raises SimError when a stack does not start, or, at the end, when one could not be removed.
         """
         with interrupts_passed_on(self.workers) as stop:
-            early = any(scenario.tolerates_load for scenario in self.run.scenarios)
+            early = any(scenario.tolerates_load for scenario in self.run.remaining)
             for worker in self.workers[:1] if early else self.workers:
                 self._start(worker, stop)
             started_at = datetime.now(UTC)
-            origin_s = self.run.clock.now_s()
-            self._run_scenarios(stop, origin_s)
-            scenarios_s = self.run.clock.now_s() - origin_s
+            began_s = self.run.clock.now_s()
+            self._run_scenarios(stop, began_s - self.run.earlier_s)
+            scenarios_s = self.run.clock.now_s() - began_s
             spent = {**durations, "up_s": round(self._up_s, 3), "scenarios_s": round(scenarios_s, 3)}
             started = [worker for worker in self.workers if worker.up is not None]
             self._collect_results(started)
@@ -128,8 +126,8 @@ class Coordinator:
             raise KeyboardInterrupt
 
     def _run_scenarios(self, stop: Stop, origin_s: float) -> None:
-        together = in_order([s for s in self.run.scenarios if not s.exclusive])
-        by_themselves = [s for s in self.run.scenarios if s.exclusive]
+        together = in_order([s for s in self.run.remaining if not s.exclusive])
+        by_themselves = [s for s in self.run.remaining if s.exclusive]
         try:
             fit, left = self._distribute(together, self.workers, stop, origin_s)
         except KeyboardInterrupt:
@@ -162,21 +160,16 @@ class Coordinator:
 
     def _announce(self, scenario: Scenario, worker: Worker) -> None:
         self._begun += 1
-        self.announce(scenario, self._begun, len(self.run.scenarios), worker.label)
+        total = len(self.run.scenarios)
+        self.announce(scenario, total - len(self.run.remaining) + self._begun, total, worker.label)
 
     def _retire(self, worker: Worker, condition: StackCondition) -> None:
         why = "its process is gone" if condition is StackCondition.GONE else "servers of it did not come back"
         self.say(f"{worker.label} takes no more scenarios: {why}")
 
     def _record_faults(self, left: Sequence[Scenario], message: str, origin_s: float) -> None:
-        """Records why these scenarios did not run."""
-        if not left:
-            return
-        t_s = self.run.clock.now_s() - origin_s
-        history = History(self.run.history)
-        for scenario in left:
-            history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
-        history.close()
+        if left:
+            self.run.record_rig_fault(left, message, self.run.clock.now_s() - origin_s)
 
     def _collect_results(self, workers: Sequence[Worker]) -> None:
         """Collects all workers' results in parallel, because judging a long history uses a whole core."""

@@ -63,7 +63,7 @@ def stacks_for(chosen: Sequence[Scenario], jobs: int, keep: Keep, say: Callable[
 def run_parallel(run: Run, options: StackOptions, planned: Plan, request: Parallel, output: Output) -> Record:
     """Run on several new stacks, each with its own worker process. ``planned``: a whole one's, without images."""
     fake = run.runtime == "fake"
-    sized = sized_stacks(run.document, run.scenarios, options, planned, request.stacks)
+    sized = sized_stacks(run.document, run.remaining, options, planned, request.stacks)
     began_s = time.monotonic()
     images = {} if fake else _images(run.document, options, [plan for _, plan in sized], output)
     durations = {} if fake else {"images_s": round(time.monotonic() - began_s, 3)}

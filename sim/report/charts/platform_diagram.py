@@ -80,7 +80,8 @@ def summary(topology: Topology, record: Record) -> str:
     """The diagram as a sentence."""
     servers = _one_of_each(record).values()
     running = sum(server.state in RUNNING for server in servers)
-    where = f" on each of {len(record.stacks)} stacks" if record.stacks else ""
+    each = "each of " if len(record.servers) == len(servers) * len(record.stacks) else ""
+    where = f" on {each}{len(record.stacks)} stacks" if record.stacks else ""
     return (
         f"{running} of {len(servers)} servers running{where}; {len(topology.services)} documented services and their "
         f"{len(topology.databases)} databases, broker, cache and buckets; {len(topology.not_simulated)} components not "

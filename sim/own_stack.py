@@ -1,0 +1,56 @@
+"""Runs the scenarios that want a stack of their own before a run's other scenarios, and removes that stack.
+
+A replicated database takes CPU time even when it is idle, and loses members when a load test starves it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime
+
+from sim.errors import SimError
+from sim.record import RECORD_FILE
+from sim.run import EarlierPart, Run
+from sim.scenario import Scenario
+from sim.stack_under_test import StackUnderTest
+
+OpenStack = AbstractContextManager[tuple[StackUnderTest, Mapping[str, float]]]
+"""Starts a stack; gives it with the seconds that each step of the start took."""
+
+
+def set_apart(scenarios: Sequence[Scenario]) -> tuple[Scenario, ...]:
+    """Those that want their own stack, unless all do."""
+    apart = tuple(scenario for scenario in scenarios if scenario.own_stack)
+    return apart if len(apart) < len(scenarios) else ()
+
+
+@contextmanager
+def after_own_stack(
+    run: Run, apart: Sequence[Scenario], opened: OpenStack, say: Callable[[str], None]
+) -> Iterator[Run]:
+    """Run ``apart`` on the stack, and give the rest of the run. If that ends without a report, write one."""
+    part = EarlierPart(frozenset(scenario.name for scenario in apart), datetime.now(UTC))
+    interrupt = None
+    say(f"{len(apart)} scenarios run first, on a stack of their own")
+    try:
+        with opened as (stack, durations):
+            result, spent, interrupt = replace(run, resets=True).observe(stack, apart)
+            part = replace(part, results=(result,), durations={**durations, **spent})
+    except KeyboardInterrupt as error:
+        interrupt = error
+    except SimError as error:
+        if part.results:
+            raise  # the stack could not be removed
+        say(f"Their stack did not start, so they are UNKNOWN: {error.what}")
+        run.record_rig_fault(apart, str(error), 0.0)
+    rest = replace(run, earlier=part)
+    try:
+        if interrupt is not None:
+            raise interrupt
+        yield rest
+    except (KeyboardInterrupt, SimError):
+        if part.results and not (run.directory / RECORD_FILE).exists():
+            rest.report((), part.started_at, {}, interrupted=True)
+        raise
