@@ -42,6 +42,12 @@ class Box:
     evidence: Runs | Manifests | ByHand
 
 
+# The group's other scenarios are about clusters that are only planned.
+_BACKUP_SCENARIOS = tuple(
+    f"recovery/{name}"
+    for name in ("*backup*", "binary-log", "dropped-table", "bad-migration", "lost-volume", "one-instant")
+)
+
 BOXES = (
     Box(
         Phase.PRE_PRODUCTION,
@@ -62,7 +68,7 @@ BOXES = (
     Box(
         Phase.PRE_PRODUCTION,
         "Databases are backed up, and backups tested",
-        Runs(("recovery",)),
+        Runs(_BACKUP_SCENARIOS),
     ),
     Box(Phase.PRE_PRODUCTION, "Boards are there, and show faults", Runs(("observability/board*",))),
     Box(
