@@ -22,6 +22,7 @@ PAGES = {
     "reports": "reports/README.md",
     "faults": "sim/faults/README.md",
     "backup": "sim/backup/README.md",
+    "clusters": "scenarios/recovery/README.md",
     "compose": "compose/README.md",
     "kustomize": "sim/render/kustomize/README.md",
     "code": "sim/README.md",

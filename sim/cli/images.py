@@ -90,7 +90,7 @@ def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
     "from_source",
     multiple=True,
     metavar="NAME",
-    help="Build NAME (minio, jaeger, kube-state-metrics) from source.",
+    help="Build NAME (minio, jaeger, kube-state-metrics) from source; MinIO from conda-forge, with micromamba.",
 )
 @options.json_option
 def ensure(

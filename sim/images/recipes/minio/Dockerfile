@@ -1,4 +1,4 @@
-# The binary is built by the Go toolchain of this machine from the module proxy, and put into the context.
+# The binary comes from conda-forge or from this machine's Go toolchain, and is put into the context.
 ARG BASE
 FROM ${BASE}
 COPY minio /usr/local/bin/minio
