@@ -200,7 +200,7 @@ def _first_screen(record: Record, seen: Mapping[str, list[Observation]]) -> dict
     """The template's variables for the headline or the overview."""
     if len(record.scenarios) <= _HEADLINES:
         return {"headlines": record.scenarios, "tiles": ()}
-    servers = max((rows for _, rows in run_details.servers_by_stack(record)), key=len)
+    servers = tuple(platform_diagram.one_of_each(record).values())
     return {
         "headlines": (),
         "tiles": tiles(record, seen),

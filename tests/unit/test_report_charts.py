@@ -238,6 +238,14 @@ def test_platform_diagram_without_servers_shows_databases_as_not_run() -> None:
     assert picture.count("not part of this run") >= len(topology.databases)
 
 
+def test_platform_diagram_keeps_the_absent_broker_beside_a_cluster_in_its_namespace() -> None:
+    topology = sample_topology()
+    record = sample_record(topology)
+    node = replace(record.servers[0], name="node-0", kind="object-store-cluster", namespace=topology.broker.namespace)
+    titles = [str(t.text) for t in _svg(platform_diagram(topology, replace(record, servers=(node,)))).iter(_TITLE)]
+    assert {topology.broker.name, "node-0"} <= {title.partition(":")[0] for title in titles}
+
+
 def test_platform_diagram_draws_a_deployment_as_down_if_one_replica_is() -> None:
     """A deployment is one box, whose tooltip lists every replica."""
     topology = sample_topology()

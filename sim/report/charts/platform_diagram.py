@@ -21,6 +21,7 @@ from sim.report.charts.server_boxes import (
     server_box,
 )
 from sim.report.charts.svg import box, drawing, element, line, path, text
+from sim.servers.kinds import KINDS
 from sim.topology.model import Service, Topology
 
 _WIDTH = 980.0
@@ -46,7 +47,7 @@ class DrawnPart:
 
 def platform_diagram(topology: Topology, record: Record) -> Markup:
     """The whole platform. Servers that did not run are dashed; components that the rig does not simulate are grey."""
-    servers = _one_of_each(record)
+    servers = one_of_each(record)
     main = _main_frame(topology, record, servers)
     tops: dict[str, float] = {}
     placed = _in_main(topology, record)
@@ -55,8 +56,11 @@ def platform_diagram(topology: Topology, record: Record) -> Markup:
     bottom = main.bottom
     namespaces = (topology.broker.namespace, topology.monitoring.namespace, *(s.namespace for s in outside))
     for namespace in dict.fromkeys(namespaces):
-        boxes = [server_box(server) for server in outside if server.namespace == namespace]
-        boxes = boxes or [absent_box(name) for name in _documented_names(topology, namespace)]
+        present = [server for server in outside if server.namespace == namespace]
+        boxes = [server_box(server) for server in present]
+        # A planned cluster in the broker's namespace must not be taken for the broker.
+        if all(server.kind in KINDS and KINDS[server.kind].on_request for server in present):
+            boxes = [*map(absent_box, _documented_names(topology, namespace)), *boxes]
         if namespace == topology.broker.namespace:
             parts.append(line(_BUS_X, bottom, _BUS_X, bottom + _GAP, "edge broker"))
         tops[namespace] = bottom + _GAP
@@ -78,7 +82,7 @@ def platform_diagram(topology: Topology, record: Record) -> Markup:
 
 def summary(topology: Topology, record: Record) -> str:
     """The diagram as a sentence."""
-    servers = _one_of_each(record).values()
+    servers = one_of_each(record).values()
     running = sum(server.state in RUNNING for server in servers)
     each = "each of " if len(record.servers) == len(servers) * len(record.stacks) else ""
     where = f" on {each}{len(record.stacks)} stacks" if record.stacks else ""
@@ -89,7 +93,7 @@ def summary(topology: Topology, record: Record) -> str:
     )
 
 
-def _one_of_each(record: Record) -> dict[str, ServerRow]:
+def one_of_each(record: Record) -> dict[str, ServerRow]:
     """Servers by name. If several stacks have a server of that name, one that is not running is shown."""
     found: dict[str, ServerRow] = {}
     for server in sorted(record.servers, key=lambda row: row.state in RUNNING):
