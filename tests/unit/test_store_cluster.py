@@ -80,7 +80,7 @@ def run_without_image(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callab
     """Runs the named scenarios up to the start of their stack; returns the run and the plan."""
     monkeypatch.setattr("sim.runtime.engine.connect", Mock())
     monkeypatch.setattr("sim.images.ensure.ensure_images", Mock(side_effect=RigError("No image.", next_step="get it")))
-    monkeypatch.setattr(pipeline, "_on_own_stack", lambda run, _, planned, *__: (run, planned))
+    monkeypatch.setattr(pipeline, "_on_one_stack", lambda run, _, planned, *__: (run, planned))
 
     def run(*names: str) -> Any:
         request = pipeline.RunRequest(lambda _: select(SCENARIOS, names), StackOptions(), tmp_path, 1)
