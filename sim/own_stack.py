@@ -33,7 +33,7 @@ def after_own_stack(
     """Run ``apart`` on the stack, and give the rest of the run. If that ends without a report, write one."""
     part = EarlierPart(frozenset(scenario.name for scenario in apart), datetime.now(UTC))
     interrupt = None
-    say(f"{len(apart)} scenarios run first, on a stack of their own")
+    say(f"first, on a separate stack: {len(apart)} of {len(run.scenarios)} scenarios")
     try:
         with opened as (stack, durations):
             result, spent, interrupt = replace(run, resets=True).observe(stack, apart)
@@ -43,7 +43,7 @@ def after_own_stack(
     except SimError as error:
         if part.results:
             raise  # the stack could not be removed
-        say(f"Their stack did not start, so they are UNKNOWN: {error.what}")
+        say(f"That stack did not start, so its scenarios are UNKNOWN: {error.what}")
         run.record_rig_fault(apart, str(error), 0.0)
     rest = replace(run, earlier=part)
     try:
