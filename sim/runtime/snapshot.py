@@ -1,7 +1,8 @@
 """Saves a running stack with its data in a file, and starts a new stack from such a file.
 
 All containers are paused while their data directories are copied, so the copies show one instant. Each server then
-starts from its copy as it would after a power failure: what it had confirmed is there.
+starts from its copy as it would after a power failure: what it had confirmed is there. Redis and RabbitMQ first write
+out what they buffer.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from sim.runtime.lifecycle import StackSpec
 from sim.runtime.pod_containers import PodContainers
 from sim.runtime.snapshot_file import Snapshot, SnapshotWriter, write_snapshot
 from sim.runtime.stack import LiveStack, pod_settings
+from sim.servers.rabbitmq.flushing import flush_metadata
 from sim.undo import ActiveFault, UndoStep, apply_all
 
 if TYPE_CHECKING:
@@ -46,6 +48,8 @@ def save(stack: LiveStack, target: Path) -> float:
     with write_snapshot(target, stack.saved) as file:
         if stack.plan.of_kind("redis"):
             stack.servers.cache().save()
+        if nodes := stack.plan.of_kind("rabbitmq"):
+            flush_metadata([node.name for node in nodes], stack.servers.connector.execute)
         began_s = stack.clock.now_s()
         with _paused(stack):
             for server in stack.plan.servers:

@@ -68,7 +68,9 @@ def stack(engine: _FakeEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
         saved=saved,
         clock=SteppedClock(),
         engine=SimpleNamespace(client=SimpleNamespace(api=engine), **given),
-        servers=SimpleNamespace(cache=lambda: SimpleNamespace(save=lambda: None)),
+        servers=SimpleNamespace(
+            cache=lambda: SimpleNamespace(save=lambda: None), connector=SimpleNamespace(execute=lambda *_: (0, "3\n"))
+        ),
     )
 
 
@@ -87,6 +89,17 @@ def test_failed_copy_leaves_a_running_stack_and_no_file(stack: Any, engine: _Fak
     with pytest.raises(RigError, match="could not be copied"):
         save(stack, tmp_path / "s")
     assert set(stack.engine.states().values()) == {"running"}
+    assert not (tmp_path / "s").exists()
+
+
+@pytest.mark.parametrize("answer", [(0, "2\n"), (69, "Error: unable to perform an operation on node")])
+def test_nothing_is_copied_unless_every_broker_node_wrote_its_queues(
+    stack: Any, engine: _FakeEngine, tmp_path: Path, answer: tuple[int, str]
+) -> None:
+    stack.servers.connector.execute = lambda *_: answer
+    with pytest.raises(RigError, match="Not all 3 broker nodes"):
+        save(stack, tmp_path / "s")
+    assert not engine.copied
     assert not (tmp_path / "s").exists()
 
 
