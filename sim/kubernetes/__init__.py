@@ -1,0 +1,1 @@
+"""A real Kubernetes control plane whose nodes run pods as the rig's own containers; see README.md here."""

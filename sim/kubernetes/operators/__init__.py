@@ -1,0 +1,1 @@
+"""Stands in for the operators whose custom resources the documented platform uses."""

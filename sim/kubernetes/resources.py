@@ -1,0 +1,48 @@
+"""Where the API server keeps each kind of object that the rig reads or writes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+Object = dict[str, Any]
+"""A Kubernetes object as JSON."""
+
+
+@dataclass(frozen=True, slots=True)
+class Resource:
+    api_version: str
+    plural: str
+    kind: str
+
+    def path(self, namespace: str = "", name: str = "", subresource: str = "") -> str:
+        """Without a namespace: objects that have none, or those of all namespaces."""
+        root = f"/apis/{self.api_version}" if "/" in self.api_version else f"/api/{self.api_version}"
+        parts = [*(("namespaces", namespace) if namespace else ()), self.plural, name, subresource]
+        return "/".join([root, *(quote(part, safe="") for part in parts if part)])
+
+
+def name_of(found: Object) -> str:
+    return str(found["metadata"]["name"])
+
+
+def namespace_of(found: Object) -> str:
+    """Empty for an object that belongs to no namespace."""
+    return str(found["metadata"].get("namespace", ""))
+
+
+CLAIMS = Resource("v1", "persistentvolumeclaims", "PersistentVolumeClaim")
+CONFIG_MAPS = Resource("v1", "configmaps", "ConfigMap")
+DEPLOYMENTS = Resource("apps/v1", "deployments", "Deployment")
+ENDPOINT_SLICES = Resource("discovery.k8s.io/v1", "endpointslices", "EndpointSlice")
+EVENTS = Resource("v1", "events", "Event")
+LEASES = Resource("coordination.k8s.io/v1", "leases", "Lease")
+NAMESPACES = Resource("v1", "namespaces", "Namespace")
+NETWORK_POLICIES = Resource("networking.k8s.io/v1", "networkpolicies", "NetworkPolicy")
+NODES = Resource("v1", "nodes", "Node")
+PODS = Resource("v1", "pods", "Pod")
+SECRETS = Resource("v1", "secrets", "Secret")
+SERVICES = Resource("v1", "services", "Service")
+STATEFUL_SETS = Resource("apps/v1", "statefulsets", "StatefulSet")
+VOLUMES = Resource("v1", "persistentvolumes", "PersistentVolume")
