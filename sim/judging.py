@@ -63,7 +63,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
 
 def fidelity_of(scenario: Scenario, images: Mapping[str, ResolvedImage]) -> Fidelity:
     """The lowest fidelity among the images of the kinds that the scenario needs."""
-    return furthest(image.fidelity for kind in scenario.needs for image in _ran(kind, images))
+    return furthest(image.fidelity for kind in scenario.rests_on for image in _ran(kind, images))
 
 
 def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage, ...]:
@@ -167,7 +167,7 @@ def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
 def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> Verdict:
     seen = tuple(o for o in evidence.observations if o.op != RIG_FAULT)
     faults = tuple(_fault_text(o) for o in evidence.observations if o.op == RIG_FAULT)
-    missing = [kind for kind in scenario.needs if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
+    missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
     if seen:
         verdict = _ask(scenario, evidence)
     elif faults:
@@ -210,7 +210,7 @@ def _malformed(verdict: object) -> str:
 
 
 def _beyond(scenario: Scenario, evidence: Evidence, verdict: Verdict) -> Verdict:
-    ran = dict.fromkeys(image for kind in scenario.needs for image in _ran(kind, evidence.images))
+    ran = dict.fromkeys(image for kind in scenario.rests_on for image in _ran(kind, evidence.images))
     stand_ins = [image for image in ran if image.fidelity is Fidelity.STAND_IN]
     named = "; ".join(
         f"{i.software} {i.version} for {i.documented or f'the real {i.component}'}".replace("  ", " ")

@@ -121,7 +121,7 @@ def result_of(stack: StackUnderTest, results: tuple[ScenarioResult, ...]) -> Sta
 
 def images_of(plan: Plan) -> dict[str, ResolvedImage]:
     """Component → the image that it runs."""
-    return {server.image.component: server.image for server in plan.servers}
+    return {image.component: image for image in (*(server.image for server in plan.servers), *plan.cluster_parts)}
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,12 +9,12 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from sim import released_names
 from sim.clock import Clock
 from sim.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
-from sim.errors import Unreachable
+from sim.errors import RigError, Unreachable
 from sim.history import History, Observation, Outcome
 from sim.plan.model import Plan, ServerKind
 from sim.released_names import also_called
@@ -23,6 +23,9 @@ from sim.resolved_image import ResolvedImage
 from sim.servers.protocol import Servers
 from sim.topology.model import Topology
 from sim.verdict import Verdict
+
+if TYPE_CHECKING:
+    from sim.kubernetes.protocol import ClusterUnderTest
 
 # A scenario's author imports from this module alone, so it offers the types of ``context.control`` as well.
 __all__ = [
@@ -56,6 +59,14 @@ class ScenarioContext:
     history: History
     origin_s: float
     parameters: Mapping[str, float] = field(default_factory=dict)
+    given_cluster: ClusterUnderTest | None = None
+
+    @property
+    def cluster(self) -> ClusterUnderTest:
+        """Raises RigError unless the run is on Kubernetes."""
+        if self.given_cluster is None:
+            raise RigError("This stack is not on a Kubernetes cluster.", next_step="sim run --on kubernetes")
+        return self.given_cluster
 
     def record(self, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any) -> None:
         """Append one observation with the current time."""
@@ -108,6 +119,9 @@ class Scenario:
     while the next stack still starts. ``self_contained``: servers beyond its ``needs`` add nothing to its evidence, so
     a parallel run may give it a small stack. ``own_stack``: its servers and the platform's would disturb each other, so
     in a run with other scenarios it goes first, on a stack that is removed before theirs starts.
+
+    ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
+    that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
     """
 
     name: str
@@ -128,6 +142,13 @@ class Scenario:
     tolerates_load: bool = False
     self_contained: bool = False
     own_stack: bool = False
+    cluster: Literal["", "bare", "platform"] = ""
+    stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
+
+    @property
+    def rests_on(self) -> tuple[str, ...]:
+        """The kinds of servers and the parts of a cluster whose fidelity is the result's."""
+        return (*self.needs, *(("kubernetes",) if self.cluster else ()), *self.stand_ins)
 
     @property
     def group(self) -> str:

@@ -14,7 +14,7 @@ from sim.history import History, Observation, Outcome
 from sim.judging import INTERRUPTED
 from sim.operations import RESET, RIG_FAULT
 from sim.scenario import Scenario, ScenarioContext
-from sim.stack_under_test import StackUnderTest
+from sim.stack_under_test import OnCluster, StackUnderTest
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
 
@@ -107,6 +107,7 @@ class ScenarioRunner:
             history=self.history,
             origin_s=self.origin_s,
             parameters=scenario.parameters,
+            given_cluster=self.stack.cluster if isinstance(self.stack, OnCluster) else None,
         )
 
     def run_one(self, scenario: Scenario) -> bool:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from sim.control import Control
 from sim.plan.model import Plan
 from sim.record import Host, ServerRow, StartupSpan
 from sim.reset_report import Reset
 from sim.servers.protocol import Servers
+
+if TYPE_CHECKING:
+    from sim.kubernetes.protocol import ClusterUnderTest
 
 
 class StackUnderTest(Protocol):
@@ -41,3 +44,11 @@ class StackUnderTest(Protocol):
     def machine(self) -> Host:
         """The machine and the engine on which the stack runs."""
         ...
+
+
+@runtime_checkable
+class OnCluster(Protocol):
+    """What a stack on Kubernetes has in addition."""
+
+    @property
+    def cluster(self) -> ClusterUnderTest: ...

@@ -142,7 +142,8 @@ class Plan:
     ``policies`` are the documented network policies and the additional ones they need. The container of ``pause_image``
     owns each pod's network namespace. ``tools_image`` runs commands in that namespace where sim itself lacks the
     permission; it is None in plans stored by older versions. With ``audit_policies`` the policies drop nothing, and
-    count what they would have denied.
+    count what they would have denied. ``cluster_parts``: on Kubernetes, its control plane and what stands in for the
+    rest of a cluster.
     """
 
     platform: str
@@ -157,6 +158,7 @@ class Plan:
     tools_image: ResolvedImage | None = None
     policies: tuple[NetworkPolicy, ...] = ()
     audit_policies: bool = False
+    cluster_parts: tuple[ResolvedImage, ...] = ()
 
     @property
     def pods(self) -> tuple[ServerSpec, ...]:
