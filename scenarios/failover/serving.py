@@ -23,14 +23,12 @@ def ready(stage: ScenarioContext) -> Callable[[str], bool]:
 
 
 def _ask(stage: ScenarioContext, server: str) -> bool:
+    """A kind without a request of its own here is asked by its readiness probe."""
     servers = stage.servers
     asks: Mapping[ServerKind, Callable[[], object]] = {
         "rabbitmq": lambda: server in servers.broker().running_nodes(server),
         "mysql": lambda: servers.sql(server).version(),
-        "mysql-cluster": lambda: stage.control.ready(server),
-        "mysql-router": lambda: stage.control.ready(server),
         "redis": lambda: servers.cache().version(),
-        "redis-cluster": lambda: stage.control.ready(server),
         "object-store": lambda: servers.object_store().buckets(),
         "object-store-cluster": lambda: servers.client(server).has_read_quorum(),
         "prometheus": lambda: servers.prometheus(server).version(),
@@ -38,15 +36,13 @@ def _ask(stage: ScenarioContext, server: str) -> bool:
         "alert-sink": lambda: servers.alert_sink().deliveries("") is not None,
         "node-exporter": lambda: servers.exporter(server).metrics(),
         "mysql-exporter": lambda: servers.exporter(server).metrics(),
-        "kube-state-metrics": lambda: stage.control.ready(server),
         "jaeger": lambda: servers.client(server).services() is not None,
         "acme-server": lambda: servers.client(server).root(),
         "certificate-monitor": lambda: servers.exporter(server).metrics(),
         "fail2ban": lambda: servers.client(server).banned() is not None,
-        "log-agent": lambda: stage.control.ready(server),
-        "vault": lambda: stage.control.ready(server),
         "traefik": lambda: servers.exporter(server).metrics(),
         "gateway": lambda: servers.service(server).health("ready").accepted,
         "service": lambda: servers.service(server).health("ready").accepted,
     }
-    return bool(asks[stage.plan.server(server).kind]())
+    ask = asks.get(stage.plan.server(server).kind)
+    return bool(ask()) if ask else stage.control.ready(server)

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 import yaml
 
+from scenarios.failover.serving import serves
 from sim.clock import SystemClock
 from sim.errors import BadInput, Unreachable
+from sim.history import History
 from sim.preparing import StackOptions, fake_stack
 from sim.render.compose import render_compose
 from sim.runtime.fake.platform import FakePlatform
+from sim.scenario import ScenarioContext
 from sim.servers.kind import HttpReadiness, Kind, Part
 from sim.servers.kinds import KINDS
 from sim.topology.model import Topology
@@ -50,6 +55,16 @@ def test_new_server_kind_runs_in_memory_and_is_unreachable_when_killed(platform:
     platform.control.kill("shop-front")
     with pytest.raises(Unreachable):
         platform.servers.client("shop-front").get("/index.html")
+
+
+def test_drills_can_tell_whether_a_new_server_kind_serves(platform: FakePlatform) -> None:
+    rng = random.Random(1)  # noqa: S311 - repeatable, not secret
+    stage = ScenarioContext(
+        "drill", _topology(), platform.plan, platform.servers, platform.control, SystemClock(), rng, History(), 0.0
+    )
+    assert serves(stage, "shop-front")
+    platform.control.kill("shop-front")
+    assert not serves(stage, "shop-front")
 
 
 def test_server_kind_that_is_missing_in_kinds_is_refused() -> None:
