@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.cache import Cache
@@ -28,8 +27,8 @@ class AgentContext:
 class PodNetworking(Protocol):
     """What a node asks of the network, as a kubelet asks its plug-in. Called from many threads; raises SimError."""
 
-    def resolver_options(self, pod: Object) -> Mapping[str, Any]:
-        """``dns``, ``dns_search`` and ``dns_opt`` of the pod's pause container."""
+    def resolv_conf(self, pod: Object) -> str:
+        """The text of ``/etc/resolv.conf`` in each of the pod's containers."""
         ...
 
     def attach(self, pod: Object, address: str) -> None:
