@@ -13,6 +13,9 @@ NODE = "sim.node"
 POWER, OFF = "sim.local/power", "off"
 """While a Node has this annotation it is a machine without power: its containers are killed, and it reports nothing."""
 
+HOLD = "sim.local/hold"
+"""While a Pod has this annotation its ended containers are not restarted: a drill decides how long a server is down."""
+
 _UID_CHARACTERS = 8
 
 
