@@ -95,6 +95,23 @@ class History:
         if self._listen is not None:
             self._listen(observation)
 
+    def scratch(self) -> History:
+        """An empty history in memory with the same listener, for observations that need not all be kept."""
+        return History(listen=self._listen)
+
+    def archive(self, scratch: Iterable[Observation]) -> None:
+        """Keep observations of a scratch history: in the file alone if there is one. The listener has seen them."""
+        with self._lock:
+            if self._file:
+                self._file.writelines(observation.line() + b"\n" for observation in scratch)
+            else:
+                self._observations.extend(scratch)
+
+    def size_bytes(self) -> int:
+        """Of the file; 0 without one."""
+        with self._lock:
+            return self._file.tell() if self._file else 0
+
     def of(self, scenario: str) -> tuple[Observation, ...]:
         """The observations of one scenario, in order."""
         with self._lock:

@@ -154,12 +154,14 @@ def _on_new_stacks(request: RunRequest, selected: _Selected, given: StackOptions
 def _without_kinds(selected: _Selected, missing: Mapping[ServerKind, RigError], output: Output) -> _Selected:
     """Leave out the scenarios that need a kind without an image. Raises that kind's error when none remains."""
     lacking = {s.name: missing[kind] for s in selected.scenarios for kind in s.needs if kind in missing}
-    kept = tuple(scenario for scenario in selected.scenarios if scenario.name not in lacking)
+    kept = tuple(s.without_optional(missing) for s in selected.scenarios if s.name not in lacking)
     if not kept:
         raise next(iter(missing.values()))
     for kind, error in missing.items():
         output.say(f"The scenarios that need {kind} are left out. To run them: {error.next_step}")
-    left_out = (LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in selected.scenarios if s not in kept)
+    left_out = (
+        LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in selected.scenarios if s.name in lacking
+    )
     return replace(selected, scenarios=kept, left_out=(*selected.left_out, *left_out))
 
 

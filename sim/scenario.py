@@ -7,8 +7,8 @@ Scenarios never assert: ``run`` writes history. Judges never contact servers: ``
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Container, Mapping
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim import released_names
@@ -33,6 +33,7 @@ __all__ = [
     "Evidence",
     "HostLoad",
     "Limits",
+    "LongForm",
     "OneOffResult",
     "Scenario",
     "ScenarioContext",
@@ -46,7 +47,8 @@ __all__ = [
 class ScenarioContext:
     """What a scenario works with: the running stack, a clock, seeded randomness, and the history to write.
 
-    ``parameters`` are the scenario's own, with this run's values.
+    ``parameters`` are the scenario's own, with this run's values. ``reset`` restores the stack's state just after
+    startup and returns why that failed, else nothing; it is None where the stack belongs to the user.
     """
 
     scenario: str
@@ -60,6 +62,7 @@ class ScenarioContext:
     origin_s: float
     parameters: Mapping[str, float] = field(default_factory=dict)
     given_cluster: ClusterUnderTest | None = None
+    reset: Callable[[], str] | None = None
 
     @property
     def cluster(self) -> ClusterUnderTest:
@@ -102,6 +105,17 @@ class Evidence:
     images: Mapping[str, ResolvedImage]
 
 
+@dataclass(frozen=True, slots=True)
+class LongForm:
+    """A scenario whose ``minutes`` exceed ``above_minutes`` also uses these ``kinds`` of servers."""
+
+    above_minutes: float
+    kinds: tuple[ServerKind, ...]
+
+    def applies(self, parameters: Mapping[str, float]) -> bool:
+        return parameters.get("minutes", 0.0) > self.above_minutes
+
+
 @also_called(released_names.SCENARIO)
 @dataclass(frozen=True, slots=True)
 class Scenario:
@@ -122,6 +136,8 @@ class Scenario:
 
     ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
+
+    ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
     """
 
     name: str
@@ -144,11 +160,23 @@ class Scenario:
     own_stack: bool = False
     cluster: Literal["", "bare", "platform"] = ""
     stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
+    long_form: LongForm | None = None
 
     @property
     def rests_on(self) -> tuple[str, ...]:
         """The kinds of servers and the parts of a cluster whose fidelity is the result's."""
         return (*self.needs, *(("kubernetes",) if self.cluster else ()), *self.stand_ins)
+
+    @property
+    def optional_kinds(self) -> tuple[ServerKind, ...]:
+        """The kinds that it uses with these parameters, and can do without."""
+        return self.long_form.kinds if self.long_form and self.long_form.applies(self.parameters) else ()
+
+    def without_optional(self, kinds: Container[ServerKind]) -> Scenario:
+        if self.long_form is None:
+            return self
+        left = tuple(kind for kind in self.long_form.kinds if kind not in kinds)
+        return replace(self, long_form=replace(self.long_form, kinds=left))
 
     @property
     def group(self) -> str:

@@ -91,6 +91,10 @@ class ScenarioRunner:
         )
         return f"the stack was not fresh after {changed_by}: {done.problem}" if done.problem else ""
 
+    def _reset_unrecorded(self) -> str:
+        """For a scenario that resets again and again, and records the results itself."""
+        return self.stack.reset().problem
+
     def _note(self, t_s: float, target: str, outcome: Outcome, **detail: Any) -> None:
         self.history.append(Observation(t_s, RESET, "rig", RESET, target, outcome, detail))
 
@@ -108,6 +112,7 @@ class ScenarioRunner:
             origin_s=self.origin_s,
             parameters=scenario.parameters,
             given_cluster=self.stack.cluster if isinstance(self.stack, OnCluster) else None,
+            reset=self._reset_unrecorded if self.resets else None,
         )
 
     def run_one(self, scenario: Scenario) -> bool:

@@ -68,7 +68,7 @@ def needed_kinds(scenarios: Sequence[Scenario], *, watched: bool) -> frozenset[S
     ``watched``: somebody looks on, so alerts and boards are there, too. Nothing is added where a scenario measures the
     machine.
     """
-    needed = frozenset(kind for scenario in scenarios for kind in scenario.needs)
+    needed = frozenset(kind for scenario in scenarios for kind in (*scenario.needs, *scenario.optional_kinds))
     if "gateway" not in needed or any(scenario.exclusive for scenario in scenarios):
         return needed
     return needed | _TRACES | (_MONITORING if watched else frozenset())

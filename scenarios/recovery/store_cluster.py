@@ -47,14 +47,14 @@ _TWO_DOWN = ClusterPromise("objects", _ERASED, Writes.REFUSED, faults=2)
 
 
 @dataclass(frozen=True, slots=True)
-class _Bucket:
+class LedgerBucket:
     """A bucket that exists for one drill, and its ledger."""
 
     name: str
     ledger: StorageServer
 
 
-def _shuffled_nodes(context: ScenarioContext) -> list[StoreNode]:
+def shuffled_nodes(context: ScenarioContext) -> list[StoreNode]:
     """No node has a special role, so a drill takes the first ones."""
     nodes: list[StoreNode] = [context.servers.client(server.name) for server in context.plan.of_kind(KIND)]
     context.rng.shuffle(nodes)
@@ -68,14 +68,14 @@ def _is_complete(nodes: Sequence[StoreNode], bucket: str) -> bool:
 
 
 @contextmanager
-def _bucket(
+def ledger_bucket(
     context: ScenarioContext,
     nodes: Sequence[StoreNode],
     *,
     timeout_s: float = _PATIENT_S,
     storage_class: str = "",
     size_bytes: int = OBJECT_BYTES,
-) -> Iterator[_Bucket]:
+) -> Iterator[LedgerBucket]:
     name = f"sim-ledger-{context.rng.getrandbits(48):012x}"
     client = FailoverClient(nodes, context.clock, timeout_s=timeout_s, storage_class=storage_class)
     store = partial(ObjectLedgerStore, client, name, "", size_bytes)
@@ -83,13 +83,13 @@ def _bucket(
     ledger = StorageServer(cluster, store, partial(_is_complete, nodes, name))
     nodes[-1].make_bucket(name)
     try:
-        yield _Bucket(name, ledger)
+        yield LedgerBucket(name, ledger)
     finally:
         with suppress(SimError):
             nodes[-1].discard_bucket(name)
 
 
-def _fill(context: ScenarioContext, bucket: _Bucket, op: str) -> None:
+def _fill(context: ScenarioContext, bucket: LedgerBucket, op: str) -> None:
     entries, store = Entries(op, bucket.ledger.server, "object", 1.0), bucket.ledger.ledger_store()
     for number in range(_OBJECTS):
         put(context, entries, store, entries.id(0, number), context.clock.now_s())
@@ -99,7 +99,7 @@ def _run_control(
     context: ScenarioContext, nodes: Sequence[StoreNode], harm: Callable[[str], None], size_bytes: int = OBJECT_BYTES
 ) -> None:
     """Lose objects that have no parity. Their bucket goes at once: MinIO keeps retrying what it cannot heal."""
-    with _bucket(context, nodes, storage_class=NO_PARITY, size_bytes=size_bytes) as bucket:
+    with ledger_bucket(context, nodes, storage_class=NO_PARITY, size_bytes=size_bytes) as bucket:
         _fill(context, bucket, ops.CONTROL_WRITE)
         harm(bucket.name)
         take_inventory(context, bucket.ledger, ops.CONTROL_INVENTORY)
@@ -116,16 +116,16 @@ def _cut_off_first(nodes: Sequence[StoreNode]) -> Fault:
 def _lose_nodes(
     context: ScenarioContext, promise: ClusterPromise, fault: Callable[[Sequence[StoreNode]], Fault]
 ) -> None:
-    nodes = _shuffled_nodes(context)
+    nodes = shuffled_nodes(context)
     timeout_s = _PATIENT_S if promise.writes is Writes.UNINTERRUPTED else _IMPATIENT_S
-    with _bucket(context, nodes, timeout_s=timeout_s) as bucket:
+    with ledger_bucket(context, nodes, timeout_s=timeout_s) as bucket:
         disrupt_under_load(context, bucket.ledger, promise, _LOAD, fault=partial(fault, nodes))
     _run_control(context, nodes, nodes[0].erase_shards)
 
 
 def _replace_node(context: ScenarioContext) -> None:
-    nodes = _shuffled_nodes(context)
-    with _bucket(context, nodes) as bucket:
+    nodes = shuffled_nodes(context)
+    with ledger_bucket(context, nodes) as bucket:
         if not _fill_complete_cluster(context, nodes[0], bucket):
             return
         context.control.renew(nodes[0].name)
@@ -136,8 +136,8 @@ def _replace_node(context: ScenarioContext) -> None:
 
 
 def _damage_shards(context: ScenarioContext, size_bytes: int) -> None:
-    nodes = _shuffled_nodes(context)
-    with _bucket(context, nodes, size_bytes=size_bytes) as bucket:
+    nodes = shuffled_nodes(context)
+    with ledger_bucket(context, nodes, size_bytes=size_bytes) as bucket:
         if not _fill_complete_cluster(context, nodes[0], bucket):
             return
         nodes[0].damage_shards(bucket.name)
@@ -148,7 +148,7 @@ def _damage_shards(context: ScenarioContext, size_bytes: int) -> None:
     _run_control(context, nodes, nodes[0].damage_shards, size_bytes)
 
 
-def _fill_complete_cluster(context: ScenarioContext, node: StoreNode, bucket: _Bucket) -> bool:
+def _fill_complete_cluster(context: ScenarioContext, node: StoreNode, bucket: LedgerBucket) -> bool:
     if not wait_until_complete(context, bucket.ledger, BEFORE):
         return False
     _fill(context, bucket, ops.WRITE)
@@ -156,7 +156,7 @@ def _fill_complete_cluster(context: ScenarioContext, node: StoreNode, bucket: _B
     return True
 
 
-def _prove_repair(context: ScenarioContext, nodes: Sequence[StoreNode], bucket: _Bucket) -> None:
+def _prove_repair(context: ScenarioContext, nodes: Sequence[StoreNode], bucket: LedgerBucket) -> None:
     """Wait until the first node has its shards back. Then kill so many others that every read needs those shards."""
     _record_shards(context, nodes[0], bucket, REPAIRED, deadline_s=_REPAIR_DEADLINE_S)
     if not wait_until_complete(context, bucket.ledger, REPAIRED):
@@ -168,7 +168,7 @@ def _prove_repair(context: ScenarioContext, nodes: Sequence[StoreNode], bucket: 
 
 
 def _record_shards(
-    context: ScenarioContext, node: StoreNode, bucket: _Bucket, phase: str, *, deadline_s: float = 0.0
+    context: ScenarioContext, node: StoreNode, bucket: LedgerBucket, phase: str, *, deadline_s: float = 0.0
 ) -> None:
     """Record how many intact shards the node's drive has; wait up to ``deadline_s`` for all of them."""
     began_s = context.clock.now_s()

@@ -15,7 +15,7 @@ from rich.text import Text
 
 from sim import leadership
 from sim.history import Observation, Outcome
-from sim.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED
+from sim.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED, ROUND_SUMMARY
 from sim.report.printable import shortened
 from sim.report.runbook import braced
 
@@ -57,6 +57,8 @@ class DrillState:
             lines += self._operation(o)
         elif o.op == ROLLED:
             lines.append(f"{o.target} was restarted in {float(o.detail.get('down_s', 0.0)):.1f} s")
+        elif o.op == ROUND_SUMMARY:
+            lines.append(f"ROUND {o.detail['number']}  {o.detail['verdict']}: {o.detail['reason']}")
         elif o.op == EVICTION:
             lines.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} eviction refused")
         if o.op not in _OPERATIONS:  # operations are recorded late and in bursts, others evenly

@@ -56,6 +56,10 @@ class DumpClient(Protocol):
         """Close the current binary log and begin another."""
         ...
 
+    def expire_logs(self) -> None:
+        """Begin another binary log, and delete those before the one that this closes. Nothing without a log."""
+        ...
+
     def read_log(self, log: str) -> Iterator[bytes]: ...
 
     def require_replay(self) -> None:

@@ -24,7 +24,14 @@ from .broker_drills import check_nothing_left, message_ledger, sent
 
 KEPT: Mapping[str, str] = {ops.ROW: "mysql", ops.ENTRY: "redis", ops.OBJECT: "object-store"}
 """What is written → the kind of server that stores it."""
-_PLURAL = {ops.ROW: "rows", ops.ENTRY: "entries", ops.OBJECT: "objects"}
+_PLURAL = {
+    ops.ROW: "rows",
+    ops.ENTRY: "entries",
+    ops.OBJECT: "objects",
+    ops.CLUSTER_ROW: "cluster_rows",
+    ops.CLUSTER_ENTRY: "cluster_entries",
+    ops.CLUSTER_OBJECT: "cluster_objects",
+}
 
 _LONGEST_PAUSE_S = 120.0
 """Longer than any single fault and its recovery prevent checkouts."""
@@ -34,6 +41,18 @@ _MOST_MISSED = 0.05
 
 def judge_game_day(evidence: Evidence) -> Verdict:
     """FAIL on anything acknowledged and lost, incomplete, unexpected or done twice; UNKNOWN without observations."""
+    return check_game(evidence).verdict(describe)
+
+
+def describe(numbers: Mapping[str, float]) -> str:
+    return (
+        f"{numbers['faults']:.0f} faults in {numbers['minutes']:.1f} minutes: {numbers['messages']:.0f} messages, "
+        f"{numbers['rows']:.0f} rows, {numbers['orders']:.0f} orders acknowledged, none lost, none twice"
+    )
+
+
+def check_game(evidence: Evidence, in_clusters: Sequence[str] = ()) -> Findings:
+    """``in_clusters``: the operations that wrote to clusters."""
     seen = evidence.observations
     findings = Findings()
     found = outages(seen, findings, may_miss=True)
@@ -44,17 +63,13 @@ def judge_game_day(evidence: Evidence) -> Verdict:
         image = evidence.images.get(kind)
         is_stand_in = image is not None and image.fidelity is Fidelity.STAND_IN
         lost += _check_stored(seen, kept, found, findings, is_stand_in=is_stand_in)
+    lost += sum(_check_stored(seen, kept, found, findings, is_stand_in=False) for kept in in_clusters)
     lost += _check_orders(seen, findings)
     _check_completed(seen, found, findings)
     _note_recovery(seen, found, findings)
     findings.numbers["lost"] = float(lost)
     findings.numbers["faults"] = float(len(found))
-    return findings.verdict(
-        lambda numbers: (
-            f"{len(found)} faults in {numbers['minutes']:.1f} minutes: {numbers['messages']:.0f} messages, "
-            f"{numbers['rows']:.0f} rows, {numbers['orders']:.0f} orders acknowledged, none lost, none twice"
-        )
-    )
+    return findings
 
 
 def _check_missed_faults(seen: Sequence[Observation], findings: Findings) -> None:

@@ -108,3 +108,8 @@ def quoted_account(user: str, host: str) -> str:
 def _unescaped(cell: str) -> str:
     """Undo the escapes of ``--batch``."""
     return re.sub(r"\\([ntr0\\])", lambda m: {"n": "\n", "t": "\t", "r": "\r", "0": "\0"}.get(m[1], m[1]), cell)
+
+
+def expire_logs_before(current: str) -> str:
+    """Statements that close the ``current`` binary log and delete the older ones."""
+    return f"FLUSH BINARY LOGS; PURGE BINARY LOGS TO {quoted_text(current)}"

@@ -12,7 +12,7 @@ from secrets import token_hex
 from sim.errors import BadInput, Refused, RigError
 from sim.servers.dump_protocol import Dump, LogPosition
 from sim.servers.endpoint import Exec, ExecStream
-from sim.servers.mysql.admin import LocalAdmin, quoted_identifier
+from sim.servers.mysql.admin import LocalAdmin, expire_logs_before, quoted_identifier
 from sim.servers.mysql.ledger_store import HALVES
 from sim.servers.mysql.loading import indexes_last
 from sim.servers.mysql.replaying import without_accounts
@@ -107,6 +107,10 @@ class MySqlDumpClient:
 
     def rotate_log(self) -> None:
         self._admin.rows("FLUSH BINARY LOGS")
+
+    def expire_logs(self) -> None:
+        if logs := self.binary_logs():
+            self._admin.rows(expire_logs_before(logs[-1]))
 
     def read_log(self, log: str) -> Iterator[bytes]:
         return self._run("cat", f"{self._facts[1].rpartition('/')[0]}/{log}")

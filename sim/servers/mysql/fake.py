@@ -71,6 +71,7 @@ class FakeMySqlState:
     keeps_old_passwords: bool = False
     booted: Mapping[str, str] = field(default_factory=dict)
     log_ends: list[int] = field(default_factory=list)
+    expired_logs: int = 0
     entries: FakeEntries = field(init=False)
 
     def __post_init__(self) -> None:

@@ -54,15 +54,20 @@ class FakeDumpClient:
         self._reach()
         if self._state.variables["log_bin"] == "OFF":
             return ()
-        return tuple(_LOG_NAME.format(n) for n in range(1, len(self._state.log_ends) + 2))
+        return tuple(_LOG_NAME.format(n) for n in range(self._state.expired_logs + 1, len(self._state.log_ends) + 2))
 
     def rotate_log(self) -> None:
         with self._lock:
             self._state.log_ends.append(len(self._state.entries.journal))
 
+    def expire_logs(self) -> None:
+        if self.binary_logs():
+            self._state.expired_logs = len(self._state.log_ends)
+            self.rotate_log()
+
     def read_log(self, log: str) -> Iterator[bytes]:
         self._reach()
-        number = self.binary_logs().index(log)
+        number = self._state.expired_logs + self.binary_logs().index(log)
         ends = (0, *self._state.log_ends, len(self._state.entries.journal))
         events = enumerate(self._state.entries.journal)
         yield json.dumps([(at, event) for at, event in events if ends[number] <= at < ends[number + 1]]).encode()

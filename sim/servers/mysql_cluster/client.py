@@ -8,6 +8,7 @@ from functools import partial
 
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
+from sim.servers.mysql.admin import expire_logs_before
 from sim.servers.mysql.driver import Connection, fetch, map_driver_errors, open_connection
 from sim.servers.mysql.ledger_store import MySqlLedgerStore
 from sim.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
@@ -71,6 +72,10 @@ class MySqlCluster:
     def set_expel_timeout(self, seconds: float) -> None:
         for member in self.members:
             self._nodes[member].admin.rows(f"SET GLOBAL {EXPEL_TIMEOUT} = {seconds:.0f}")
+
+    def expire_logs(self) -> None:
+        for node in self._nodes.values():
+            node.admin.rows(expire_logs_before(node.admin.rows("SHOW BINARY LOGS")[-1][0]))
 
     def switch_primary(self, member: str) -> None:
         self._nodes[member].admin.rows("DO group_replication_set_as_primary(@@GLOBAL.server_uuid)")

@@ -79,6 +79,9 @@ class FakeSqlCluster:
     def set_expel_timeout(self, seconds: float) -> None:
         self._expel_timeout_s = seconds
 
+    def expire_logs(self) -> None:
+        """The model keeps no logs."""
+
     def switch_primary(self, member: str) -> None:
         with self._processes.lock:
             self._primary, self._writable_from_s = member, self._processes.clock.now_s() + _SWITCH_S

@@ -47,6 +47,10 @@ class SqlCluster(Protocol):
         """On every member, until it restarts."""
         ...
 
+    def expire_logs(self) -> None:
+        """On every node, as :meth:`.DumpClient.expire_logs`. A node that needs a deleted log cannot rejoin."""
+        ...
+
     def switch_primary(self, member: str) -> None:
         """Make this member the primary, after the present one has finished its transactions."""
         ...
