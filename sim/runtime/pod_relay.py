@@ -30,11 +30,13 @@ async def join(one: Connection, other: Connection) -> None:
 
 
 async def _pass_on(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    with suppress(OSError):  # one side has closed; the other sees end of file
+    try:
         while data := await reader.read(_CHUNK_BYTES):
             writer.write(data)
             await writer.drain()
         writer.write_eof()
+    except OSError:  # one side was reset; the other would wait for an answer for ever
+        writer.close()
 
 
 class Relay:
