@@ -8,7 +8,7 @@ import socket
 import struct
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any, Protocol
@@ -99,10 +99,16 @@ def _write(pipe: IO[bytes] | None, line: bytes) -> None:
 class ContainerConnection:
     """The prober in a container of the tools image that sees the host's processes.
 
-    The container is removed on close, or by the sweep.
+    The container is removed on close, or by the sweep. ``program``: Python's arguments, for another such program.
     """
 
-    def __init__(self, client: docker.DockerClient, image: str, stack_labels: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        client: docker.DockerClient,
+        image: str,
+        stack_labels: Mapping[str, str],
+        program: Sequence[str] = PROGRAM,
+    ) -> None:
         self._api = client.api
         options = self._api.create_host_config(
             pid_mode="host",
@@ -112,7 +118,7 @@ class ContainerConnection:
             cap_add=["SYS_ADMIN", "SYS_PTRACE", "NET_ADMIN"],
             security_opt=["apparmor=unconfined", "seccomp=unconfined"],
         )
-        command = ["python3", *PROGRAM]
+        command = ["python3", *program]
         try:
             self._id = self._api.create_container(
                 image, command, user="root", stdin_open=True, host_config=options, labels=dict(stack_labels)
