@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 
 from sim.errors import SimError
 from sim.record import RECORD_FILE
+from sim.report.write import PAGE_FILE
 from sim.run import EarlierPart, Run
 from sim.scenario import Scenario
 from sim.stack_under_test import StackUnderTest
@@ -50,7 +51,10 @@ def after_own_stack(
         if interrupt is not None:
             raise interrupt
         yield rest
-    except (KeyboardInterrupt, SimError):
+    except (KeyboardInterrupt, SimError) as error:
         if part.results and not (run.directory / RECORD_FILE).exists():
-            rest.report((), part.started_at, {}, interrupted=True)
+            if isinstance(error, SimError):
+                rest.record_rig_fault(rest.remaining, str(error), rest.earlier_s)
+                say(f"Report of the scenarios that ran before: {run.directory / PAGE_FILE}")
+            rest.report((), part.started_at, {}, interrupted=isinstance(error, KeyboardInterrupt))
         raise

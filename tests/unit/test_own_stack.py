@@ -93,4 +93,5 @@ def test_first_results_are_reported_when_the_rest_never_runs(run: Run, error: Ba
         raise error
     record = read_record(run.directory / RECORD_FILE)
     assert [result.verdict for result in record.scenarios] == [Status.UNKNOWN, Status.UNKNOWN, Status.PASS]
-    assert record.interrupted
+    assert record.interrupted == isinstance(error, KeyboardInterrupt)
+    assert str(error) in record.scenarios[0].reason
