@@ -21,7 +21,7 @@ ADMIN_SECRET = secret_name("rabbitmq-admin", "password")
 COOKIE_SECRET = secret_name("rabbitmq", "erlang-cookie")
 APPLICATION_USER = "ecommerce"
 ADMIN_USER = "operator"
-_OPERATOR_GRACE_S = 604_800.0
+OPERATOR_GRACE_S = 604_800.0
 """The cluster operator's default ``terminationGracePeriodSeconds``.
 
 It is a week, so that a node can wait until no queue would lose its quorum by the shutdown.
@@ -29,7 +29,7 @@ It is a week, so that a node can wait until no queue would lose its quorum by th
 
 # Three nodes and eleven databases share two cores here: one scheduler per node, no busy waiting, no pinning (the
 # default, +stbt db, would bind all three schedulers to one core).
-_ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
+ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
 
 HUNG_IMPORT = re.compile(r"\[error\].*\[definition_import_pool\]")
 """A joining node restarts its Mnesia. That can crash a worker of the node that imports the definitions at this moment,
@@ -111,7 +111,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
             "RABBITMQ_NODENAME": f"rabbit@{host}",
             "RABBITMQ_USE_LONGNAME": "true",
             "RABBITMQ_ERLANG_COOKIE": f"${{{COOKIE_SECRET}}}",
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": _ERLANG_FLAGS,
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS,
             **_moved(
                 {"RABBITMQ_DIST_PORT": (broker.distribution_port, 25672), "ERL_EPMD_PORT": (broker.epmd_port, 4369)}
             ),
@@ -135,7 +135,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
         data_path="/var/lib/rabbitmq/mnesia",
         persistent=draft.persistent,
         healthcheck=open_port_check(broker.amqp_port),
-        stop_grace_s=_OPERATOR_GRACE_S,
+        stop_grace_s=OPERATOR_GRACE_S,
         start_cost_cpu_s=4.0,
         facts={
             "vhost": broker.vhost,
