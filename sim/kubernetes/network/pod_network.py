@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from docker.errors import DockerException
@@ -13,6 +13,7 @@ from sim.errors import RigError
 from sim.kubernetes import naming
 from sim.kubernetes.agent_context import AgentContext
 from sim.kubernetes.network.events import warn
+from sim.kubernetes.network.in_force import record_in_force
 from sim.kubernetes.network.nft_program import GONE
 from sim.kubernetes.network.pod_tables import PodTables, Sandbox, Writer
 from sim.kubernetes.network.policies import namespace_from, pod_of, policy_of
@@ -109,31 +110,32 @@ class PodNetwork:
             return self._sandboxes[uid]
 
     def _update(self) -> Mapping[Sandbox, str]:
-        store = self._context.cache.store
+        cluster = self._context.cluster
         with self._updating:
             with self._membership:
                 sandboxes = dict(self._sandboxes)
+            found = {resource: self._context.cache.store(resource).objects() for resource in WATCHED}
             # A pod that was deleted by force keeps its last labels while it runs.
-            for pod in store(PODS).objects():
+            for pod in found[PODS]:
                 sandbox = sandboxes.get(pod["metadata"]["uid"])
                 if sandbox is not None:
                     sandbox.pod = replace(sandbox.pod, labels=pod["metadata"].get("labels") or {})
             failed = self._tables.update(
                 list(sandboxes.values()),
-                tuple(map(namespace_from, store(NAMESPACES).objects())),
-                self._read_policies(),
-                service_ports(
-                    store(SERVICES).objects(), store(ENDPOINT_SLICES).objects(), self._context.cluster.subnet
-                ),
+                tuple(map(namespace_from, found[NAMESPACES])),
+                self._read_policies(found[NETWORK_POLICIES]),
+                service_ports(found[SERVICES], found[ENDPOINT_SLICES], cluster.subnet),
             )
             for sandbox, error in failed.items():
                 if error == GONE:
                     sandbox.pid = 0
+            if set(failed.values()) <= {GONE}:
+                record_in_force(cluster, found[NETWORK_POLICIES], [*found[NAMESPACES], *found[PODS]])
             return failed
 
-    def _read_policies(self) -> tuple[NetworkPolicy, ...]:
+    def _read_policies(self, policies: Iterable[Object]) -> tuple[NetworkPolicy, ...]:
         read = {}
-        for found in self._context.cache.store(NETWORK_POLICIES).objects():
+        for found in policies:
             key = found["metadata"]["uid"], found["metadata"].get("generation", 0)
             read[key] = self._policies.get(key) or self._read_policy(found)
         self._policies = read

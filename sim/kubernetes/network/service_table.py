@@ -44,6 +44,7 @@ table {TABLE} {{
 {rules}  }}
   chain no_endpoints {{
     type filter hook output priority filter - 10; policy accept;
+    ip daddr {SERVICE_SUBNET} ct state invalid drop
     ip daddr {SERVICE_SUBNET} meta l4proto tcp reject with tcp reset
     ip daddr {SERVICE_SUBNET} reject
   }}
