@@ -1,9 +1,10 @@
-"""Takes a program from a conda-forge package, with this machine's micromamba and its configured mirror."""
+"""Takes programs from a conda-forge package, with this machine's micromamba and its configured mirror."""
 
 from __future__ import annotations
 
 import os
 import shutil
+from collections.abc import Mapping
 from pathlib import Path
 
 from sim.images.resolution import ImageUnavailableError
@@ -15,12 +16,17 @@ _DEADLINE_S = 600
 
 
 def conda_binary(package: str, name: str, folder: Path, *, sha256: str | None) -> Path:
-    """Install ``package`` (``name=version=build``) below the folder and return its program ``name``.
+    """The one program ``name`` of the package; see ``conda_programs``."""
+    return conda_programs(package, {name: sha256}, folder)[name]
 
-    The program must be statically linked, because no dependency is installed. ``sha256`` is the program's locked hash
-    for this processor. Raises ImageUnavailableError, also when the hash differs or none is locked.
+
+def conda_programs(package: str, locked: Mapping[str, str | None], folder: Path) -> dict[str, Path]:
+    """Install ``package`` (``name=version=build``) below the folder and return its programs by name.
+
+    They must be statically linked, because no dependency is installed. ``locked`` has each program's hash for this
+    processor. Raises ImageUnavailableError, also when a hash differs or none is locked.
     """
-    if sha256 is None:
+    if None in locked.values():
         raise ImageUnavailableError(f"no checksum of {package} is locked for {machine()}")
     micromamba = shutil.which("micromamba")
     if micromamba is None:
@@ -31,7 +37,11 @@ def conda_binary(package: str, name: str, folder: Path, *, sha256: str | None) -
     source = ["--override-channels", "--channel", _CHANNEL, "--no-deps"]
     command = [micromamba, "create", "--yes", "--quiet", "--prefix", str(prefix), *source, package]
     run_tool(command, _DEADLINE_S, f"micromamba could not install {package}", environment)
-    program = prefix / "bin" / name
+    return {name: _verified(prefix / "bin" / name, package, sha256) for name, sha256 in locked.items()}
+
+
+def _verified(program: Path, package: str, sha256: str | None) -> Path:
+    name = program.name
     if not program.is_file():
         raise ImageUnavailableError(f"{package} has no program {name!r}")
     found = sha256_of(program)

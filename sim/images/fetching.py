@@ -8,7 +8,7 @@ import zipfile
 from collections.abc import Callable
 from pathlib import Path
 
-from sim.images.conda import conda_binary
+from sim.images.conda import conda_binary, conda_programs
 from sim.images.lock import RECIPES, BuildEntry
 from sim.images.resolution import ImageUnavailableError
 from sim.images.tools import cache_folder, run_tool
@@ -26,6 +26,9 @@ def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None]) -> dict[s
         files |= {f"wheels/{name}": path for name, path in wheels.items()}
     if entry.put is not None:
         files[entry.put] = _binary(entry, entry.put, folder, say)
+    for package, programs in entry.conda_programs.items():
+        locked = {name: hashes.get(machine()) for name, hashes in programs.items()}
+        files |= conda_programs(package, locked, folder / package.partition("=")[0])
     return files
 
 

@@ -24,6 +24,7 @@ Digest = Annotated[str, StringConstraints(pattern=r"^sha256:[0-9a-f]{64}$")]
 Sha256 = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 Reference = Annotated[str, StringConstraints(pattern=REFERENCE)]
 Name = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]*$")]
+CondaPackage = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9._-]*=[0-9][a-z0-9.]*=[a-z0-9_]+$")]
 # Only paths inside the project.
 InnerPath = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_]+(/[A-Za-z0-9_.-]*[A-Za-z0-9_-])+$")]
 
@@ -38,9 +39,10 @@ class BuildEntry(_Strict):
     ``from`` describes in words what the image is made of. ``on_request`` is the name that ``--from-source`` must give
     for this build to be made. ``files`` (paths below the package) are added to the recipe's own files; the file from
     ``wheel``, ``conda`` or ``go_module`` is added under the name in ``put``. ``conda`` is a package of conda-forge,
-    and ``conda_sha256`` the hash of its program by processor. ``sources`` (files and folders of the package) are added
-    under their own paths, ``sim/…``. ``requirements`` is a file of the recipe that pins Python libraries by hash; their
-    wheels for ``python`` are added under ``wheels/``.
+    and ``conda_sha256`` the hash of its program by processor; for several programs, ``conda_programs`` has such hashes
+    by package and program. ``sources`` (files and folders of the package) are added under their own paths, ``sim/…``.
+    ``requirements`` is a file of the recipe that pins Python libraries by hash; their wheels for ``python`` are added
+    under ``wheels/``.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -57,8 +59,9 @@ class BuildEntry(_Strict):
     python: Annotated[str, StringConstraints(pattern=r"^3\.[0-9]+$")] | None = None
     wheel: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9._-]+==[0-9][A-Za-z0-9.]*$")] | None = None
     wheel_sha256: Mapping[str, Sha256] = {}
-    conda: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9._-]*=[0-9][a-z0-9.]*=[a-z0-9_]+$")] | None = None
+    conda: CondaPackage | None = None
     conda_sha256: Mapping[str, Sha256] = {}
+    conda_programs: Mapping[CondaPackage, Mapping[Name, Mapping[str, Sha256]]] = {}
     go_module: (
         Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")] | None
     ) = None

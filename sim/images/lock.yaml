@@ -331,6 +331,29 @@ components:
         from: Debian trixie packages
         sources: [__init__.py, services/__init__.py, services/prober]
 
+  # The control plane of `sim cluster up`, which builds it when it is missing; `sim images ensure` skips it unless it is
+  # named. The documentation names no version.
+  kubernetes:
+    software: kubernetes
+    version: [kube-apiserver, --version]
+    optional: true
+    build:
+      - recipe: kubernetes
+        software: kubernetes
+        fidelity: same-software
+        from: conda-forge's packages and Debian trixie's etcd
+        conda_programs:
+          kubernetes-server=1.34.3=h6950dcc_0:
+            kube-apiserver:
+              x86_64: 05062aeefc3ba1cd7cf8cbd5c8a69f03655f3b034c35a61f3e2fddc20993e5bb
+            kube-controller-manager:
+              x86_64: ad5d27036dbfc02ba7b512ff7e3b924e38702a2366ca0dc2628de195ef8d77d9
+            kube-scheduler:
+              x86_64: 2a1ceda5d5bb23ff2c63c7a0fbd955bb5d4efa7446a0bf7170fbd07db63d86fa
+          coredns=1.8.4=ha8f183a_0:
+            coredns:
+              x86_64: c14c6f4a6aeabacd6fd5e4c29fd0047b008a87aa81bab68f952d202e0ba04ea7
+
   # For comparisons and tests; `sim images ensure` skips them unless they are named.
   compose:
     software: docker-compose
