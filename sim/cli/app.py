@@ -29,6 +29,7 @@ _COMMANDS = {
     "doctor": ("sim.cli.doctor", "doctor", "Check that this machine can run a stack; say what to do if not."),
     "images": ("sim.cli.images", "images", "List, get, lock, export and import the servers' images."),
     "up": ("sim.cli.up", "up", "Start the documented servers and leave them running."),
+    "cluster": ("sim.cli.cluster", "cluster", "Run a real Kubernetes control plane with local pods."),
     "seed": ("sim.cli.seed", "seed", "Fill a running platform with realistic shop data."),
     "load": ("sim.cli.load", "load", "Load-test a gateway at a steady rate and summarise the results."),
     "status": ("sim.cli.status", "status", "Show each server's state, ports and fidelity."),

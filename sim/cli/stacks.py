@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from sim.cli import options
 from sim.cli.spinner import spinner
+
+if TYPE_CHECKING:
+    import docker
 
 
 @click.command("ls")
@@ -56,18 +59,23 @@ def down(*, stack: str | None, everything: bool) -> None:
         from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
         from sim.runtime.engine import connect  # noqa: PLC0415
         from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-        from sim.runtime.sweeping import sweep as remove  # noqa: PLC0415
 
         client = connect()
     for stack_id in state.remembered() if everything else (resolve_stack_id(stack),):
         if everything and not state.load(stack_id).kept:
             continue
-        with state.ownership(stack_id), spinner(f"removing stack {stack_id}"):
-            swept = remove(client, stack_id)
-        click.echo(
-            f"stack {stack_id} is gone: {swept.containers} containers, "
-            f"{swept.networks} networks, {swept.volumes} volumes"
-        )
+        remove_stack(client, stack_id)
+
+
+def remove_stack(client: docker.DockerClient, stack_id: str) -> None:
+    """Removes a stack or a cluster, and prints how much that was."""
+    from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.runtime.sweeping import sweep as remove  # noqa: PLC0415
+
+    what = f"{'cluster' if stack_id in cluster_state.remembered() else 'stack'} {stack_id}"
+    with state.ownership(stack_id), spinner(f"removing {what}"):
+        swept = remove(client, stack_id)
+    click.echo(f"{what} is gone: {swept.containers} containers, {swept.networks} networks, {swept.volumes} volumes")
 
 
 @click.command()

@@ -64,15 +64,19 @@ def build_all(folders: Sequence[Path]) -> list[Build]:
         return list(pool.map(lambda folder: _build(command, folder), folders))
 
 
-def _command() -> tuple[str, ...]:
+def find_kubectl() -> str | None:
     """The kubectl of our own Python package, for the same result on every machine; otherwise the one in PATH.
 
     Symbolic links are not resolved, because some programs change their behaviour with the name they are called by.
     """
-    own = shutil.which("kubectl", path=sysconfig.get_path("scripts"))
-    kubectl = own or shutil.which("kubectl")
+    kubectl = shutil.which("kubectl", path=sysconfig.get_path("scripts")) or shutil.which("kubectl")
+    return None if kubectl is None else str(Path(kubectl).absolute())
+
+
+def _command() -> tuple[str, ...]:
+    kubectl = find_kubectl()
     if kubectl is not None:
-        return (str(Path(kubectl).absolute()), "kustomize")
+        return (kubectl, "kustomize")
     kustomize = shutil.which("kustomize")
     if kustomize is not None:
         return (str(Path(kustomize).absolute()), "build")

@@ -70,7 +70,7 @@ def start_stack(
     stack_id = spec.name or token.token_hex(4)
     if stack_id in state.remembered():
         raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
-    with _watched_ownership(stack_id) as watchdog:
+    with watched_ownership(stack_id) as watchdog:
         stack: LiveStack | None = None
         try:
             stack = _create(client, spec, stack_id)
@@ -87,7 +87,7 @@ def start_stack(
 
 
 @contextmanager
-def _watched_ownership(stack_id: str) -> Iterator[WatchdogHandle]:
+def watched_ownership(stack_id: str) -> Iterator[WatchdogHandle]:
     """The watchdog starts first: taking the lock creates the stack's folder, which a kill must not leave behind."""
     with start_watchdog(stack_id) as watchdog, ExitStack() as held:
         try:

@@ -6,7 +6,6 @@ killed and started again keeps its address, its network namespace and the firewa
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
@@ -14,7 +13,7 @@ from functools import partial
 from threading import Lock
 
 import docker
-from docker.errors import APIError, DockerException, ImageNotFound, NotFound
+from docker.errors import DockerException, ImageNotFound, NotFound
 
 from sim.clock import SystemClock
 from sim.control import HostLoad, Limits, OneOffResult
@@ -34,6 +33,7 @@ from sim.runtime.pod_termination import terminate
 from sim.runtime.spare_database import spare_database
 from sim.runtime.stack_containers import StackContainers
 from sim.runtime.stack_network import StackNetworking
+from sim.runtime.subnets import create_pod_network
 from sim.servers.clients import LiveServers
 from sim.servers.mysql.dumping import MySqlDumpClient
 from sim.servers.readiness import ready_probe
@@ -58,23 +58,8 @@ class PodEngine(StackContainers):
 
     def create_network(self) -> None:
         """Create the pod network. Raises RigError when its subnet has been taken in the meantime."""
-        subnet = ipaddress.ip_network(self._plan.subnet)
-        pool = docker.types.IPAMPool(subnet=str(subnet), gateway=str(subnet[1]))
-        try:
-            self._client.networks.create(
-                labels.network_name(self.stack_id),
-                driver="bridge",
-                ipam=docker.types.IPAMConfig(pool_configs=[pool]),
-                labels=self._containers.stack_labels(),
-                # Pods reach each other and the host's published ports, never the internet.
-                options={"com.docker.network.bridge.enable_ip_masquerade": "false"},
-            )
-        except APIError as error:
-            raise RigError(
-                f"The pod network {subnet} could not be created.",
-                evidence=engine_message(error),
-                next_step="sim doctor",
-            ) from error
+        name = labels.network_name(self.stack_id)
+        create_pod_network(self._client, name, self._plan.subnet, self._containers.stack_labels())
 
     def create(self, server: ServerSpec) -> None:
         """Create and start one pod. Raises RigError with the engine's error message."""

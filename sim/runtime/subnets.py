@@ -1,15 +1,17 @@
-"""Finds a free /24 subnet for a stack's pods: not used by the engine, not routed by the host."""
+"""Creates the network of a stack's pods, on a /24 subnet that the engine does not use and the host does not route."""
 
 from __future__ import annotations
 
 import ipaddress
 import random
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 import docker
+from docker.errors import APIError
 
 from sim.errors import RigError
+from sim.runtime.engine import engine_message
 
 Network = ipaddress.IPv4Network
 # A separate range inside 10.0.0.0/8 (RFC 1918), outside the engine's default pools.
@@ -56,3 +58,21 @@ def choose_subnet(client: docker.DockerClient, rng: random.Random) -> str:
     if not free:
         raise RigError(f"No /24 is free in {RANGE}.", next_step="sim sweep, or remove unused networks of the engine")
     return str(rng.choice(free))
+
+
+def create_pod_network(client: docker.DockerClient, name: str, subnet: str, labels: Mapping[str, str]) -> None:
+    """Raises RigError when the subnet has been taken in the meantime."""
+    pool = docker.types.IPAMPool(subnet=subnet, gateway=str(ipaddress.ip_network(subnet)[1]))
+    try:
+        client.networks.create(
+            name,
+            driver="bridge",
+            ipam=docker.types.IPAMConfig(pool_configs=[pool]),
+            labels=dict(labels),
+            # Pods reach each other and the host's published ports, never the internet.
+            options={"com.docker.network.bridge.enable_ip_masquerade": "false"},
+        )
+    except APIError as error:
+        raise RigError(
+            f"The pod network {subnet} could not be created.", evidence=engine_message(error), next_step="sim doctor"
+        ) from error

@@ -15,7 +15,7 @@ from docker.errors import APIError, DockerException, NotFound
 from requests.exceptions import RequestException
 
 from sim.errors import BadInput, RigError
-from sim.runtime import labels, state
+from sim.runtime import cluster_state, labels, state
 from sim.runtime.container_limits import remove_variants
 
 _PARALLEL_REMOVALS = 8
@@ -65,6 +65,7 @@ def _present(client: docker.DockerClient) -> Mapping[str, Path | None]:
 
 def sweep_once(client: docker.DockerClient, stack_id: str) -> Swept:
     """Remove everything that carries the stack's label now. Ignores what another process has already removed."""
+    cluster_state.stop_agent(stack_id)  # it would start a cluster's pods again
     containers = client.api.containers(all=True, filters=_label(stack_id))
     # Servers before the pause containers that own their network namespaces.
     containers.sort(key=lambda c: c["Labels"].get(labels.ROLE) == labels.ROLE_PAUSE)
@@ -142,7 +143,7 @@ def orphans(client: docker.DockerClient) -> frozenset[str]:
 
 
 def _wanted(stack_id: str, root: Path | None) -> bool:
-    if state.owner_alive(stack_id, root):
+    if state.owner_alive(stack_id, root) or cluster_state.is_kept(stack_id, root):
         return True
     try:
         return state.load(stack_id, root).kept

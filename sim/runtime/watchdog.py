@@ -85,7 +85,7 @@ def _sweep_with_retries(stack_id: str) -> None:
     """
     from sim.clock import SystemClock  # noqa: PLC0415 - nothing heavy before it is needed
     from sim.errors import SimError  # noqa: PLC0415
-    from sim.runtime import state  # noqa: PLC0415
+    from sim.runtime import cluster_state, state  # noqa: PLC0415
     from sim.runtime.engine import connect  # noqa: PLC0415
     from sim.runtime.stack import heal_orphaned_faults  # noqa: PLC0415
     from sim.runtime.sweeping import sweep  # noqa: PLC0415
@@ -95,7 +95,7 @@ def _sweep_with_retries(stack_id: str) -> None:
         with state.ownership(stack_id):
             if _kept(stack_id):
                 heal_orphaned_faults(connect(), stack_id)
-            else:
+            elif not cluster_state.is_kept(stack_id):
                 sweep(connect(), stack_id, quiet_s=_QUIET_S)
         return True
 

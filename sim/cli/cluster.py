@@ -1,0 +1,142 @@
+"""``sim cluster``: a real Kubernetes control plane whose nodes run pods as containers of the local engine."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from dataclasses import asdict
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from sim.cli import options
+from sim.cli.spinner import say, spinner
+from sim.cli.stacks import remove_stack
+from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
+
+if TYPE_CHECKING:
+    from sim.kubernetes.status import ClusterStatus
+
+_MOST_NODES = 20
+_ZONE = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")  # a label's value
+
+
+def _cluster_option(command: options.Command) -> options.Command:
+    text = "Which cluster, when several are up. Default: the only one."
+    return click.option("--stack", metavar="ID", help=text)(command)
+
+
+@click.group()
+def cluster() -> None:
+    """Run a real Kubernetes control plane on loopback, with stand-in nodes that run pods as local containers."""
+
+
+@cluster.command()
+@click.option("--nodes", type=click.IntRange(1, _MOST_NODES), metavar="N", help="How many nodes.  [default: 3]")
+@click.option("--zones", metavar="NAME,…", help="The zones that the nodes are spread over.  [default: a,b,c]")
+@options.topology_option
+@click.option("--stack", "name", default="", metavar="ID", help="Name the cluster.  [default: cluster]")
+@options.json_option
+def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name: str, as_json: bool) -> int:
+    """Start a cluster and leave it running; of one that is up, start again whatever has stopped."""
+    with spinner("loading"):
+        from sim.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
+        from sim.kubernetes.status import cluster_status  # noqa: PLC0415
+        from sim.preparing import read_topology_file  # noqa: PLC0415
+        from sim.runtime import cluster_state  # noqa: PLC0415
+        from sim.runtime.engine import connect  # noqa: PLC0415
+
+    options.check_stack_name(name)
+    default = ClusterSpec(name or DEFAULT_ID, read_topology_file(topology_path, say).text)
+    count = nodes or default.nodes
+    spec = ClusterSpec(default.name, default.topology, count, default.zones if zones is None else _zones(zones, count))
+    client = connect()
+    with spinner(f"starting cluster {spec.name}"):
+        if cluster_state.is_kept(spec.name):
+            running = open_cluster(spec.name)
+            other_nodes = (nodes or zones) and spec.node_zones != running.cluster.nodes
+            if other_nodes or (topology_path and spec.topology != running.cluster.topology):
+                raise BadInput(
+                    f"Cluster {spec.name!r} is up with {'other nodes' if other_nodes else 'another topology'}.",
+                    next_step=f"sim cluster down --stack {spec.name}, or another name",
+                )
+            say(f"already up: cluster {spec.name}")
+            resume_cluster(client, running, say)
+        else:
+            with start_cluster(client, spec, say) as running:
+                running.keep = True
+    return _print_status(cluster_status(client, running), as_json=as_json)
+
+
+@cluster.command()
+@_cluster_option
+def kubeconfig(*, stack: str | None) -> None:
+    """Print the path of the cluster's own kubeconfig, for KUBECONFIG or --kubeconfig."""
+    from sim.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
+
+    click.echo(load_cluster(resolve_cluster_id(stack)).kubeconfig)
+
+
+@cluster.command()
+@_cluster_option
+@options.json_option
+def status(*, stack: str | None, as_json: bool) -> int:
+    """Show the state of the control plane, the agent and the nodes; exit code 3 unless all are ready."""
+    with spinner("loading"):
+        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.kubernetes.status import cluster_status  # noqa: PLC0415
+        from sim.runtime.engine import connect  # noqa: PLC0415
+
+    running = open_cluster(resolve_cluster_id(stack))
+    return _print_status(cluster_status(connect(), running), as_json=as_json)
+
+
+@cluster.command()
+@_cluster_option
+def down(*, stack: str | None) -> None:
+    """Remove a cluster: its control plane, agent, pods, network, volumes and credentials."""
+    with spinner("connecting to the engine"):
+        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.runtime.engine import connect  # noqa: PLC0415
+
+        cluster_id = resolve_cluster_id(stack)
+        client = connect()
+    remove_stack(client, cluster_id)
+
+
+def _zones(text: str, nodes: int) -> tuple[str, ...]:
+    zones = options.split_names(text)
+    for zone in zones or (text,):
+        if not _ZONE.fullmatch(zone):
+            raise BadInput(f"{zone!r} cannot name a zone.", next_step="letters, digits and dashes: --zones a,b,c")
+    if len(set(zones)) != len(zones):
+        raise BadInput(f"{text!r} names a zone twice.", next_step="--zones a,b,c")
+    if len(zones) > nodes:
+        raise BadInput(f"{len(zones)} zones need as many nodes, not {nodes}.", next_step=f"--nodes {len(zones)}")
+    return zones
+
+
+def _print_status(found: ClusterStatus, *, as_json: bool) -> int:
+    """Returns the exit code."""
+    click.echo(json.dumps(asdict(found), indent=2) if as_json else "\n".join(_status_lines(found)))
+    return EXIT_PASS if found.state == "ready" else EXIT_UNKNOWN
+
+
+def _status_lines(found: ClusterStatus) -> list[str]:
+    answer = f"Kubernetes {found.version} at" if found.version else "no answer from"
+    lines = [f"cluster {found.cluster} is {found.state}: {answer} {found.server}"]
+    for program, state in found.programs.items():
+        note = "  [stand-in for kubelets, network plug-in and operators]" if program == "agent" else ""
+        lines.append(f"{'✓' if state == 'running' else '✗'} {program:<24} {state}{note}")
+    for node in found.nodes:
+        state = "Ready" if node.ready else "NotReady"
+        lines.append(f"{'✓' if node.ready else '✗'} {node.name:<24} {state}, zone {node.zone}, pods: {node.pods}")
+    if "exited" in found.programs.values():
+        lines += ["", f"Start it again: sim cluster up --stack {found.cluster}", f"The agent's log: {found.agent_log}"]
+    else:
+        lines += ["", f"export KUBECONFIG={shlex.quote(found.kubeconfig)}"]
+    return lines

@@ -1,0 +1,46 @@
+"""Conditions of a ready cluster. Each returns what is still missing, or None."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from sim.errors import Refused, Unreachable
+from sim.kubernetes.api import KubernetesApi
+from sim.kubernetes.resources import NODES, Object, Resource, name_of
+
+_DEFINITIONS = Resource("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition")
+_SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
+_NOT_READY_TAINT = "node.kubernetes.io/not-ready"
+
+
+def api_unready(api: KubernetesApi) -> str | None:
+    try:
+        api.request("GET", "/readyz")
+    except Refused as error:
+        failed = [line for line in error.evidence.splitlines() if line.startswith("[-]")]
+        return f"the API server is not ready: {', '.join(failed) or error.code}"
+    except Unreachable as error:
+        return error.what
+    return None
+
+
+def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
+    """None once a pod can be created and scheduled, and custom resources are served."""
+    if api.get(_SERVICE_ACCOUNTS, "default", "default") is None:
+        return "the controller manager has not created the default ServiceAccount"
+    found = {name_of(node): node for node in api.items(NODES)}
+    waiting = [name for name in nodes if name in found and not _usable(found[name])]
+    if waiting:
+        return f"not Ready: {', '.join(waiting)}"
+    waiting = [name_of(one) for one in api.items(_DEFINITIONS) if not has_condition(one, "Established")]
+    return f"not established: {', '.join(waiting)}" if waiting else None
+
+
+def has_condition(found: Object, kind: str) -> bool:
+    conditions = found.get("status", {}).get("conditions") or ()
+    return any(one["type"] == kind and one["status"] == "True" for one in conditions)
+
+
+def _usable(node: Object) -> bool:
+    taints = {taint["key"] for taint in node["spec"].get("taints", ())}
+    return has_condition(node, "Ready") and _NOT_READY_TAINT not in taints
