@@ -26,6 +26,7 @@ from sim.kubernetes.cluster import Cluster, load_cluster
 from sim.kubernetes.control_plane.containers import ControlPlane
 from sim.kubernetes.control_plane.programs import API_SERVER
 from sim.kubernetes.network.start import start_network
+from sim.kubernetes.operators.start import start_operators
 from sim.kubernetes.readiness import api_unready
 from sim.runtime import cluster_state
 from sim.runtime.engine import connect
@@ -39,6 +40,7 @@ _log = logging.getLogger("sim.kubernetes.agent")
 def start_parts(context: AgentContext) -> None:
     """Each part returns once it is started, and goes on in daemon threads."""
     start_network(context)
+    start_operators(context)
 
 
 def run(cluster: Cluster) -> None:
