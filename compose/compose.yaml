@@ -2642,9 +2642,9 @@ configs:
         {
          "user": "api-gateway",
          "vhost": "e-commerce",
-         "configure": "^(api\\-gateway\\-\\d+\\.broadcasts)$$",
-         "write": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.direct)$$",
-         "read": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.fanout)$$"
+         "configure": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts)$$",
+         "write": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.direct)$$",
+         "read": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.fanout)$$"
         },
         {
          "user": "auth-service",
@@ -2991,9 +2991,9 @@ configs:
         {
          "user": "api-gateway",
          "vhost": "e-commerce",
-         "configure": "^(api\\-gateway\\-\\d+\\.broadcasts)$$",
-         "write": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.direct)$$",
-         "read": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.fanout)$$"
+         "configure": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts)$$",
+         "write": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.direct)$$",
+         "read": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.fanout)$$"
         },
         {
          "user": "auth-service",
@@ -3340,9 +3340,9 @@ configs:
         {
          "user": "api-gateway",
          "vhost": "e-commerce",
-         "configure": "^(api\\-gateway\\-\\d+\\.broadcasts)$$",
-         "write": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.direct)$$",
-         "read": "^(api\\-gateway\\-\\d+\\.broadcasts|ecommerce\\.fanout)$$"
+         "configure": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts)$$",
+         "write": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.direct)$$",
+         "read": "^(api\\-gateway\\-(\\d+|[a-z0-9]+-[a-z0-9]{5})\\.broadcasts|ecommerce\\.fanout)$$"
         },
         {
          "user": "auth-service",

@@ -23,6 +23,8 @@ COORDINATOR = "messages-broker"
 # RabbitMQ checks permissions for the default exchange under this name. Every direct reply is published to it.
 _DEFAULT_EXCHANGE = r"amq\.default"
 _NOTHING = "^$"
+_POD_SUFFIX = r"(\d+|[a-z0-9]+-[a-z0-9]{5})"
+"""A pod's number in a stack; in Kubernetes, its ReplicaSet's hash and five random characters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,7 +166,7 @@ def literal(name: str) -> str:
 def _gateway(topology: Topology) -> BrokerUser:
     """Permissions of the gateway: send requests to services, and receive broadcasts on one queue per gateway pod."""
     broker, name = topology.broker, topology.gateway.name
-    own = re.escape(broadcasts_queue(f"{name}-N")).replace("N", r"\d+")
+    own = re.escape(broadcasts_queue(f"{name}-N")).replace("N", _POD_SUFFIX)
     return BrokerUser(
         name,
         broker_secret(name),

@@ -82,7 +82,7 @@ def test_messages_broker_has_full_rights_on_queues_and_exchanges_of_the_contract
 
 def test_gateway_can_publish_requests_and_receive_broadcasts_only(rights: dict[str, _Rights]) -> None:
     own_rights = rights["api-gateway"]
-    for pod in ("api-gateway-0", "api-gateway-14"):
+    for pod in ("api-gateway-0", "api-gateway-14", "api-gateway-7c9f6b5d48-x2k4p"):  # in a stack, in Kubernetes
         assert all(own_rights.may(what, f"{pod}.broadcasts") for what in ("configure", "write", "read"))
     assert {
         n
