@@ -68,7 +68,7 @@ def golden_mysql(
     """
     client = client or connect()
     name = golden_name(image, flags)
-    digest = _present(client, name)
+    digest = image_id(client, name)
     if digest is None:
         started_s = time.monotonic()
         say(f"mysql: initialising a data directory with {image.software} {image.version}")
@@ -94,7 +94,7 @@ def golden_name(image: ResolvedImage, flags: Sequence[str]) -> str:
     return f"{REPOSITORY}/{image.component}:golden-{short_key([image.digest, *flags, f'schema {_SCHEMA}'])}"
 
 
-def _present(client: docker.DockerClient, name: str) -> str | None:
+def image_id(client: docker.DockerClient, name: str) -> str | None:
     try:
         return str(client.api.inspect_image(name)["Id"])
     except ImageNotFound:

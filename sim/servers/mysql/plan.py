@@ -31,7 +31,7 @@ _NATIVE_PASSWORD_PLUGIN_GONE = (8, 4)
 # MariaDB aborts on the first flag and reads NULL in the second as a directory name.
 _MYSQL_ONLY = ("--mysqlx", "--secure-file-priv")
 _USUAL_PORT = 3306
-_AUTHENTICATION_FLAG = "--default-authentication-plugin"
+AUTHENTICATION_FLAG = "--default-authentication-plugin"
 NO_BINARY_LOG = frozenset({"--skip-log-bin", "--disable-log-bin"})
 
 
@@ -39,7 +39,7 @@ def documented_flags(image: ResolvedImage, args: tuple[str, ...]) -> tuple[tuple
     """(kept, dropped): mysqld would abort on a flag that its version no longer supports (contradiction C2)."""
     if image.software != "mysql" or image.version_tuple < _NATIVE_PASSWORD_PLUGIN_GONE:
         return args, ()
-    dropped = tuple(arg for arg in args if arg.startswith(_AUTHENTICATION_FLAG))
+    dropped = tuple(arg for arg in args if arg.startswith(AUTHENTICATION_FLAG))
     return tuple(arg for arg in args if arg not in dropped), dropped
 
 
