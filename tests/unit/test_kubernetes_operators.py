@@ -1,0 +1,204 @@
+"""The stand-in operators: what the rendered custom resources lead to."""
+
+from __future__ import annotations
+
+import json
+from datetime import UTC, datetime
+from functools import cache
+from typing import Any
+
+import pytest
+import yaml
+from cryptography import x509
+
+from sim.errors import BadInput
+from sim.kubernetes.operators.certificates import issue, new_authority
+from sim.kubernetes.operators.external_secrets import target_secret
+from sim.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_IN, ignored_fields
+from sim.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects
+from sim.kubernetes.operators.objects import secret, secret_values
+from sim.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
+from sim.kubernetes.operators.reconciling import Outcome, owned, status_of
+from sim.kubernetes.operators.scrape_configuration import Monitored
+from sim.kubernetes.operators.secret_store import generated_values
+from sim.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
+from sim.kubernetes.resources import Object
+from sim.plan.model import Plan
+from sim.preparing import StackOptions, planner, read_topology_file
+from sim.render.documented import documented_images
+from sim.render.kustomize.entry import certificate, ingress_objects
+from sim.render.kustomize.messaging import broker_objects
+from sim.render.kustomize.monitoring import database_probes, monitoring_objects
+from sim.render.kustomize.stores import database_secret
+from sim.servers.alertmanager.plan import SLACK_TEXT
+
+_SHOP = "e-commerce-prod"
+
+
+@cache
+def _rendered() -> tuple[Plan, list[Object]]:
+    document = read_topology_file(None)
+    topology = document.topology
+    plan = planner(document, StackOptions(None, "production"), documented_images(topology))("10.0.0.0/24")
+    objects = [
+        *broker_objects(plan, topology),
+        *ingress_objects(topology),
+        *certificate(topology, topology.environments["production"]),
+        *monitoring_objects(plan, topology),
+        *database_probes(plan, topology),
+        database_secret(plan.server("auth-service-mysql"), topology),
+    ]
+    for each in objects:
+        each["metadata"] = {"namespace": _SHOP, "uid": "1", "generation": 1, **each["metadata"]}
+    return plan, objects
+
+
+def _all(kind: str, objects: list[Object] | None = None) -> list[Object]:
+    return [each for each in objects or _rendered()[1] if each["kind"] == kind]
+
+
+def _one(kind: str, name: str, objects: list[Object] | None = None) -> Object:
+    return next(each for each in _all(kind, objects) if each["metadata"]["name"] == name)
+
+
+def _changed(found: Object, **spec: Any) -> Object:
+    return {**found, "spec": found["spec"] | spec}
+
+
+def _synced(external: Object) -> tuple[dict[str, str], dict[str, str]]:
+    """The store's values, and the Secret's."""
+    stored = generated_values(each["remoteRef"]["property"] for each in external["spec"]["data"])
+    return stored, secret_values(target_secret(external, {"ecommerce": stored}))
+
+
+def _gateway(*conditions: Object) -> tuple[Object, Object]:
+    """Its Service, and an EndpointSlice with one pod for each of the conditions."""
+    ports = [{"name": "http", "port": 8100}, {"name": "metrics", "port": 9090}]
+    metadata = {"name": "api-gateway", "namespace": _SHOP}
+    endpoints = [
+        {"addresses": [f"10.0.0.{number}"], "conditions": each, "targetRef": {"name": f"pod-{number}"}}
+        for number, each in enumerate(conditions, 1)
+    ]
+    of_service = {**metadata, "labels": {"kubernetes.io/service-name": "api-gateway"}}
+    return (
+        {"metadata": {**metadata, "labels": {"component": "microservice"}}, "spec": {"ports": ports}},
+        {"metadata": of_service, "ports": ports, "endpoints": endpoints},
+    )
+
+
+def test_no_field_of_the_rendered_custom_resources_is_ignored() -> None:
+    for resource in CUSTOM_KINDS:
+        found = _all(resource.kind)
+        assert found, resource.kind
+        assert [ignored_fields(resource, each) for each in found] == [[]] * len(found)
+
+
+def test_status_and_objects_name_the_stand_in_and_what_it_ignores() -> None:
+    cluster = _changed(_all("RabbitmqCluster")[0], tls={})
+    outcome = Outcome((), ready=True, message="Fine.")
+    status = status_of(RABBITMQ_CLUSTERS, cluster, outcome, datetime(2026, 1, 1, tzinfo=UTC))
+    assert (
+        status["conditions"][0]["message"] == "Fine (sim's stand-in for the RabbitMQ Cluster Operator; it ignores tls)"
+    )
+    assert status_of(RABBITMQ_CLUSTERS, {**cluster, "status": status}, outcome, datetime.now(UTC)) == status
+    metadata = owned(secret("a", {}), RABBITMQ_CLUSTERS, cluster)["metadata"]
+    assert (metadata["namespace"], metadata["ownerReferences"][0]["uid"]) == ("e-commerce-messaging", "1")
+    assert STAND_IN in metadata["annotations"]
+
+
+def test_template_is_merged_with_the_values_or_replaces_them() -> None:
+    stored, merged = _synced(_one("ExternalSecret", "auth-mysql-secret"))
+    assert (merged["username"], merged["password"]) == ("auth_user", stored["AUTH_SERVICE_MYSQL_PASSWORD"])
+    stored, replaced = _synced(_one("ExternalSecret", "rabbitmq-cluster-definitions"))
+    assert list(replaced) == ["definitions.json"]
+    assert json.loads(replaced["definitions.json"])["users"][0]["password"] == stored["RABBITMQ_ADMIN_PASSWORD"]
+
+
+def test_alertmanager_keeps_its_own_template_and_gets_addresses_on_loopback() -> None:
+    _, files = _synced(_one("ExternalSecret", "alertmanager-config"))
+    configuration = yaml.safe_load(files["alertmanager.yaml"])
+    (slack,) = configuration["receivers"][0]["slack_configs"]
+    assert slack["text"] == SLACK_TEXT
+    assert slack["api_url"].startswith("http://127.0.0.1:9/")
+    assert configuration["global"]["smtp_smarthost"] == "127.0.0.1:9"
+    alertmanager = _all("Alertmanager")[0]
+    command = alertmanager_objects(alertmanager, files)[-1]["spec"]["template"]["spec"]["containers"][0]["command"]
+    assert "--cluster.peer=alertmanager-alertmanager-1.alertmanager-operated:9094" in command
+    with pytest.raises(BadInput, match="no Secret alertmanager-config"):
+        alertmanager_objects(alertmanager, {})
+
+
+@pytest.mark.parametrize("text", ["{{ .password | upper }}", "{{ .absent }}"])
+def test_template_that_cannot_be_rendered_is_refused(text: str) -> None:
+    with pytest.raises(BadInput, match="The template of file"):
+        _synced(_changed(_one("ExternalSecret", "auth-mysql-secret"), target={"template": {"data": {"file": text}}}))
+
+
+def test_certificate_is_for_its_names_and_signed_by_the_authority_beside_it() -> None:
+    values = issue(["shop.example.com"], new_authority())
+    leaf, authority = (x509.load_pem_x509_certificate(values[key].encode()) for key in ("tls.crt", "ca.crt"))
+    leaf.verify_directly_issued_by(authority)
+    names = leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    assert names.get_values_for_type(x509.DNSName) == ["shop.example.com"]
+
+
+def test_broker_pods_have_the_labels_settings_and_files_of_the_plan() -> None:
+    node = _rendered()[0].of_kind("rabbitmq")[0]
+    planned = {file.path: file.content for file in node.files}
+    objects = rabbitmq_objects(_all("RabbitmqCluster")[0], "cookie")
+    files = _all("ConfigMap", objects)[0]["data"]
+    assert sorted(files["rabbitmq.conf"].splitlines()) == sorted(planned["/etc/rabbitmq/rabbitmq.conf"].splitlines())
+    template = _one("StatefulSet", "rabbitmq-cluster-server", objects)["spec"]["template"]
+    assert node.labels.items() <= template["metadata"]["labels"].items()
+    (container,) = template["spec"]["containers"]
+    assert set(planned) <= {mount["mountPath"] for mount in container["volumeMounts"]}
+    name = next(each["value"] for each in container["env"] if each["name"] == "RABBITMQ_NODENAME")
+    assert name.replace("$(MY_POD_NAME)", node.name) == node.facts["node_name"]
+
+
+def test_broker_of_one_node_without_storage_lists_itself_and_has_no_claim() -> None:
+    cluster = _changed(_all("RabbitmqCluster")[0], replicas=1, rabbitmq={}, persistence={"storage": "0Gi"})
+    objects = rabbitmq_objects(cluster, "cookie")
+    assert _all("ConfigMap", objects)[0]["data"]["rabbitmq.conf"].count("classic_config.nodes.") == 1
+    spec = _all("StatefulSet", objects)[0]["spec"]
+    assert "volumeClaimTemplates" not in spec
+    assert {"name": "persistence", "emptyDir": {}} in spec["template"]["spec"]["volumes"]
+
+
+def test_traefik_routes_to_ready_pods_and_leaves_out_a_route_without_its_certificate() -> None:
+    service, pods = _gateway({"ready": True}, {"ready": False}, {"ready": False, "terminating": True})
+    secrets: dict[str, Object] = {}
+    routing = Routing(_all("Middleware"), _all("TLSOption"), [pods], lambda *_: service, lambda _, n: secrets.get(n))
+    assert "no Secret api-gateway-tls" in str(problem_of(_one("IngressRoute", "api-gateway"), routing))
+    assert list(dynamic_configuration(_all("IngressRoute"), routing)["http"]["routers"]) == [
+        f"{_SHOP}-api-gateway-http-0"
+    ]
+    secrets["api-gateway-tls"] = secret("api-gateway-tls", {"tls.crt": "certificate", "tls.key": "key"})
+    found = dynamic_configuration(_all("IngressRoute"), routing)
+    router = found["http"]["routers"][f"{_SHOP}-api-gateway-0"]
+    assert router["middlewares"] == [f"{_SHOP}-rate-limit", f"{_SHOP}-circuit-breaker"]
+    assert set(router["middlewares"]) <= set(found["http"]["middlewares"])
+    assert found["http"]["services"][router["service"]]["loadBalancer"]["servers"] == [{"url": "http://10.0.0.1:8100"}]
+    assert found["tls"] == {
+        "certificates": [{"certFile": "certificate", "keyFile": "key"}],
+        "options": {"default": {"sniStrict": True}},
+    }
+
+
+def test_prometheus_follows_pods_without_a_restart_and_restarts_for_new_rules() -> None:
+    def objects(pods: int, rules: list[Object]) -> list[Object]:
+        service, endpoints = _gateway(*[{"ready": False}] * pods)
+        monitored = Monitored(_all("ServiceMonitor"), _all("Probe"), rules, [service], [endpoints])
+        return prometheus_objects(_all("Prometheus")[0], monitored)
+
+    one, two = objects(1, _all("PrometheusRule")), objects(2, _all("PrometheusRule"))
+    files = secret_values(two[0])
+    targets = json.loads(files["e-commerce-services-0.targets.json"])
+    assert [(each["targets"], each["labels"]["pod"], each["labels"]["job"]) for each in targets] == [
+        (["10.0.0.1:9090"], "pod-1", "api-gateway"),
+        (["10.0.0.2:9090"], "pod-2", "api-gateway"),
+    ]
+    assert json.loads(files["rabbitmq-0.targets.json"]) == []
+    (databases,) = yaml.safe_load(files["prometheus.yaml"])["scrape_configs"][-1]["static_configs"]
+    assert (len(databases["targets"]), databases["labels"]["job"]) == (11, "mysql")
+    assert one[-1] == two[-1] != objects(2, [])[-1]
