@@ -57,6 +57,8 @@ def database_objects(server: ServerSpec, topology: Topology) -> list[Object]:
         "args": database_arguments(server, shape.args),
         "env": [
             secret_value("MYSQL_ROOT_PASSWORD", "root-password"),
+            # By default the image creates a second root, which may log in from any host.
+            {"name": "MYSQL_ROOT_HOST", "value": "localhost"},
             {"name": "MYSQL_DATABASE", "value": database.schema_name},
             secret_value("MYSQL_USER", "username"),
             secret_value("MYSQL_PASSWORD", "password"),
