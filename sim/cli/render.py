@@ -100,15 +100,23 @@ def policies(*, directory: Path, topology_path: Path | None, environment: Enviro
     default=_ANY_REPOSITORY,
     help="The Git repository that Argo CD deploys from; DIR is its root.",
 )
-def kustomize(*, directory: Path, topology_path: Path | None, repository: str) -> None:
+@click.option(
+    "--small",
+    is_flag=True,
+    help="Also an overlay NAME-small on top of each: one replica each and quick probes, for `sim cluster up`.",
+)
+def kustomize(*, directory: Path, topology_path: Path | None, repository: str, small: bool) -> None:
     """Write the manifests for Kubernetes: a base, an overlay for each environment, and what supports them.
 
     Then, for example: kubectl diff -k DIR/k8s/overlays/production. No secret is written, only names in a vault.
     Files that are not rendered, or were edited since, are never overwritten.
     """
-    from sim.render.owned_files import write_owned  # noqa: PLC0415 - rarely asked for
+    from sim.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
+    from sim.render.owned_files import write_owned  # noqa: PLC0415
 
     files, plans = kustomize_files(topology_path, repository)
+    if small:
+        files = {**files, **small_overlays(read_topology_file(topology_path).topology)}
     written = write_owned(directory, files, "sim render kustomize")
     say(f"wrote {written.files} files below {directory}")
     for path in written.removed:

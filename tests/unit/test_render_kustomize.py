@@ -261,3 +261,30 @@ def test_rendering_again_replaces_only_unedited_files_written_by_sim(tmp_path: P
     assert write_owned(tmp_path, {"k8s/a.yaml": "level: info\n"}, "sim").removed == (tmp_path / "k8s/old.yaml",)
     assert ours.read_bytes() == rendered
     assert other.read_text() == "kind: ConfigMap\n"
+
+
+def test_databases_have_no_root_for_other_hosts(built: Mapping[str, Path]) -> None:
+    deployments = [each for each in _objects(built["production"]) if each["kind"] == "Deployment"]
+    containers = [each["spec"]["template"]["spec"]["containers"][0] for each in deployments]
+    databases = [container for container in containers if container["name"] == "mysql"]
+    assert len(databases) == 11
+    assert all({"name": "MYSQL_ROOT_HOST", "value": "localhost"} in container["env"] for container in databases)
+
+
+def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[str, Path], tmp_path: Path) -> None:
+    assert _render(tmp_path, "--small").exit_code == 0
+    (build,) = build_all([tmp_path / "k8s/overlays/production-small"])
+    small = list(yaml.load_all(build.text, Loader=yaml.CSafeLoader))
+    specs = [(each["kind"], each["spec"]) for each in small if "spec" in each]
+    least = {(kind, spec[field]) for kind, spec in specs for field in ("replicas", "minReplicas") if field in spec}
+    assert {pair for pair in least if pair[1] != 1} == {("RabbitmqCluster", 3)}
+    budgets = [spec for kind, spec in specs if kind == "PodDisruptionBudget"]
+    assert [(spec.get("minAvailable"), spec["maxUnavailable"]) for spec in budgets] == [(None, 1)]
+    changed = {"replicas", "minReplicas", "minAvailable", "maxUnavailable", "startupProbe", "readinessProbe"}
+
+    def rest(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: rest(inner) for key, inner in value.items() if key not in changed}
+        return list(map(rest, value)) if isinstance(value, list) else value
+
+    assert rest(small) == rest(_objects(built["production"]))

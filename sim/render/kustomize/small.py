@@ -1,0 +1,80 @@
+"""An overlay on top of an environment's, for a cluster on one machine: one replica each, and probes that do not wait.
+
+The broker keeps its nodes: its configuration and the services list them, and a queue needs a majority during a drain.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import PurePosixPath
+
+from sim.plan.pod_labels import COMPONENT, DATABASE, GATEWAY, MICROSERVICE
+from sim.render.kustomize.layout import Layout
+from sim.render.kustomize.objects import Object
+from sim.render.yaml_text import yaml_text
+from sim.topology.model import Topology
+
+SUFFIX = "-small"
+_SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},{MICROSERVICE})"}
+_DATABASES = {"kind": "Deployment", "labelSelector": f"{COMPONENT}={DATABASE}"}
+_CONTAINER = "/spec/template/spec/containers/0"
+_PERIOD_S = 2
+
+
+def small_overlays(topology: Topology) -> Mapping[str, str]:
+    """File → text, with a folder beside each environment's."""
+    return {
+        f"{folder}{SUFFIX}/kustomization.yaml": yaml_text(
+            {
+                "apiVersion": "kustomize.config.k8s.io/v1beta1",
+                "kind": "Kustomization",
+                "resources": [f"../{folder.name}"],
+                "patches": [*_one_replica_patches(), *quick_probe_patches()],
+            }
+        )
+        for folder in map(PurePosixPath, Layout.of(topology).overlays.values())
+    }
+
+
+def quick_probe_patches() -> list[Object]:
+    """Entries of a kustomization's ``patches``. Probes come more often, and give up no sooner than before.
+
+    The documented probe of a database waits 45 s at each start, because ``mysqladmin ping`` over the socket would
+    already succeed with the temporary server of a first start. That server opens no port.
+    """
+    port_open = {"tcpSocket": {"port": "mysql"}, "periodSeconds": _PERIOD_S, "failureThreshold": 30 // _PERIOD_S}
+    return [
+        _patch(_DATABASES, _set(f"{_CONTAINER}/readinessProbe", port_open)),
+        _patch(
+            _SERVICES,
+            *_more_often("startupProbe", gives_up_s=300),
+            *_more_often("readinessProbe", gives_up_s=30),
+        ),
+    ]
+
+
+def _one_replica_patches() -> list[Object]:
+    return [
+        _patch(_SERVICES, _set("/spec/replicas", 1)),
+        _patch({"group": "monitoring.coreos.com", "kind": "Prometheus|Alertmanager"}, _set("/spec/replicas", 1)),
+        _patch({"kind": "HorizontalPodAutoscaler"}, _set("/spec/minReplicas", 1)),
+        # Any minimum would block every drain.
+        _patch(
+            {"kind": "PodDisruptionBudget"},
+            {"op": "remove", "path": "/spec/minAvailable"},
+            _set("/spec/maxUnavailable", 1),
+        ),
+    ]
+
+
+def _more_often(probe: str, *, gives_up_s: int) -> list[Object]:
+    fields = {"periodSeconds": _PERIOD_S, "failureThreshold": gives_up_s // _PERIOD_S}
+    return [_set(f"{_CONTAINER}/{probe}/{field}", value) for field, value in fields.items()]
+
+
+def _set(path: str, value: object) -> Object:
+    return {"op": "add", "path": path, "value": value}
+
+
+def _patch(target: Mapping[str, str], *operations: Object) -> Object:
+    return {"target": dict(target), "patch": yaml_text(list(operations))}
