@@ -1,7 +1,7 @@
 """Gives a locally built MySQL image an entrypoint that stands in for the documented image's, which manifests rely on.
 
 At a first start it sets root's password, creates ``MYSQL_DATABASE`` and ``MYSQL_USER``, and runs the scripts of
-``/docker-entrypoint-initdb.d``. It differs in three ways. The data directory comes initialised with the image. The
+``/docker-entrypoint-initdb.d``. It differs in three ways. The data directory is copied, not initialised. The
 scripts' statements are collected and run by the one server as it starts, so a script cannot read an answer. And the
 server gets the flags that it has in a stack.
 """
@@ -23,10 +23,14 @@ from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_fl
 if TYPE_CHECKING:
     import docker
 
+_INITIALISED = "/usr/share/mysql-initialised"
+"""Outside the data directory, which a pod's empty volume hides."""
 _DOCKERFILE = f"""\
 FROM {{parent}}
+USER root
+RUN mv {DATA_PATH} {_INITIALISED} && install -d -o mysql -g mysql -m 750 {DATA_PATH}
+USER mysql
 COPY entrypoint.sh /usr/local/bin/docker-entrypoint.sh
-LABEL sim.seeds={DATA_PATH}
 ENTRYPOINT ["bash", "/usr/local/bin/docker-entrypoint.sh"]
 CMD ["mysqld"]
 """
@@ -46,6 +50,9 @@ done
 if [ -z "$MYSQL_ROOT_PASSWORD$MYSQL_ALLOW_EMPTY_PASSWORD" ]; then
   echo "[Entrypoint] The database is new: set MYSQL_ROOT_PASSWORD or MYSQL_ALLOW_EMPTY_PASSWORD" >&2
   exit 1
+fi
+if [ ! -e "$data/auto.cnf" ]; then  # the server writes this file at its first start
+  cp -r "$initialised"/* "$data"
 fi
 statements=$(mktemp)
 docker_process_sql() { cat >>"$statements"; echo >>"$statements"; }
@@ -82,7 +89,8 @@ exec mysqld "${flags[@]}" --init-file="$statements"
 
 def entrypoint_script(image: ResolvedImage) -> str:
     _, dropped = documented_flags(image, (AUTHENTICATION_FLAG,))
-    return f"data={DATA_PATH}\nunknown={''.join(dropped)}\nflags=({shlex.join(server_flags(image, ()))})\n{_SCRIPT}"
+    flags = shlex.join(server_flags(image, ()))
+    return f"data={DATA_PATH}\ninitialised={_INITIALISED}\nunknown={''.join(dropped)}\nflags=({flags})\n{_SCRIPT}"
 
 
 def with_entrypoint(
