@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING
 
 from sim.clock import Clock, ScaledClock, SteppedClock, SystemClock
 from sim.compose_run import open_project, supported_scenarios
-from sim.errors import RigError
+from sim.errors import BadInput, RigError
+from sim.kubernetes_selection import without_cluster
 from sim.own_stack import after_own_stack, set_apart
 from sim.plan.model import Plan, ServerKind
 from sim.policy_options import check_policies
@@ -31,7 +32,7 @@ from sim.preparing import (
     prepare,
     read_topology_file,
 )
-from sim.record import LeftOut, Record
+from sim.record import KUBERNETES, LeftOut, Record
 from sim.report.write import PAGE_FILE, new_run_directory
 from sim.run import Keep, Output, Run
 from sim.scenario import Scenario
@@ -57,7 +58,7 @@ class RunRequest:
     on a stack of their own with these ``options``, or on ``jobs`` of them (None: sim decides), whose processes run the
     module ``worker``; with ``reuse`` on the stack ``stack`` that is up, with ``project`` on that Compose project.
     ``watched``: a run in memory is slowed down, so that the user can follow it. ``to_repeat``: the options that a
-    repetition needs.
+    repetition needs. ``on_kubernetes``: on a cluster instead, as when all the scenarios need one.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -75,6 +76,7 @@ class RunRequest:
     watched: bool = False
     untested: Callable[[Topology, Sequence[Scenario]], tuple[LeftOut, ...]] = lambda *_: ()
     to_repeat: tuple[str, ...] = ()
+    on_kubernetes: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,15 +96,22 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     """
     named = request.options.environment
     running: Plan | None = None
+    if request.reuse and request.on_kubernetes:
+        return _on_kubernetes(request, None, output)
     if request.reuse:
         file, running = running_topology(request.stack)
         named = running.environment
     else:
         file = read_topology_file(request.options.topology_path, output.say)
     chosen = request.choose(file.topology)
+    anywhere = not request.reuse and request.project is None and request.runtime != "fake"
+    if request.on_kubernetes or (anywhere and all(scenario.cluster for scenario in chosen)):
+        return _on_kubernetes(request, file, output)
+    chosen, elsewhere = without_cluster(chosen)
     if request.project is not None:
         project = open_project(request.project, file)
-        selected = _Selected(file, project.project.environment, *supported_scenarios(project, chosen, file))
+        kept, left_out = supported_scenarios(project, chosen, file)
+        selected = _Selected(file, project.project.environment, kept, (*left_out, *elsewhere))
         with _new_run(request, output, selected) as run:
             return run.on(project, {})
     environment = chosen_environment(file.topology, named)
@@ -110,11 +119,29 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     if running is not None:
         kinds -= unrequested_kinds(running)
     platform = "stack" if running is not None else "topology"
-    selected = _Selected(file, environment, *applicable(chosen, file.topology, environment, kinds, platform=platform))
+    kept, left_out = applicable(chosen, file.topology, environment, kinds, platform=platform)
+    selected = _Selected(file, environment, kept, (*left_out, *elsewhere))
     if request.reuse:
         with _new_run(request, output, selected) as run:
             return _on_running_stack(run, request.stack)
     return _on_new_stacks(request, selected, replace(request.options, environment=environment), output)
+
+
+def _on_kubernetes(request: RunRequest, file: TopologyFile | None, output: Output) -> Record:
+    """Without ``file``: on the cluster that is up."""
+    from sim.kubernetes_run import OwnClusters, ReusedCluster  # noqa: PLC0415 - drivers are imported only when needed
+
+    if (request.jobs or 1) > 1:
+        raise BadInput("A run on Kubernetes has one cluster at a time.", next_step="leave out --jobs")
+    if file is None:
+        clusters: OwnClusters | ReusedCluster = ReusedCluster.named(request.stack)
+    else:
+        environment = chosen_environment(file.topology, request.options.environment)
+        clusters = OwnClusters(file, replace(request.options, environment=environment), request.keep)
+    file = clusters.file
+    selected = _Selected(file, clusters.environment, *clusters.select(request.choose(file.topology)))
+    with _new_run(replace(request, runtime=KUBERNETES), output, selected) as run:
+        return clusters.run(run, output)
 
 
 def _on_new_stacks(request: RunRequest, selected: _Selected, given: StackOptions, output: Output) -> Record:

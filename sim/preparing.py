@@ -200,7 +200,7 @@ def prepare_images(
     Raises RigError when an image or memory is lacking.
     """
     planned = planned or planner(document, options, {})(_ANY_SUBNET)
-    real = _real_services(client, real_images(document.topology, options), planned, say)
+    real = real_services(client, document.topology, options, planned, say)
     images = {**images_for(document.topology, options, say, planned=planned), **real}
     check_budget(client, planned, beside)
     return images
@@ -214,12 +214,12 @@ def stack_spec(document: TopologyFile, options: StackOptions, images: Mapping[st
     return StackSpec(options.name, document.text, plan_on, options.enforce_limits, options.enforce_policies)
 
 
-def _real_services(
-    client: docker.DockerClient, images: Mapping[str, str], planned: Plan, say: Say
+def real_services(
+    client: docker.DockerClient, topology: Topology, options: StackOptions, planned: Plan, say: Say
 ) -> Mapping[str, ResolvedImage]:
     """The real images of the services that this stack runs. Raises RigError when one is not available."""
     running = {server.app for server in planned.servers}
-    given = {name: image for name, image in images.items() if name in running}
+    given = {name: image for name, image in real_images(topology, options).items() if name in running}
     if not given:
         return {}
     from sim.images.custom import resolve_custom  # noqa: PLC0415 - only for those who have real images

@@ -26,6 +26,8 @@ SCHEMA = 1
 RECORD_FILE = "record.json"
 HISTORY_FILE = "history.jsonl"
 TOPOLOGY_FILE = "topology.yaml"
+KUBERNETES = "kubernetes"
+"""The ``runtime`` of a run on a cluster."""
 
 _RUN_AGAIN = "run the scenarios again; a record is never edited by hand"
 

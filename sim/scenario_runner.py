@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -120,6 +121,9 @@ class ScenarioRunner:
 
         An interruption is recorded before it is raised again.
         """
+        if isinstance(self.stack, OnCluster):
+            with suppress(SimError):  # the scenario meets the same error, and records it
+                self.stack.follow_pods()
         plan = self.stack.plan
         context = self._context(scenario)
         absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]

@@ -52,3 +52,6 @@ class OnCluster(Protocol):
 
     @property
     def cluster(self) -> ClusterUnderTest: ...
+    def follow_pods(self) -> None:
+        """Bring the plan's addresses up to date: a scenario may have replaced pods."""
+        ...

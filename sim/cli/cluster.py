@@ -14,7 +14,7 @@ import click
 from sim.cli import options
 from sim.cli.spinner import say, spinner
 from sim.cli.stacks import remove_stack
-from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
     from sim.kubernetes.status import ClusterStatus
@@ -106,6 +106,23 @@ def down(*, stack: str | None) -> None:
         cluster_id = resolve_cluster_id(stack)
         client = connect()
     remove_stack(client, cluster_id)
+
+
+@cluster.command()
+@click.argument("application", metavar="APP")
+@click.option("--prune", is_flag=True, help="Also delete the objects that Git no longer has.")
+@_cluster_option
+def sync(*, application: str, prune: bool, stack: str | None) -> int:
+    """Sync an Application from Git now, by the stand-in for Argo CD; exit code 1 when that fails."""
+    with spinner(f"syncing {application}"):
+        from sim.clock import SystemClock  # noqa: PLC0415 - as above
+        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415
+        from sim.kubernetes.gitops import asking  # noqa: PLC0415
+        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+
+        found = asking.sync(open_cluster(resolve_cluster_id(stack)).api, SystemClock(), application, prune=prune)
+    click.echo("\n".join(asking.result_lines(application, found)))
+    return EXIT_PASS if asking.succeeded(found) else EXIT_PLATFORM_FAILED
 
 
 def _zones(text: str, nodes: int) -> tuple[str, ...]:

@@ -68,6 +68,16 @@ def policies_option(command: Command) -> Command:
     return given(off(command))
 
 
+def on_option(command: Command) -> Command:
+    return click.option(
+        "--on",
+        type=click.Choice(("containers", "kubernetes")),
+        default="containers",
+        show_default=True,
+        help="Plain containers, or the rendered overlay on a real control plane with stand-in nodes (sim cluster).",
+    )(command)
+
+
 def named_images(given: Sequence[str]) -> Mapping[str, str]:
     """``("auth-service=registry/auth:1.2",)`` → images by name. Raises BadInput for anything else, or a name twice."""
     found: dict[str, str] = {}

@@ -42,6 +42,7 @@ _REPEATED = (
     "reuse",
     "stack",
     "project",
+    "on",
     "strict",
     "minutes",
 )
@@ -56,6 +57,7 @@ _WORKER = "sim.cli.worker"
 @click.command()
 @click.argument("patterns", nargs=-1, metavar="[PATTERN]…")
 @scenarios_option
+@options.on_option
 @options.topology_option
 @options.environment_option
 @options.limits_option
@@ -114,6 +116,7 @@ def run(
     context: click.Context,
     *,
     patterns: tuple[str, ...],
+    on: str,
     topology_path: Path | None,
     environment: EnvironmentName,
     limits: str,
@@ -137,6 +140,9 @@ def run(
     _reject_conflicting_options(
         reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
     )
+    if on == "kubernetes" and (runtime == "fake" or project is not None):
+        other = "--runtime fake" if runtime == "fake" else "--compose"
+        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"leave out {other} or --on")
     _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 
     def choose(topology: Topology) -> Sequence[Scenario]:
@@ -169,6 +175,7 @@ def run(
         project=project,
         untested=_untested_alerts,
         to_repeat=tuple(_options_to_repeat(context)),
+        on_kubernetes=on == "kubernetes",
     )
     with run_output() as output:
         record = run_scenarios(request, output)

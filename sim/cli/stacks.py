@@ -58,10 +58,10 @@ def down(*, stack: str | None, everything: bool) -> None:
     with spinner("connecting to the engine"):
         from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
         from sim.runtime.engine import connect  # noqa: PLC0415
-        from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+        from sim.runtime.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
 
         client = connect()
-    for stack_id in state.remembered() if everything else (resolve_stack_id(stack),):
+    for stack_id in state.remembered() if everything else (meant_cluster(stack) or resolve_stack_id(stack),):
         if everything and not state.load(stack_id).kept:
             continue
         remove_stack(client, stack_id)

@@ -38,21 +38,30 @@ def status_document(stack: StackState, rows: tuple[ServerRow, ...]) -> dict[str,
     }
 
 
+def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: bool = False) -> list[str]:
+    """A line for each server, and what the marks mean. ``addresses``: the ports are those of the pod's address."""
+    width, lines = max(len(row.name) for row in rows), []
+    for row in rows:
+        ports = " ".join(f"{name}={port}" for name, port in row.ports.items())
+        mark = {"ready": "✓", "starting": "…"}.get(row.state, "✗")
+        state = "" if row.state == "ready" else f"{row.state} "
+        place = f"{row.address} {ports}" if addresses else ports
+        line = f"{mark} {_FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {state}{place}"
+        lines.append(wrapped(line, "", " " * (width + 6)))
+    count = len(stack.plan.departures)
+    ways = "1 way" if count == 1 else f"{count} ways"
+    return [
+        *lines,
+        "◐ same software in another version or build · ○ a stand-in, other software",
+        f"Differs from the document in {ways}: sim status --json, or a run's report.",
+    ]
+
+
 def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[str]) -> None:
     """Prints the status for people, within 80 columns. ``hints`` come before the last lines."""
     document = status_document(stack, rows)
     click.echo(f"stack {document['stack']}: {document['state']} ({document['environment']}, {document['namespace']})")
-    width = max(len(row["name"]) for row in document["servers"])
-    for row in document["servers"]:
-        ports = " ".join(f"{name}={port}" for name, port in row["ports"].items())
-        mark = {"ready": "✓", "starting": "…"}.get(row["state"], "✗")
-        state = "" if row["state"] == "ready" else f"{row['state']} "
-        fidelity = _FIDELITY_MARKS[row["fidelity"]]
-        click.echo(wrapped(f"{mark} {fidelity} {row['name']:<{width}}  {state}{ports}", "", " " * (width + 6)))
-    click.echo("◐ same software in another version or build · ○ a stand-in, other software")
-    count = len(stack.plan.departures)
-    ways = "1 way" if count == 1 else f"{count} ways"
-    click.echo(f"Differs from the document in {ways}: sim status --json, or a run's report.")
+    click.echo("\n".join(server_lines(stack, rows)))
     for hint in hints:
         click.echo(hint)
     named = f" --stack {stack.id}"
@@ -71,10 +80,15 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
     Shows every stack that is up; --json and --secrets need --stack when there are several.
     """
+    from sim.runtime.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415 - only for this command
+
+    if cluster := meant_cluster(stack):
+        from sim.cli.up_on_kubernetes import status_on_kubernetes  # noqa: PLC0415
+
+        context.exit(status_on_kubernetes(cluster, as_json=as_json, secrets=secrets))
     with spinner("probing the servers"):
         from sim.runtime import active_faults, state  # noqa: PLC0415 - drivers are imported only when needed
         from sim.runtime.engine import connect  # noqa: PLC0415
-        from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
         from sim.runtime.probed_rows import probed_rows  # noqa: PLC0415
 
         client = connect()

@@ -33,6 +33,7 @@ _READY_AGAIN_S = 10.0
 
 
 @click.command()
+@options.on_option
 @options.topology_option
 @options.environment_option
 @options.limits_option
@@ -58,6 +59,7 @@ _READY_AGAIN_S = 10.0
 def up(
     context: click.Context,
     *,
+    on: str,
     topology_path: Path | None,
     environment: EnvironmentName,
     limits: str,
@@ -97,6 +99,12 @@ def up(
         audit_policies=audit,
         also=options.split_names(also),
     )
+    if on == "kubernetes":
+        from sim.cli.up_on_kubernetes import up_on_kubernetes  # noqa: PLC0415
+
+        if ports:
+            raise BadInput("On Kubernetes no pod's port is published.", next_step="kubectl port-forward, not --port")
+        context.exit(up_on_kubernetes(document, wanted, keep_on_failure=keep_on_failure, as_json=as_json))
     planned = check_names(document, wanted)
     if wanted.policies is not None:
         complete = complete_plan(document, chosen_environment(document.topology, environment))

@@ -25,6 +25,7 @@ from sim.kubernetes.cache import Cache
 from sim.kubernetes.cluster import Cluster, load_cluster
 from sim.kubernetes.control_plane.containers import ControlPlane
 from sim.kubernetes.control_plane.programs import API_SERVER
+from sim.kubernetes.gitops.start import start_gitops
 from sim.kubernetes.network.start import start_network
 from sim.kubernetes.operators.start import start_operators
 from sim.kubernetes.readiness import api_unready
@@ -41,6 +42,7 @@ def start_parts(context: AgentContext) -> None:
     """Each part returns once it is started, and goes on in daemon threads."""
     start_network(context)
     start_operators(context)
+    start_gitops(context)
 
 
 def run(cluster: Cluster) -> None:

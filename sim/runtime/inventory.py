@@ -9,15 +9,29 @@ from typing import TYPE_CHECKING
 
 from sim.errors import BadInput, RigError
 from sim.plan.model import Plan
-from sim.runtime import labels, state
+from sim.runtime import cluster_state, labels, state
 
 if TYPE_CHECKING:
     import docker
 
 
+def meant_cluster(stack: str | None) -> str | None:
+    """The cluster of that name; without a name, the only one while no stack is up."""
+    clusters = cluster_state.remembered()
+    if stack:
+        return stack if stack in clusters else None
+    return clusters[0] if len(clusters) == 1 and not state.remembered() else None
+
+
 def resolve_stack_id(stack: str | None) -> str:
     """The named stack, or the only one. Raises BadInput when there is none, or several to choose from."""
     known = state.remembered()
+    if cluster := meant_cluster(stack):
+        raise BadInput(
+            f"{cluster!r} is a Kubernetes cluster, and this command is for stacks of plain containers.",
+            next_step="kubectl logs, exec or port-forward (sim cluster kubeconfig); "
+            f"sim status --stack {cluster} [--secrets]; sim run --on kubernetes --reuse",
+        )
     if stack:
         if stack not in known:
             raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step="sim up")

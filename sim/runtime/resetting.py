@@ -71,6 +71,7 @@ class Resetter:
     probe: Callable[[ServerSpec], Probe]
     set_up: Callable[[ServerSpec], None]
     enforce_limits: bool = True
+    compare_policies: bool = True
 
     def run(self) -> Reset:
         """Raises SimError when a server does not answer or the recorded contents of the fresh stack cannot be read."""
@@ -125,10 +126,8 @@ class Resetter:
     def _policies_and_limits(self) -> tuple[Configured, ...]:
         """The stack's network policies and resource limits."""
         host = describe(self.engine.client)
-        return (
-            ConfiguredPolicies(self.engine.networking),
-            ConfiguredLimits(self.engine, self.plan, self.enforce_limits, host),
-        )
+        limits = ConfiguredLimits(self.engine, self.plan, self.enforce_limits, host)
+        return (ConfiguredPolicies(self.engine.networking), limits) if self.compare_policies else (limits,)
 
     def _settings(self, fresh: RecordedContents) -> list[Configured]:
         found = settings_of(self.servers, self.plan)

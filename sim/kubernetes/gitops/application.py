@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.alias_generators import to_camel
 
 from sim.errors import BadInput
+from sim.kubernetes.operators import kinds
 from sim.kubernetes.resources import Object, Resource
 
 APPLICATIONS = Resource("argoproj.io/v1alpha1", "applications", "Application")
@@ -20,6 +21,8 @@ REFRESH = "argocd.argoproj.io/refresh"
 """An annotation that is removed once the Application has been compared with Git anew."""
 TRACKING = "argocd.argoproj.io/tracking-id"
 FINALIZER = "resources-finalizer.argocd.argoproj.io"
+SUCCEEDED, FAILED = "Succeeded", "Failed"
+"""The phases in which a sync ends."""
 CREATE_NAMESPACE = "CreateNamespace=true"
 RESPECT_IGNORED = "RespectIgnoreDifferences=true"
 
@@ -35,7 +38,7 @@ _COLUMNS = {
 DEFINITION: Object = {
     "apiVersion": "apiextensions.k8s.io/v1",
     "kind": "CustomResourceDefinition",
-    "metadata": {"name": "applications.argoproj.io"},
+    "metadata": {"name": "applications.argoproj.io", "annotations": {kinds.STAND_IN: "Argo CD"}},
     "spec": {
         "group": "argoproj.io",
         "scope": "Namespaced",

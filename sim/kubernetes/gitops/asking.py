@@ -7,11 +7,12 @@ from collections.abc import Callable
 from sim.clock import Clock
 from sim.errors import BadInput
 from sim.kubernetes.api import KubernetesApi
-from sim.kubernetes.gitops.application import APPLICATIONS, NAMESPACE, REFRESH, STAND_IN
+from sim.kubernetes.gitops.application import APPLICATIONS, NAMESPACE, REFRESH, STAND_IN, SUCCEEDED
 from sim.kubernetes.resources import Object, name_of
 from sim.waiting import wait_until
 
 _DEADLINE_S = 300.0
+_SHORT_COMMIT = 8
 
 
 def sync(api: KubernetesApi, clock: Clock, name: str, *, prune: bool = False) -> Object:
@@ -24,6 +25,22 @@ def refresh(api: KubernetesApi, clock: Clock, name: str) -> Object:
     """Compare with Git now; returns the status afterwards. An automated sync that is due has then been made."""
     change = {"metadata": {"annotations": {REFRESH: "normal"}}}
     return _asked(api, clock, name, change, lambda found: REFRESH not in found["metadata"].get("annotations", {}))
+
+
+def succeeded(status: Object) -> bool:
+    """Of the last sync."""
+    return bool(status.get("operationState", {}).get("phase") == SUCCEEDED)
+
+
+def result_lines(name: str, status: Object) -> list[str]:
+    """What a sync has led to, for people."""
+    sync, kept = status["sync"], [row for row in status.get("resources", ()) if row["requiresPruning"]]
+    at = f" at {sync['revision'][:_SHORT_COMMIT]}" if sync["revision"] else ""
+    return [
+        f"{name}: {sync['status']}{at}, {status['health']['status']}  [{STAND_IN}]",
+        status["operationState"]["message"],
+        *(f"no longer in Git; --prune deletes it: {row['kind']} {row['name']}" for row in kept),
+    ]
 
 
 def _asked(api: KubernetesApi, clock: Clock, name: str, change: Object, done: Callable[[Object], bool]) -> Object:

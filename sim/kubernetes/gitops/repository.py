@@ -42,7 +42,7 @@ def _git(repository: Path, *arguments: str, what: str, stdin: bytes = b"") -> by
     }
     try:
         done = subprocess.run(
-            ["git", "-C", str(repository), *arguments],  # noqa: S607 - the user's own
+            ["git", "-C", str(repository), *arguments],
             input=stdin,
             env=environment,
             capture_output=True,

@@ -50,7 +50,9 @@ class _Applications:
             try:
                 self._syncer(uid, application).reconcile(application)
             except SimError as error:
-                _log.warning("%s/%s: %s %s", namespace_of(application), name_of(application), error.what, error.evidence)
+                _log.warning(
+                    "%s/%s: %s %s", namespace_of(application), name_of(application), error.what, error.evidence
+                )
             except Exception:  # noqa: BLE001 - one odd Application must not stop the others
                 _log.exception("%s/%s failed", namespace_of(application), name_of(application))
 

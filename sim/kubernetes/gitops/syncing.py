@@ -15,10 +15,12 @@ from sim.kubernetes.gitops import repository
 from sim.kubernetes.gitops.application import (
     APPLICATIONS,
     CREATE_NAMESPACE,
+    FAILED,
     FINALIZER,
     REFRESH,
     RESPECT_IGNORED,
     STAND_IN,
+    SUCCEEDED,
     Settings,
 )
 from sim.kubernetes.gitops.comparing import Compared, Comparer, keeping_ignored
@@ -26,7 +28,6 @@ from sim.kubernetes.health import health_of, worst
 from sim.kubernetes.manifests import Manifests, read_manifests
 from sim.kubernetes.resources import NAMESPACES, Object, name_of, namespace_of
 
-SUCCEEDED, FAILED = "Succeeded", "Failed"
 _MANAGER = "argocd-controller"
 _HISTORY = 10
 _SHOWN_REFUSALS = 5

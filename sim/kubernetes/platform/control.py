@@ -1,0 +1,103 @@
+"""What faults and scenarios do to the platform's containers when they belong to a cluster's pods."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+from typing import Any, NoReturn
+
+import docker
+from docker.errors import DockerException, NotFound
+from docker.models.containers import Container
+
+from sim.clock import SystemClock
+from sim.errors import RigError, Unreachable
+from sim.kubernetes import naming
+from sim.kubernetes.platform.network import probed_network
+from sim.kubernetes.platform.pods import ServerPods
+from sim.kubernetes.resources import PODS, name_of, namespace_of
+from sim.kubernetes.running import RunningCluster
+from sim.plan.model import Plan
+from sim.policy.objects import Pod
+from sim.runtime.engine import no_answer
+from sim.runtime.network_namespaces import NetworkNamespaces
+from sim.runtime.pod_containers import PodSettings
+from sim.runtime.pod_network import EnginePodNetwork
+from sim.runtime.pods import PodEngine
+from sim.servers.endpoint import Endpoint
+from sim.waiting import wait_until
+
+_RESTARTED_S = 120.0
+_ENDING_SIGNALS = frozenset({"SIGKILL", "SIGTERM"})
+
+
+class ClusterControl(PodEngine):
+    """A node restarts a container that has ended, so ``kill`` and ``stop`` tell it to wait for ``start``."""
+
+    def __init__(
+        self, client: docker.DockerClient, running: RunningCluster, plan: Plan, secrets: Mapping[str, str]
+    ) -> None:
+        super().__init__(client, plan, PodSettings(running.cluster.id, secrets))
+        self._running = running
+        self.pods = ServerPods(running.api, plan)
+        self._namespaces = NetworkNamespaces(client, self.stack_id, running.cluster.tools_image, lambda pause: pause)
+
+    def _container(self, server: str) -> Container:
+        pod = self.pods.of(server)
+        try:
+            name = naming.container_name(self.stack_id, pod, pod["spec"]["containers"][0]["name"])
+            return self._client.containers.get(name)
+        except NotFound:
+            raise Unreachable(f"{server} has no container.", next_step=f"kubectl describe pod {name_of(pod)}") from None
+        except (DockerException, OSError) as error:
+            raise no_answer(error) from error
+
+    def endpoints(self, server: str) -> Mapping[int, Endpoint]:
+        """Nothing is published: this machine is the node, and reaches the pod's own address."""
+        address = self.pods.of(server)["status"].get("podIP")
+        if not address:
+            raise Unreachable(f"The pod of {server} has no address yet.")
+        return {port.number: Endpoint(address, port.number) for port in self._plan.server(server).ports}
+
+    def states(self) -> Mapping[str, str]:
+        return {server.name: self.state(server.name).state for server in self._plan.servers}
+
+    def kill(self, server: str, signal: str = "SIGKILL") -> None:
+        if signal in _ENDING_SIGNALS:
+            self._hold(server, "true")
+        super().kill(server, signal)
+
+    def stop(self, server: str) -> None:
+        self._hold(server, "true")
+        super().stop(server)
+
+    def start(self, server: str) -> None:
+        self._hold(server, None)
+        wait_until(
+            lambda: None if (state := self.state(server).state) == "running" else f"its container is {state}",
+            f"The node has restarted {server}",
+            SystemClock(),
+            deadline_s=_RESTARTED_S,
+            next_step="sim cluster status",
+        )
+
+    def _hold(self, server: str, value: str | None) -> None:
+        pod = self.pods.of(server)
+        change = {"metadata": {"annotations": {naming.HOLD: value}}}
+        self._running.api.patch(PODS, namespace_of(pod), name_of(pod), change)
+
+    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
+        pause = naming.pause_name(self.stack_id, self.pods.of(server))
+        self._namespaces.forget([pause])  # it is another process after its node had no power
+        return self._namespaces.run(pause, argv, stdin)
+
+    def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[EnginePodNetwork]:
+        return probed_network(self._client, self._running, self._plan, self.pods.all(), extra_pods)
+
+    def _by_controllers(self, *_arguments: Any, **_options: Any) -> NoReturn:
+        raise RigError(
+            "On a cluster, pods are added, replaced and removed by its controllers.",
+            next_step="change the Deployment through context.cluster, or leave out --on kubernetes",
+        )
+
+    reserve_pods = release_pods = add = renew = remove = replace = retag_image = _by_controllers

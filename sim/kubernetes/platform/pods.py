@@ -1,0 +1,70 @@
+"""Which pod of the cluster is which server of the plan."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Mapping, Sequence
+
+from sim.errors import Unreachable
+from sim.kubernetes.api import KubernetesApi
+from sim.kubernetes.readiness import has_condition
+from sim.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.plan.model import Plan, ServerSpec
+from sim.plan.pod_labels import APP, NAME
+
+
+class ServerPods:
+    """A server keeps its pod for as long as that exists, ready or not; then it gets another of its workload."""
+
+    def __init__(self, api: KubernetesApi, plan: Plan) -> None:
+        self._api = api
+        self._plan = plan
+        self._lock = threading.Lock()
+        self._pods: Mapping[str, Object] = {}
+
+    def all(self) -> Mapping[str, Object]:
+        """Server → its pod right now; servers without one are left out."""
+        with self._lock:
+            self._pods = assigned(self._plan.pods, self._api.items(PODS), self._pods)
+            return self._pods
+
+    def of(self, server: str) -> Object:
+        """Raises Unreachable when the server has no pod."""
+        last = self._pods.get(server)
+        pod = self._api.get(PODS, namespace_of(last), name_of(last)) if last else None
+        if last is None or pod is None or _uid(pod) != _uid(last) or not _lasting(pod):
+            pod = self.all().get(server)
+        if pod is None:
+            namespace = self._plan.server(server).namespace
+            raise Unreachable(f"{server} has no pod.", next_step=f"kubectl get pods,events -n {namespace}")
+        return pod
+
+
+def assigned(servers: Sequence[ServerSpec], pods: Sequence[Object], before: Mapping[str, Object]) -> dict[str, Object]:
+    """Ready pods are given out first. A StatefulSet's pod goes to the server with its ordinal."""
+    free = {_uid(pod): pod for pod in sorted(filter(_lasting, pods), key=_preference)}
+    found = {name: free.pop(_uid(pod)) for name, pod in before.items() if _uid(pod) in free}
+    for server in servers:
+        if server.name not in found and (pod := next((p for p in free.values() if _can_be(p, server)), None)):
+            found[server.name] = free.pop(_uid(pod))
+    return found
+
+
+def _can_be(pod: Object, server: ServerSpec) -> bool:
+    labels = pod["metadata"].get("labels") or {}
+    if namespace_of(pod) != server.namespace or server.app not in {labels.get(APP), labels.get(NAME)}:
+        return False
+    ordinal, wanted = labels.get("apps.kubernetes.io/pod-index"), server.name.rpartition("-")[2]
+    return ordinal is None or not wanted.isdigit() or ordinal == wanted
+
+
+def _lasting(pod: Object) -> bool:
+    return not pod["metadata"].get("deletionTimestamp") and pod["status"].get("phase") not in {"Succeeded", "Failed"}
+
+
+def _preference(pod: Object) -> tuple[bool, str]:
+    return not has_condition(pod, "Ready"), name_of(pod)
+
+
+def _uid(pod: Object) -> str:
+    return str(pod["metadata"]["uid"])
