@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 from sim.errors import Refused, Unreachable
 from sim.kubernetes.api import KubernetesApi
-from sim.kubernetes.resources import NODES, Object, Resource, name_of
+from sim.kubernetes.operators.kinds import DEFINITIONS
+from sim.kubernetes.resources import API_SERVICES, NODES, Object, Resource, name_of
 
-_DEFINITIONS = Resource("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition")
 _SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
 _NOT_READY_TAINT = "node.kubernetes.io/not-ready"
 
@@ -25,15 +25,17 @@ def api_unready(api: KubernetesApi) -> str | None:
 
 
 def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
-    """None once a pod can be created and scheduled, and custom resources are served."""
+    """None once a pod can be created and scheduled, and custom resources and metrics are served."""
     if api.get(_SERVICE_ACCOUNTS, "default", "default") is None:
         return "the controller manager has not created the default ServiceAccount"
     found = {name_of(node): node for node in api.items(NODES)}
     waiting = [name for name in nodes if name in found and not _usable(found[name])]
     if waiting:
         return f"not Ready: {', '.join(waiting)}"
-    waiting = [name_of(one) for one in api.items(_DEFINITIONS) if not has_condition(one, "Established")]
-    return f"not established: {', '.join(waiting)}" if waiting else None
+    for resource, condition in ((DEFINITIONS, "Established"), (API_SERVICES, "Available")):
+        if waiting := [name_of(one) for one in api.items(resource) if not has_condition(one, condition)]:
+            return f"not {condition}: {', '.join(waiting)}"
+    return None
 
 
 def has_condition(found: Object, kind: str) -> bool:

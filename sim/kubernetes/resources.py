@@ -32,6 +32,7 @@ def namespace_of(found: Object) -> str:
     return str(found["metadata"].get("namespace", ""))
 
 
+API_SERVICES = Resource("apiregistration.k8s.io/v1", "apiservices", "APIService")
 CLAIMS = Resource("v1", "persistentvolumeclaims", "PersistentVolumeClaim")
 CONFIG_MAPS = Resource("v1", "configmaps", "ConfigMap")
 DEPLOYMENTS = Resource("apps/v1", "deployments", "Deployment")
