@@ -28,6 +28,7 @@ from sim.kubernetes.control_plane.programs import API_SERVER
 from sim.kubernetes.gitops.start import start_gitops
 from sim.kubernetes.network.start import start_network
 from sim.kubernetes.node.server import start_node_server
+from sim.kubernetes.node.start import start_nodes
 from sim.kubernetes.operators.start import start_operators
 from sim.kubernetes.readiness import api_unready
 from sim.runtime import cluster_state
@@ -41,8 +42,8 @@ _log = logging.getLogger("sim.kubernetes.agent")
 
 def start_parts(context: AgentContext) -> None:
     """Each part returns once it is started, and goes on in daemon threads."""
-    start_network(context)
-    start_node_server(context)
+    networking = start_network(context)
+    start_nodes(context, networking, start_node_server(context))
     start_operators(context)
     start_gitops(context)
 

@@ -1,0 +1,44 @@
+"""What a manifest's image reference means: for a documented image, the one that the rig runs in its place."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from sim.images.candidate import REPOSITORY
+from sim.images.ensure import Say, ensure_images
+from sim.images.lock import Lock, load_lock
+from sim.resolved_image import ResolvedImage
+from sim.topology.model import Topology
+from sim.topology.software import component_images
+
+if TYPE_CHECKING:
+    import docker
+
+# Manifests run MinIO's own command line, which the single store's stand-in does not have.
+_INSTEAD = {"object-store": "object-store-cluster"}
+
+
+def resolve_documented(
+    client: docker.DockerClient, topology: Topology, reference: str, say: Say
+) -> ResolvedImage | None:
+    """The image to run, pulled or built if it is missing; None for a reference that the rig does not know."""
+    lock, named = load_lock(), component_images(topology)
+    component = component_of(reference, lock, topology)
+    if component is None:
+        return None
+    return ensure_images([component], say=say, client=client, lock=lock, named=named)[component]
+
+
+def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
+    """The lock's component that the reference names: by its image, a mirror, the topology's image or ``sim/NAME``."""
+    named, wanted = component_images(topology), short_reference(reference)
+    for name, entry in lock.components.items():
+        known = (entry.image, *entry.mirrors, named.get(name), f"{REPOSITORY}/{name}")
+        if wanted in {short_reference(image) for image in known if image}:
+            return _INSTEAD.get(name, name)
+    return None
+
+
+def short_reference(reference: str) -> str:
+    """Without the parts that are the default, so that all spellings of a reference are equal."""
+    return reference.removeprefix("docker.io/").removeprefix("library/").removesuffix(":latest")
