@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from sim.images.candidate import REPOSITORY
 from sim.images.ensure import Say, ensure_images
 from sim.images.lock import Lock, load_lock
+from sim.images.mysql_entrypoint import with_entrypoint
 from sim.resolved_image import ResolvedImage
 from sim.topology.model import Topology
 from sim.topology.software import component_images
@@ -26,7 +27,8 @@ def resolve_documented(
     component = component_of(reference, lock, topology)
     if component is None:
         return None
-    return ensure_images([component], say=say, client=client, lock=lock, named=named)[component]
+    image = ensure_images([component], say=say, client=client, lock=lock, named=named)[component]
+    return with_entrypoint(image, topology.database_server.args, say, client) if component == "mysql" else image
 
 
 def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
