@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -17,8 +18,8 @@ if TYPE_CHECKING:
 @click.command("ls")
 @options.json_option
 def list_stacks(*, as_json: bool) -> None:
-    """List the stacks that are up on this machine."""
-    from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
+    """List the stacks and clusters that are up on this machine."""
+    from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.runtime.engine import connect  # noqa: PLC0415
     from sim.runtime.inventory import server_states  # noqa: PLC0415
 
@@ -37,6 +38,7 @@ def list_stacks(*, as_json: bool) -> None:
                 "created_at": stack.created_at,
             }
         )
+    rows += [_cluster_row(client, cluster_id) for cluster_id in cluster_state.remembered()]
     if as_json:
         click.echo(json.dumps(rows, indent=2))
         return
@@ -50,13 +52,31 @@ def list_stacks(*, as_json: bool) -> None:
         click.echo(f"{row['stack']:<{width}}  {running:<8} {row['environment']:<12} {row['created_at']}")
 
 
+def _cluster_row(client: docker.DockerClient, cluster_id: str) -> dict[str, Any]:
+    """Its servers are the control plane's programs and the agent."""
+    from sim.kubernetes.cluster import load_cluster  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.kubernetes.status import program_states  # noqa: PLC0415
+    from sim.runtime import cluster_state  # noqa: PLC0415
+
+    states = program_states(client, load_cluster(cluster_id))
+    created_at = datetime.fromtimestamp(cluster_state.saved_file(cluster_id).stat().st_mtime, UTC)
+    return {
+        "stack": cluster_id,
+        "environment": "(cluster)",
+        "servers": len(states),
+        "running": sum(state == "running" for state in states.values()),
+        "kept": cluster_state.is_kept(cluster_id),
+        "created_at": created_at.isoformat(timespec="seconds"),
+    }
+
+
 @click.command()
 @options.stack_option
-@click.option("--all", "everything", is_flag=True, help="Every stack that was kept.")
+@click.option("--all", "everything", is_flag=True, help="Every stack and cluster that was kept.")
 def down(*, stack: str | None, everything: bool) -> None:
-    """Remove a stack: its containers, network, volumes and credentials."""
+    """Remove a stack or a cluster: its containers, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
         from sim.runtime.engine import connect  # noqa: PLC0415
         from sim.runtime.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
 
@@ -65,6 +85,8 @@ def down(*, stack: str | None, everything: bool) -> None:
         if everything and not state.load(stack_id).kept:
             continue
         remove_stack(client, stack_id)
+    for cluster_id in filter(cluster_state.is_kept, cluster_state.remembered() if everything else ()):
+        remove_stack(client, cluster_id)
 
 
 def remove_stack(client: docker.DockerClient, stack_id: str) -> None:

@@ -23,6 +23,7 @@ from sim.kubernetes.control_plane.prerequisites import COMPONENT, cluster_images
 from sim.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
 from sim.kubernetes.readiness import api_unready, cluster_unready
 from sim.kubernetes.running import RunningCluster
+from sim.kubernetes.status import program_states
 from sim.resolved_image import ResolvedImage
 from sim.runtime import cluster_state, state
 from sim.runtime.engine import engine_message
@@ -77,7 +78,6 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
                 ControlPlane(client, cluster).create()
                 running = RunningCluster(cluster, KubernetesApi(cluster.access))
                 _start(client, running, progress)
-                _wait_for_nodes(running)
             yield running
         finally:
             if running is not None and running.keep:
@@ -96,13 +96,15 @@ def open_cluster(cluster_id: str = DEFAULT_ID) -> RunningCluster:
 def resume_cluster(client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
     """Start whatever has stopped of the control plane and the agent. Nodes that are switched off stay off."""
     with _engine_errors(running.cluster.id):
-        missing = [name for name, found in ControlPlane(client, running.cluster).states().items() if found == "missing"]
+        states = program_states(client, running.cluster)
+        missing = [name for name, found in states.items() if found == "missing"]
         if missing:
             raise RigError(
                 f"Cluster {running.cluster.id} has lost containers of its control plane: {', '.join(missing)}.",
                 next_step=f"sim cluster down --stack {running.cluster.id}, then sim cluster up",
             )
-        _start(client, running, progress)
+        if set(states.values()) != {"running"}:
+            _start(client, running, progress)
 
 
 def _reclaim(client: docker.DockerClient, name: str) -> None:
@@ -165,10 +167,7 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     progress("starting the controllers and the nodes")
     plane.start(CONTROLLERS)
     _wait(cluster, lambda: unless_exited(agent_unready(cluster), CONTROLLERS))
-
-
-def _wait_for_nodes(running: RunningCluster) -> None:
-    _wait(running.cluster, lambda: cluster_unready(running.api, running.cluster.nodes))
+    _wait(cluster, lambda: unless_exited(cluster_unready(running.api, cluster.nodes), CONTROLLERS))
 
 
 def _wait(cluster: Cluster, missing: Callable[[], str | None]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from sim.errors import Refused, Unreachable
+from sim.kubernetes import naming
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.operators.kinds import DEFINITIONS
 from sim.kubernetes.resources import API_SERVICES, NODES, Object, Resource, name_of
@@ -29,7 +30,7 @@ def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
     if api.get(_SERVICE_ACCOUNTS, "default", "default") is None:
         return "the controller manager has not created the default ServiceAccount"
     found = {name_of(node): node for node in api.items(NODES)}
-    waiting = [name for name in nodes if name in found and not _usable(found[name])]
+    waiting = [name for name in nodes if name not in found or not (_usable(found[name]) or is_off(found[name]))]
     if waiting:
         return f"not Ready: {', '.join(waiting)}"
     for resource, condition in ((DEFINITIONS, "Established"), (API_SERVICES, "Available")):
@@ -41,6 +42,10 @@ def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
 def has_condition(found: Object, kind: str) -> bool:
     conditions = found.get("status", {}).get("conditions") or ()
     return any(one["type"] == kind and one["status"] == "True" for one in conditions)
+
+
+def is_off(node: Object) -> bool:
+    return bool(node["metadata"].get("annotations", {}).get(naming.POWER) == naming.OFF)
 
 
 def _usable(node: Object) -> bool:

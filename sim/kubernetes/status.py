@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from sim.errors import Refused, Unreachable
 from sim.kubernetes.agent_process import agent_log, agent_unready
+from sim.kubernetes.cluster import Cluster
 from sim.kubernetes.control_plane.containers import ControlPlane
 from sim.kubernetes.control_plane.programs import API_SERVER
 from sim.kubernetes.readiness import has_condition
@@ -47,9 +48,8 @@ class ClusterStatus:
     nodes: tuple[NodeStatus, ...]
 
 
-def program_states(client: docker.DockerClient, running: RunningCluster) -> dict[str, str]:
+def program_states(client: docker.DockerClient, cluster: Cluster) -> dict[str, str]:
     """The control plane's programs and the agent → its state, such as running or exited."""
-    cluster = running.cluster
     try:
         states = ControlPlane(client, cluster).states()
     except OSError as error:  # the engine's API errors are OSErrors, too
@@ -61,7 +61,7 @@ def program_states(client: docker.DockerClient, running: RunningCluster) -> dict
 
 def cluster_status(client: docker.DockerClient, running: RunningCluster) -> ClusterStatus:
     cluster, api = running.cluster, running.api
-    programs = program_states(client, running)
+    programs = program_states(client, cluster)
     version = ""
     ready: set[str] = set()
     pods: Counter[str] = Counter()

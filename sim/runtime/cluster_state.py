@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TextIO
 
 from sim.clock import SystemClock
+from sim.errors import BadInput
 from sim.runtime import state
 from sim.waiting import poll
 
@@ -30,6 +31,12 @@ def saved_file(cluster_id: str) -> Path:
 def remembered() -> tuple[str, ...]:
     """Ids of all clusters with saved state."""
     return tuple(name for name in state.folders() if saved_file(name).is_file())
+
+
+def require_no_cluster(name: str) -> None:
+    """Raises BadInput: a stack and a cluster cannot share a name."""
+    if is_kept(name):
+        raise BadInput(f"{name!r} is the name of a cluster.", next_step=f"sim down --stack {name}, or another name")
 
 
 def mark_kept(cluster_id: str) -> None:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from sim.errors import BadInput, RigError, Unreachable
 from sim.plan.model import Plan
-from sim.runtime import freshness, secrets, state
+from sim.runtime import cluster_state, freshness, secrets, state
 from sim.runtime.pods import PodEngine
 from sim.runtime.resetting import record_contents
 from sim.runtime.stack import LiveStack, pod_settings
@@ -70,6 +70,7 @@ def start_stack(
     stack_id = spec.name or token.token_hex(4)
     if stack_id in state.remembered():
         raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
+    cluster_state.require_no_cluster(stack_id)
     with watched_ownership(stack_id) as watchdog:
         stack: LiveStack | None = None
         try:

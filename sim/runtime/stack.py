@@ -13,7 +13,7 @@ from sim.errors import RigError
 from sim.plan.model import Plan, ServerSpec
 from sim.record import Host, ServerRow, StartupSpan
 from sim.reset_report import Reset
-from sim.runtime import active_faults, state
+from sim.runtime import active_faults, cluster_state, state
 from sim.runtime.host import describe
 from sim.runtime.pod_containers import PodSettings
 from sim.runtime.pods import PodEngine
@@ -177,6 +177,7 @@ def find_or_reclaim_stack(client: docker.DockerClient, stack_id: str) -> StackSt
     saved = state.load(stack_id) if stack_id in state.remembered() else None
     if saved is not None and saved.kept:
         return saved
+    cluster_state.require_no_cluster(stack_id)
     if saved is None:
         if stack_id not in stacks_present(client):
             return None

@@ -31,6 +31,7 @@ from sim.kubernetes.node.endpoint.exchange import Exchange, HttpError, read_requ
 from sim.kubernetes.node.endpoint.logs import send_log
 from sim.kubernetes.node.endpoint.port_forward import PortForward
 from sim.kubernetes.node.endpoint.usage import UsageMeter
+from sim.kubernetes.readiness import is_off
 from sim.kubernetes.resources import NODES, PODS, Object
 from sim.plan.model import LOOPBACK
 from sim.runtime import cgroups, container_limits
@@ -130,6 +131,6 @@ class _Routes:
         if pod is None:
             raise HttpError(HTTPStatus.NOT_FOUND, f'pod "{name}" does not exist')
         node = self._context.cache.store(NODES).get("", pod["spec"].get("nodeName", ""))
-        if node and node["metadata"].get("annotations", {}).get(naming.POWER) == naming.OFF:
+        if node and is_off(node):
             raise HttpError(HTTPStatus.BAD_REQUEST, f"node {pod['spec']['nodeName']} is switched off")
         return pod
