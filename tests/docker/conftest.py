@@ -10,7 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from sim.kubernetes.lifecycle import open_cluster
+from sim.kubernetes.running import RunningCluster
 from tests.docker.loose import owned
+from tests.docker.shared_cluster import NAME, kept_cluster
 
 _HERE = Path(__file__).parent
 _SWEEPING = ("test_stack", "test_doctor", "test_leftovers", "test_images")
@@ -32,6 +35,7 @@ _FIRST = (
     "test_sabotage.py",
     "test_drill_controls.py",
     "test_testing.py",
+    "cluster",
 )
 """The long groups. The short ones come after them, so that neither worker waits long for the other at the end."""
 
@@ -50,16 +54,21 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def _group(item: pytest.Item) -> str:
-    """A folder's tests share stacks across its files; beside the folders each file has its own. Empty elsewhere."""
+    """A folder's tests share stacks across its files; beside the folders each file has its own. Empty elsewhere.
+
+    The tests on the shared cluster are one group, whatever their files.
+    """
     if _HERE not in item.path.parents:
         return ""
+    if "cluster_state_home" in getattr(item, "fixturenames", ()):
+        return "cluster"
     place = item.path.relative_to(_HERE).parts[0]
     return "sweeping" if place.startswith(_SWEEPING) else place
 
 
-def _rank(item: pytest.Item) -> int:
+def _rank(item: pytest.Item) -> tuple[int, bool]:
     order, group = ("", *_FIRST), _group(item)
-    return order.index(group) if group in order else len(order)
+    return order.index(group) if group in order else len(order), bool(item.get_closest_marker("removes_cluster"))
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -67,3 +76,18 @@ def _owned() -> Iterator[None]:
     """Whatever containers a test makes by itself."""
     with owned():
         yield
+
+
+@pytest.fixture(scope="session")
+def cluster_state_home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """Starts the one cluster that tests share, and gives its XDG_STATE_HOME."""
+    home = tmp_path_factory.mktemp("cluster")
+    with kept_cluster(home):
+        yield home
+
+
+@pytest.fixture
+def shared_cluster(cluster_state_home: Path, monkeypatch: pytest.MonkeyPatch) -> RunningCluster:
+    """Three nodes in three zones. A test works in a namespace of its own, and leaves the nodes as it found them."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(cluster_state_home))
+    return open_cluster(NAME)
