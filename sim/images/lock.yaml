@@ -64,8 +64,8 @@ components:
         fidelity: same-software
         from: conda-forge's package
         on_request: minio
-        conda: minio-server=2025.01.20.14.49.07=hbcca054_1
-        conda_sha256:
+        conda: &minio-package minio-server=2025.01.20.14.49.07=hbcca054_1
+        conda_sha256: &minio-sha256
           x86_64: 4796c8444a65301727494bf2be4dadf18edaf5078e6018089bcf42cbbbfce6cf
         put: minio
       - recipe: minio
@@ -73,8 +73,8 @@ components:
         fidelity: same-software
         from: its Go module
         on_request: minio
-        go_module: github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c
-        go_ldflags: -X github.com/minio/minio/cmd.ReleaseTag=DEVELOPMENT.2026-02-12T20-18-48Z
+        go_module: &minio-module github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c
+        go_ldflags: &minio-release -X github.com/minio/minio/cmd.ReleaseTag=DEVELOPMENT.2026-02-12T20-18-48Z
         put: minio
       - recipe: seaweedfs
         software: seaweedfs
@@ -102,16 +102,15 @@ components:
         fidelity: same-software
         from: its Go module
         on_request: minio
-        go_module: github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c
-        go_ldflags: -X github.com/minio/minio/cmd.ReleaseTag=DEVELOPMENT.2026-02-12T20-18-48Z
+        go_module: *minio-module
+        go_ldflags: *minio-release
         put: minio
       - recipe: minio
         software: minio
         fidelity: same-software
         from: conda-forge's package
-        conda: minio-server=2025.01.20.14.49.07=hbcca054_1
-        conda_sha256:
-          x86_64: 4796c8444a65301727494bf2be4dadf18edaf5078e6018089bcf42cbbbfce6cf
+        conda: *minio-package
+        conda_sha256: *minio-sha256
         put: minio
 
   redis:
