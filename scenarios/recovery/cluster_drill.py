@@ -17,6 +17,8 @@ from ..failover.durability import Load, StorageServer, recover, take_inventory
 from .checks.cluster_drill import AFTER, BEFORE, LEAST_WRITES, ClusterPromise, Writes
 
 _COMPLETE_DEADLINE_S = 120.0
+_SILENT_WAIT_S = 20.0
+"""Most nodes are back by then. The user is told of a longer wait."""
 _SHORTEST_FAULT_S = 2.0
 
 
@@ -68,7 +70,11 @@ def _write_during_fault(context: ScenarioContext, progress: Progress, expected: 
 def wait_until_complete(context: ScenarioContext, cluster: StorageServer, phase: str) -> bool:
     """Wait until every node is a working member, and record whether that happened."""
     began_s = context.clock.now_s()
-    complete = wait(context, cluster.ready, _COMPLETE_DEADLINE_S)
+    complete = wait(context, cluster.ready, _SILENT_WAIT_S)
+    if not complete:
+        left_s = _COMPLETE_DEADLINE_S - _SILENT_WAIT_S
+        context.record(ops.WAITING, cluster.server, Outcome.OK, until="it has all its nodes", deadline_s=left_s)
+        complete = wait(context, cluster.ready, left_s)
     outcome = Outcome.OK if complete else Outcome.FAILED
     context.record(
         ops.CLUSTER_COMPLETE, cluster.server, outcome, phase=phase, waited_s=round(context.clock.now_s() - began_s, 3)

@@ -41,7 +41,7 @@ _RETRYING = WriteMode(waits=True, retry_s=20.0)
 _ONE_COPY = "a master was killed with keys that its replica had not received"
 _REPLICA_DOWN = ClusterPromise("keys", _ONE_COPY, Writes.UNINTERRUPTED)
 _MASTER_DOWN = ClusterPromise("keys", _ONE_COPY, Writes.RESUME)
-_TWO_DOWN = ClusterPromise("keys", _ONE_COPY, Writes.RESUME, faults=2)
+_TWO_DOWN = ClusterPromise("keys", _ONE_COPY, Writes.RESUME, injections=2)
 _MAJORITY_DOWN = ClusterPromise("keys", _ONE_COPY, Writes.REFUSED)
 _CUT_OFF = ClusterPromise("keys", "another client wrote without WAIT during the same partition", Writes.RESUME)
 

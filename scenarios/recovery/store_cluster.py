@@ -43,7 +43,7 @@ _ERASED = "objects without parity, whose shards on one node were erased"
 _ROTTEN = "objects without parity, whose shards on one node were damaged"
 _KILLED = ClusterPromise("objects", _ERASED, Writes.UNINTERRUPTED)
 _CUT_OFF = ClusterPromise("objects", _ERASED, Writes.RESUME)
-_TWO_DOWN = ClusterPromise("objects", _ERASED, Writes.REFUSED, faults=2)
+_TWO_DOWN = ClusterPromise("objects", _ERASED, Writes.REFUSED, injections=2)
 
 
 @dataclass(frozen=True, slots=True)

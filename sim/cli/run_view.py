@@ -9,6 +9,7 @@ from sim.cli.drill_view import LiveView, PlainView
 from sim.cli.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
 from sim.cli.spinner import Spinner, say
 from sim.history import Observation
+from sim.operations import WAITING
 from sim.run import Output
 from sim.scenario import Scenario
 
@@ -53,7 +54,9 @@ class RunView:
             self._drill = LiveView(target, before_drawing=self._spinner.stop) if is_live(target) else PlainView(say)
 
     def see(self, observation: Observation) -> None:
-        drill = self._drill
+        drill, detail = self._drill, observation.detail
+        if observation.op == WAITING and not isinstance(drill, LiveView):
+            say(f"waiting up to {detail['deadline_s']:.0f} s more for {observation.target}, until {detail['until']}")
         if drill is not None and observation.scenario == self._scenario:
             drill.see(observation)
 

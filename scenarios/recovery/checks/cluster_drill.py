@@ -36,16 +36,17 @@ class Writes(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ClusterPromise:
-    """What a cluster promises about ``what`` (``commits``, ``objects``) while so many ``faults`` are active.
+    """What a cluster promises about ``what`` (``commits``, ``objects``) while it lacks nodes.
 
     ``control`` says what was done to lose entries on purpose. ``readable``: the remaining nodes serve every entry.
+    ``injections``: how many the history must show. One injection can take several nodes away.
     """
 
     what: str
     control: str
     writes: Writes
     readable: bool = True
-    faults: int = 1
+    injections: int = 1
 
 
 def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evidence], Verdict]:
@@ -55,7 +56,7 @@ def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evid
         findings, seen = Findings(), evidence.observations
         check_membership(seen, findings)
         found = check_durability(
-            DurabilityPromise(promise.what, promise.control), seen, findings, faults=promise.faults
+            DurabilityPromise(promise.what, promise.control), seen, findings, faults=promise.injections
         )
         if found:
             writes = only(seen, ops.WRITE)

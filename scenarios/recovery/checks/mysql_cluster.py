@@ -23,7 +23,7 @@ DURING = "during"
 
 _CONTROL = "the asynchronous replica was cut off before the last commits, and read as if it had been promoted"
 FAILS_OVER = ClusterPromise("commits", _CONTROL, Writes.RESUME)
-REFUSES = ClusterPromise("commits", _CONTROL, Writes.REFUSED, readable=False, faults=2)
+REFUSES = ClusterPromise("commits", _CONTROL, Writes.REFUSED, readable=False, injections=2)
 
 _DETECTION_S = 5.0
 """A member is suspected after this long without a message. It cannot be set."""
