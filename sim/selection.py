@@ -11,7 +11,7 @@ from sim.errors import BadInput
 from sim.plan.model import ServerKind
 from sim.record import LeftOut
 from sim.scenario import Scenario
-from sim.topology.model import EnvironmentName, Topology
+from sim.topology.model import REPLACED_KINDS, EnvironmentName, Topology
 
 _TRACES: frozenset[ServerKind] = frozenset({"jaeger"})
 _MONITORING: frozenset[ServerKind] = frozenset({"prometheus", "mysql-exporter"})
@@ -107,6 +107,11 @@ def _lacks(
     scenario: Scenario, topology: Topology, environment: EnvironmentName, kinds: Container[ServerKind]
 ) -> Iterator[str]:
     yield from (kind for kind in scenario.needs if kind not in kinds)
+    if {"gateway", "service"} & set(scenario.needs):
+        # It would disturb or inspect a server that no service uses, and could pass for that reason.
+        for cluster in topology.environments[environment].clusters:
+            if REPLACED_KINDS[cluster] in scenario.needs:
+                yield f"services on the single {REPLACED_KINDS[cluster]} ({environment} runs them on {cluster})"
     yield from dict.fromkeys(
         required.what
         for required in scenario.requires

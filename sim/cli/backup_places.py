@@ -72,6 +72,14 @@ def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
 
 def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
     """Server name → dump client. ``names`` are of servers, services or schemas; without any, all databases."""
+    from sim.topology.load import parse_topology  # noqa: PLC0415
+
+    topology = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")
+    if "mysql-cluster" in topology.environments[stack.plan.environment].clusters:
+        raise BadInput(
+            f"The services of stack {stack.id} keep their data in mysql-cluster, which sim's backups do not cover.",
+            next_step="an environment without mysql-cluster in its `clusters`",
+        )
     servers = stack.plan.of_kind("mysql")
     if not servers:
         raise BadInput(f"Stack {stack.id} has no database.", next_step="sim status")

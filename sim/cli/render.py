@@ -44,6 +44,11 @@ def compose(*, directory: Path, topology_path: Path | None, environment: Environ
     """
     document = read_topology_file(topology_path)
     environment = chosen_environment(document.topology, environment)
+    if clusters := document.topology.environments[environment].clusters:
+        raise BadInput(
+            f"{environment} runs its services on {', '.join(clusters)}, which Compose cannot set up.",
+            next_step="sim up, or an environment without `clusters`",
+        )
     wanted = StackOptions(topology_path, environment)
     images = images_for(document.topology, wanted, say) if local else documented_images(document.topology)
     plan = planner(document, wanted, images)(project_subnet(document.topology, environment))
@@ -134,7 +139,7 @@ def kustomize_files(
     """The manifests by file name, and the plan of each environment."""
     from sim.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
 
-    document = read_topology_file(topology_path)
+    document = _on_single_servers(read_topology_file(topology_path))
     topology = document.topology
     images = documented_images(topology)
     plans = [
@@ -160,6 +165,16 @@ def scenarios(*, directory: Path) -> None:
     from sim.scenarios import SCENARIOS  # noqa: PLC0415 - only this command needs them
 
     _write(directory / "README.md", render_scenarios(SCENARIOS), 0o644)
+
+
+def _on_single_servers(document: TopologyFile) -> TopologyFile:
+    """There are no manifests for the clusters, so the services' must not name them."""
+    environments = dict(document.topology.environments)
+    for name, environment in environments.items():
+        if environment.clusters:
+            say(f"{name}: its manifests have the single servers, not {', '.join(environment.clusters)}")
+            environments[name] = environment.model_copy(update={"clusters": ()})
+    return TopologyFile(document.text, document.topology.model_copy(update={"environments": environments}))
 
 
 def _keep_secrets(path: Path, plan: Plan) -> None:

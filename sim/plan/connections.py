@@ -30,6 +30,9 @@ def service_variables(
             server = _server_at(plan, found[host_name].split(",")[0])
             found[port_name] = str(published(server.name, int(found[port_name])))
             found[host_name] = LOOPBACK
+    if "REDIS_CLUSTER_NODES" in found:
+        cluster = server_variables(plan.of_kind("redis-cluster")[0], published, secrets)
+        found |= {name: cluster[name] for name in ("REDIS_CLUSTER_NODES", "REDIS_CLUSTER_ADDRESS_MAP")}
     for name in _ENDPOINT_URLS:
         if name in found:
             url = urlsplit(found[name])

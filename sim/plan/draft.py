@@ -38,6 +38,7 @@ class Draft:
     object_store_address: str = ""
     ingress_address: str = ""
     departures: list[Departure] = field(default_factory=list)
+    _addresses: dict[str, str] = field(init=False, default_factory=dict)
     _hosts: Iterator[int] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -61,6 +62,12 @@ class Draft:
                 next_step="fewer replicas in the topology",
             )
         return str(ipaddress.ip_network(self.subnet)[host])
+
+    def address_of(self, server: str) -> str:
+        """For a server whose address another one needs before it is planned itself."""
+        if server not in self._addresses:
+            self._addresses[server] = self.next_address()
+        return self._addresses[server]
 
     def runs(self, server: str) -> bool:
         return self.running is None or server in self.running

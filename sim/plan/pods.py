@@ -13,10 +13,8 @@ from sim.plan.model import PLACEHOLDER, Plan, ServerKind, ServerSpec
 from sim.plan.order import start_order, with_dependencies
 from sim.plan.policies import documented_policies
 from sim.resolved_image import ResolvedImage
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, added_policies
 from sim.servers.object_store.plan import metrics_endpoint
-from sim.servers.object_store_cluster.policies import store_cluster_policies
-from sim.servers.redis_cluster.policies import cluster_policies
 from sim.topology.model import EnvironmentName, Topology
 
 COMPONENTS = (*dict.fromkeys(kind.image for kind in KINDS.values()), "pause", "network-tools")
@@ -75,8 +73,7 @@ def build_plan(
         policies=documented_policies(
             topology, environment, metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
         )
-        + cluster_policies(topology, draft.environment.namespace, chosen)
-        + store_cluster_policies(topology, draft.environment.namespace, chosen),
+        + added_policies(topology, environment, chosen),
     )
 
 
@@ -113,11 +110,11 @@ def _chosen(
         return with_dependencies([name for given in only for name in _needed_by(topology, servers, given)], after)
     if kinds is not None:
         return with_dependencies([server.name for server in servers if server.kind in kinds], after)
-    return _default_servers(servers)
+    return with_dependencies(sorted(_default_servers(servers)), after)
 
 
 def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
-    """The servers of a stack without ``only`` and ``kinds``."""
+    """The servers of a stack without ``only`` and ``kinds``, apart from clusters that its services use."""
     return frozenset(server.name for server in servers if not KINDS[server.kind].on_request)
 
 

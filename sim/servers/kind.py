@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from importlib import import_module
 from typing import Any, NamedTuple
 
 from sim.plan.draft import Draft
 from sim.plan.model import ServerSpec
+from sim.policy.objects import NetworkPolicy
+from sim.topology.model import EnvironmentName, Topology
 
 
 class Part(NamedTuple):
@@ -90,6 +92,8 @@ class Kind:
     """The :class:`sim.servers.credentials.Rotator` that changes its credentials."""
     fake_metrics: Part | None = None
     """Takes a :class:`sim.servers.fake.scrape.Scrape` and returns its metrics page in memory."""
+    policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
+    """The network policies that it needs beyond the documented ones, on a stack with these pods."""
     own_software: str = ""
     """The software in its image, where sim chooses the image and not the topology."""
     workload: str = "Deployment"

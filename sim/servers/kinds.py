@@ -5,9 +5,10 @@ Planning imports this table, so a part that needs a driver is given by name and 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
 from sim.plan.model import Plan, ServerKind, ServerSpec
+from sim.policy.objects import NetworkPolicy
 from sim.servers.acme_server.plan import plan_acme_server
 from sim.servers.alert_sink.plan import plan_alert_sink
 from sim.servers.alertmanager.plan import plan_alertmanagers
@@ -25,10 +26,12 @@ from sim.servers.mysql.plan import plan_mysql
 from sim.servers.mysql.terminal import terminal as mysql_terminal
 from sim.servers.mysql.variables import variables as mysql_variables
 from sim.servers.mysql_cluster.plan import plan_nodes, plan_router
+from sim.servers.mysql_cluster.policies import router_policies
 from sim.servers.mysql_cluster.variables import node_variables, router_variables
 from sim.servers.object_store.plan import plan_object_store
 from sim.servers.object_store.variables import variables as object_store_variables
 from sim.servers.object_store_cluster.plan import plan_object_store_cluster
+from sim.servers.object_store_cluster.policies import store_cluster_policies
 from sim.servers.object_store_cluster.variables import variables as object_store_cluster_variables
 from sim.servers.prometheus.plan import plan_prometheuses
 from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
@@ -37,6 +40,7 @@ from sim.servers.redis.plan import plan_redis
 from sim.servers.redis.terminal import terminal as redis_terminal
 from sim.servers.redis.variables import variables as redis_variables
 from sim.servers.redis_cluster.plan import plan_redis_cluster
+from sim.servers.redis_cluster.policies import cluster_policies
 from sim.servers.redis_cluster.terminal import terminal as redis_cluster_terminal
 from sim.servers.redis_cluster.variables import variables as redis_cluster_variables
 from sim.servers.service.plan import COMPONENT, plan_gateway, plan_services
@@ -46,6 +50,7 @@ from sim.servers.vault.plan import HEALTH as VAULT_HEALTH
 from sim.servers.vault.plan import plan_vault
 from sim.servers.vault.terminal import terminal as vault_terminal
 from sim.servers.vault.variables import variables as vault_variables
+from sim.topology.model import EnvironmentName, Topology
 
 _MIB = 2**20
 
@@ -269,6 +274,7 @@ KINDS: Mapping[ServerKind, Kind] = {
         wait_for_cluster=Part("sim.servers.redis_cluster.connect:wait_for_cluster"),
         cluster_variables=redis_cluster_variables,
         terminal=redis_cluster_terminal,
+        policies=cluster_policies,
         on_request=True,
         data=Part("sim.servers.redis_cluster.data:CacheClusterPart"),
         cluster_name="the cache cluster",
@@ -294,6 +300,7 @@ KINDS: Mapping[ServerKind, Kind] = {
         client=Part("sim.servers.mysql_cluster.connect:client"),
         fake=Part("sim.servers.mysql_cluster.fake:FakeSqlCluster"),
         variables=router_variables,
+        policies=router_policies,
         data=Part("sim.servers.mysql_cluster.data:ClusterPart"),
         on_request=True,
         own_software="mysql-router",
@@ -309,6 +316,7 @@ KINDS: Mapping[ServerKind, Kind] = {
         wait_for_cluster=Part("sim.servers.object_store_cluster.connect:wait_for_cluster"),
         cluster_variables=object_store_cluster_variables,
         on_request=True,
+        policies=store_cluster_policies,
         optional_image=True,
         data=Part("sim.servers.object_store_cluster.data:StoreClusterPart"),
         cluster_name="the store cluster",
@@ -330,3 +338,8 @@ def components(plan: Plan, kind: ServerKind) -> Mapping[str, ServerSpec]:
     """Name → each server of that kind; a cluster counts once, by its first node."""
     servers, cluster = plan.of_kind(kind), KINDS[kind].cluster_name
     return {cluster: servers[0]} if cluster and servers else {server.name: server for server in servers}
+
+
+def added_policies(topology: Topology, environment: EnvironmentName, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
+    """The network policies that a stack with these pods needs beyond the documented ones."""
+    return tuple(one for row in KINDS.values() if row.policies for one in row.policies(topology, environment, pods))

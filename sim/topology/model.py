@@ -7,6 +7,7 @@ include the unit (``memory_bytes``, ``interval_s``), while the YAML keys are tho
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal
 
 from pydantic import Field
@@ -82,8 +83,16 @@ __all__ = [
     "Sync",
 ]
 
+ClusterName = Literal["mysql-cluster", "redis-cluster", "object-store-cluster"]
 ServiceDomain = Literal["core", "business", "support"]
 NamespaceRole = Literal["main", "messaging", "monitoring", "gitops", "ingress"]
+
+REPLACED_KINDS: Mapping[ClusterName, str] = {
+    "mysql-cluster": "mysql",
+    "redis-cluster": "redis",
+    "object-store-cluster": "object-store",
+}
+"""Cluster → the kind of single server in whose place services can use it."""
 
 
 class Namespace(Frozen):
@@ -107,7 +116,10 @@ class Probes(Frozen):
 
 
 class Environment(Frozen):
-    """One Kustomize overlay (section 4), selected with ``--env``."""
+    """One Kustomize overlay (section 4), selected with ``--env``.
+
+    ``clusters``: the planned clusters that its services use instead of the single servers.
+    """
 
     namespace: DnsLabel
     replicas: int = Field(ge=1, le=MAX_REPLICAS)
@@ -116,6 +128,7 @@ class Environment(Frozen):
     autoscaling: bool
     ingress_host: str = Field(alias="ingressHost")
     pod_security: Literal["baseline", "restricted"] | None = Field(default=None, alias="podSecurity")
+    clusters: tuple[ClusterName, ...] = ()
     section: Section = ""
 
 

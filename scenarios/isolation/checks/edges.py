@@ -18,11 +18,10 @@ from sim.policy.verdict import ConnectionResult, oracle_of
 from sim.probing.model import NODE, Edge, Reach
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
+from sim.servers.kinds import added_policies
 from sim.servers.object_store.plan import metrics_endpoint
-from sim.servers.object_store_cluster.policies import store_cluster_policies
-from sim.servers.redis_cluster.policies import cluster_policies
 from sim.topology.model import Topology
-from sim.topology.names import main_namespace, server_names
+from sim.topology.names import server_names
 from sim.verdict import Verdict, failed, passed, unknown
 
 from .edge_observations import (
@@ -96,8 +95,7 @@ def policies_of(
     metrics_port = metrics_endpoint(store, port)[0] if store is not None else port
     name = next(known for known in topology.environments if known == environment)
     policies = documented_policies(topology, name, metrics_port)
-    namespace, names = main_namespace(topology, name), {pod.name for pod in pods}
-    policies += cluster_policies(topology, namespace, names) + store_cluster_policies(topology, namespace, names)
+    policies += added_policies(topology, name, {pod.name for pod in pods})
     return policies if only_direction is None else one_way(policies, only_direction)
 
 

@@ -1,7 +1,7 @@
 """The InnoDB cluster that section 5 plans: a group with a single primary, read replicas, and MySQL Router in front.
 
 It runs beside the documented servers and has the schema and the account of each, with the same password. So a service
-needs only another host and port to use it, and a network policy that lets it leave its namespace.
+needs only another host and port to use it (the environment's ``clusters``), and a policy to leave its namespace.
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ NODE_KIND: Final = "mysql-cluster"
 ROUTER_KIND: Final = "mysql-router"
 APP: Final = NODE_KIND
 """Of the router, too, so that this one name selects the whole cluster. It is also the namespace."""
+ROUTER: Final = f"{APP}-router"
+ROUTER_LABELS: Final = operator_labels(APP, "router")
 
 _ROOT_SECRET: Final = secret_name(APP, "root-password")
 _LEAST_MEMORY_BYTES: Final = 768 * 2**20
@@ -60,7 +62,7 @@ def plan_router(draft: Draft) -> tuple[ServerSpec, ...]:
     shape = draft.topology.database_server
     if shape.cluster is None or not draft.topology.databases:
         return ()
-    roles, name = _roles(shape.cluster), f"{APP}-router"
+    roles, name = _roles(shape.cluster), ROUTER
     seeds = [f"{draft.names(node, APP)[-1]}:{shape.port}" for node, role in roles.items() if role == MEMBER]
     told = "sim writes the metadata that the router reads"
     draft.add_deviation(name, told, "MySQL Shell, which usually does, is not in the image", shape.section)
@@ -83,7 +85,7 @@ def plan_router(draft: Draft) -> tuple[ServerSpec, ...]:
         section=shape.section,
         after=tuple(roles),
         facts={**_facts(draft), **_accounts(draft)},
-        labels=operator_labels(APP, "router"),
+        labels=ROUTER_LABELS,
     )
     return (server,)
 

@@ -40,9 +40,10 @@ def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     """None for a topology that plans no such cluster."""
     store = draft.topology.object_store
     app = cluster_name(store)
+    used = "in place of" if KIND in draft.environment.clusters else "beside"
     draft.add_deviation(
         app,
-        f"it runs beside {store.name}, which the services use",
+        f"it runs {used} {store.name}, the services' documented store",
         "a distributed store is planned in the document, not described",
         store.section,
     )
@@ -67,7 +68,7 @@ def _node(draft: Draft, app: str, name: str) -> ServerSpec:
         app=app,
         hostname=name,
         # Only a stack that runs the cluster spends addresses on it.
-        address=draft.next_address() if draft.requested(name) else "",
+        address=draft.address_of(name) if draft.requested(name) else "",
         aliases=(f"{name}.{headless}", *draft.names(app, store.namespace)),
         image=draft.images[KIND],
         command=("minio", "server", drives, "--address", f":{store.api_port}"),

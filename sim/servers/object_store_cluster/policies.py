@@ -18,17 +18,21 @@ from sim.policy.objects import (
     Rule,
 )
 from sim.servers.object_store_cluster.plan import cluster_name, node_names
-from sim.topology.model import Topology
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import main_namespace
 
 _NAME = "allow-store-cluster"
 _REASON = "the document plans a distributed object store, but no policy that lets its nodes and clients connect"
 
 
-def store_cluster_policies(topology: Topology, namespace: str, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
-    """Only the nodes and the services of ``namespace`` with a bucket reach a node. Empty unless ``pods`` names one."""
+def store_cluster_policies(
+    topology: Topology, environment: EnvironmentName, pods: Container[str]
+) -> tuple[NetworkPolicy, ...]:
+    """Only the nodes and the services with a bucket reach a node. Empty unless ``pods`` names one."""
     store = topology.object_store
     if not any(name in pods for name in node_names(store)):
         return ()
+    namespace = main_namespace(topology, environment)
 
     def policy(direction: Direction, where: str, subject: LabelSelector, *peers: Peer) -> NetworkPolicy:
         rules = (Rule(peers, (PortRule(port=store.api_port),)),)

@@ -49,9 +49,10 @@ def plan_redis_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     cache = draft.topology.cache
     if cache is None or not cache.planned_masters:
         return ()
+    used = "in place of" if KIND in draft.environment.clusters else "beside"
     draft.add_deviation(
         cluster_name(cache),
-        f"it runs beside {cache.name}, which the services use, with {', '.join(_SETTINGS)}",
+        f"it runs {used} {cache.name}, the services' documented cache, with {', '.join(_SETTINGS)}",
         "the document plans the cluster, and gives only its size",
         cache.section,
     )

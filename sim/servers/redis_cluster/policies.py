@@ -8,16 +8,20 @@ from sim.plan.access import cache_users
 from sim.plan.pod_labels import APP
 from sim.policy.objects import Direction, LabelSelector, NetworkPolicy, Operator, Peer, PortRule, Requirement, Rule
 from sim.servers.redis_cluster.plan import bus_port, cluster_name, node_names
-from sim.topology.model import Topology
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import main_namespace
 
 _REASON = "the document plans a Redis cluster, but no policy that lets its nodes and clients connect"
 
 
-def cluster_policies(topology: Topology, namespace: str, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
+def cluster_policies(
+    topology: Topology, environment: EnvironmentName, pods: Container[str]
+) -> tuple[NetworkPolicy, ...]:
     """Nodes reach each other, and the cache's users reach the nodes. Empty unless ``pods`` names a node."""
     cache = topology.cache
     if cache is None or not any(name in pods for name in node_names(cache)):
         return ()
+    namespace = main_namespace(topology, environment)
 
     def policy(name: str, direction: Direction, subject: LabelSelector, rule: Rule) -> NetworkPolicy:
         return NetworkPolicy(

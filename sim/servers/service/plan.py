@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import NamedTuple
 
 from sim.plan.access import COORDINATOR
@@ -11,6 +12,7 @@ from sim.plan.model import Healthcheck, Limits, PortSpec, ServerKind, ServerSpec
 from sim.plan.pod_labels import GATEWAY, MICROSERVICE, own_labels
 from sim.resolved_image import ResolvedImage
 from sim.servers.rabbitmq.plan import node_names
+from sim.servers.service.clusters import add_cluster_deviations, clusters_used
 from sim.servers.service.environment import (
     ADMIN_EMAIL,
     AUTH,
@@ -21,7 +23,7 @@ from sim.servers.service.environment import (
 )
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.message import GATEWAY as GATEWAY_NAME
-from sim.topology.model import Gateway, Service, Topology
+from sim.topology.model import REPLACED_KINDS, Gateway, Service, Topology
 from sim.topology.names import cache_names, pod_names
 from sim.topology.quantities import format_cpu
 
@@ -72,6 +74,7 @@ def plan_services(draft: Draft) -> tuple[ServerSpec, ...]:
             "CPU throttling would slow its start as much; --limits environment applies it",
             "4",
         )
+    add_cluster_deviations(draft)
     planned: list[ServerSpec] = []
     for key, service in draft.topology.services.items():
         if key not in SERVICE_MODULES and service.name not in draft.images:
@@ -90,14 +93,19 @@ def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]
     facts = {"service": key}
     if key == AUTH:
         facts |= {"admin_email": ADMIN_EMAIL, "admin_password_secret": admin_secret(topology)}
+    environment = dict(service_environment(draft, key, service, coordinates=key == COORDINATOR))
+    used = _used(topology, service)
+    for cluster, use in clusters_used(draft, service).items():
+        environment |= use.variables
+        used[REPLACED_KINDS[cluster]] = use.servers
     return _pods(
         draft,
         "service",
         service.name,
-        environment=service_environment(draft, key, service, coordinates=key == COORDINATOR),
+        environment=environment,
         ports=_ports(topology.gateway.http_port, service.metrics_port),
         facts=facts,
-        after=(*node_names(draft), *_used(topology, service), *_called(draft, key, service)),
+        after=(*node_names(draft), *chain.from_iterable(used.values()), *_called(draft, key, service)),
         section=service.section,
         start_cost_cpu_s=_COORDINATOR_START_COST_CPU_S if key == COORDINATOR else _START_COST_CPU_S,
     )
@@ -110,16 +118,16 @@ def _called(draft: Draft, key: str, service: Service) -> tuple[str, ...]:
     return tuple(pod for name in called for pod in pod_names(services[name].name, replicas))
 
 
-def _used(topology: Topology, service: Service) -> tuple[str, ...]:
-    """The servers it depends on. It starts after them, so that its retries take no CPU time from them."""
-    used: list[str] = []
+def _used(topology: Topology, service: Service) -> dict[ServerKind, tuple[str, ...]]:
+    """The servers it depends on, by kind. It starts after them, so that its retries take no CPU time from them."""
+    used: dict[ServerKind, tuple[str, ...]] = {}
     if service.database:
-        used.append(topology.databases[service.database].deployment)
+        used["mysql"] = (topology.databases[service.database].deployment,)
     if service.cache_use:
-        used += cache_names(topology)
+        used["redis"] = cache_names(topology)
     if service.bucket:
-        used.append(topology.object_store.name)
-    return tuple(used)
+        used["object-store"] = (topology.object_store.name,)
+    return used
 
 
 def _pods(
