@@ -185,7 +185,7 @@ def _without_kinds(selected: _Selected, missing: Mapping[ServerKind, RigError], 
     if not kept:
         raise next(iter(missing.values()))
     for kind, error in missing.items():
-        output.say(f"The scenarios that need {kind} are left out. To run them: {error.next_step}")
+        output.say(f"The scenarios that need {kind} are left out, or run without it. To get it: {error.next_step}")
     left_out = (
         LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in selected.scenarios if s.name in lacking
     )

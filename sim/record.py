@@ -181,7 +181,8 @@ class Record:
 
     ``stack`` is the stack that it used. With several, it is the first, and ``stacks`` lists all; ``up_s`` is the sum of
     their starts, and overlaps ``scenarios_s`` when a scenario began before the last was up. ``options``: the words of
-    the command line that a repetition needs beside scenario, environment and seed.
+    the command line that a repetition needs beside scenario, environment and seed. ``minutes``: by scenario, for those
+    with an adjustable duration.
     """
 
     run_id: str
@@ -207,6 +208,7 @@ class Record:
     left_out: tuple[LeftOut, ...] = ()
     interrupted: bool = False
     options: tuple[str, ...] = ()
+    minutes: Mapping[str, float] = field(default_factory=dict)
 
     def to_json(self) -> str:
         """The JSON document: sorted keys, two spaces of indentation, a newline at the end."""

@@ -273,6 +273,7 @@ class Run:
             left_out=self.left_out,
             interrupted=interrupted,
             options=self.options,
+            minutes={s.name: s.parameters["minutes"] for s in self.scenarios if "minutes" in s.parameters},
         )
         written = write_run(
             self.directory,

@@ -9,7 +9,6 @@ from typing import Any
 import psutil
 
 from sim.errors import SimError
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 
 
@@ -27,7 +26,7 @@ def footprint(context: ScenarioContext) -> dict[str, Any]:
         except SimError:
             no_memory.add(server.kind)
         if server.data_path:
-            size_bytes = _data_bytes(context, server)
+            size_bytes = _data_bytes(context, server.name, server.data_path)
             data[server.kind] += size_bytes or 0
             if size_bytes is None:
                 no_data.add(server.kind)
@@ -39,9 +38,9 @@ def footprint(context: ScenarioContext) -> dict[str, Any]:
     }
 
 
-def _data_bytes(context: ScenarioContext, server: ServerSpec) -> int | None:
+def _data_bytes(context: ScenarioContext, server: str, path: str) -> int | None:
     with suppress(SimError, ValueError, IndexError):
         # The exit code is ignored: du complains of files that vanish meanwhile, and still prints the total last.
-        _, output = context.control.execute(server.name, ("sh", "-c", 'du -sk "$0" 2>/dev/null', server.data_path))
+        _, output = context.control.execute(server, ("sh", "-c", 'du -sk "$0" 2>/dev/null', path))
         return int(output.split()[0]) * 1024
     return None

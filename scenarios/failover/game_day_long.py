@@ -51,10 +51,10 @@ _CALM = Pace(
 )
 
 
-def play_in_rounds(context: ScenarioContext, minutes: float) -> None:
+def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: float = _ROUND_MINUTES) -> None:
+    """The last round is played to its end, so the game takes a little longer than ``minutes``."""
     began_s = context.clock.now_s()
     verdicts: Counter[Status] = Counter()
-    round_minutes = context.parameters.get("round_minutes", _ROUND_MINUTES)
 
     def minutes_left() -> float:
         return minutes - (context.clock.now_s() - began_s) / 60
@@ -62,7 +62,7 @@ def play_in_rounds(context: ScenarioContext, minutes: float) -> None:
     is_last = False
     while not is_last:
         number, scratch = verdicts.total() + 1, context.history.scratch()
-        lasts_minutes = max(min(round_minutes, minutes_left()), _SHORTEST_ROUND_MINUTES)
+        lasts_minutes = min(round_minutes, max(minutes_left(), _SHORTEST_ROUND_MINUTES))
         verdict = _judged_round(replace(context, history=scratch), number, lasts_minutes)
         verdicts[verdict.status] += 1
         untidy = _tidy_up(context)

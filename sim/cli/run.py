@@ -44,7 +44,6 @@ _REPEATED = (
     "project",
     "on",
     "strict",
-    "minutes",
 )
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
@@ -192,8 +191,7 @@ def _options_to_repeat(context: click.Context) -> Iterator[str]:
         if name in _REPEATED and context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
             given = context.params[name]
             for value in given if option.multiple else (given,):
-                text = f"{value:g}" if isinstance(value, float) else value
-                yield from option.opts[:1] if value is True else (option.opts[0], click.format_filename(text))
+                yield from option.opts[:1] if value is True else (option.opts[0], click.format_filename(value))
 
 
 def _untested_alerts(topology: Topology, chosen: Sequence[Scenario]) -> tuple[LeftOut, ...]:

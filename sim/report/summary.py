@@ -122,6 +122,8 @@ def in_memory(record: Record) -> bool:
 def rerun_command(record: Record, result: ScenarioResult) -> str:
     """The command that repeats one scenario with the run's options and seed; a new stack is kept if it fails."""
     parts = ["sim run", result.name, *map(shlex.quote, record.options)]
+    if result.name in record.minutes:
+        parts.append(f"--minutes {record.minutes[result.name]:g}")
     starts_a_stack = not {"--reuse", "--compose"} & set(record.options)
     if starts_a_stack and record.environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {record.environment}")

@@ -116,3 +116,9 @@ def test_terminal_escapes_and_rich_markup_in_evidence_have_no_effect(record: Rec
 def test_run_without_scenarios_prints_unknown_and_the_reason(record: Record) -> None:
     text = _printed(replace(record, scenarios=(), verdict=Status.UNKNOWN))
     assert "UNKNOWN  No scenario ran, so there is no verdict on the platform." in text
+
+
+def test_duration_is_repeated_only_for_a_scenario_that_has_one(record: Record) -> None:
+    """For any other, ``--minutes`` would be refused."""
+    assert " --minutes 120 " in _printed(replace(record, minutes={result.name: 120.0 for result in record.scenarios}))
+    assert "--minutes" not in _printed(replace(record, minutes={"failover/game-day": 120.0}))

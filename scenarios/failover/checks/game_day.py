@@ -128,11 +128,12 @@ def _check_stored(
     gone = tally.lost
     if kept == ops.ENTRY:
         gone = _beyond_bound(gone, writes, found)
-    sentences = [f"{len(gone)} acknowledged {_PLURAL[kept]} lost: {named(gone)}"] if gone else []
+    what = _PLURAL[kept].replace("_", " ")
+    sentences = [f"{len(gone)} acknowledged {what} lost: {named(gone)}"] if gone else []
     if last.detail["broken"]:
-        sentences.append(f"{len(last.detail['broken'])} {_PLURAL[kept]} are incomplete: {named(last.detail['broken'])}")
+        sentences.append(f"{len(last.detail['broken'])} {what} are incomplete: {named(last.detail['broken'])}")
     if tally.unexpected:
-        sentences.append(f"{len(tally.unexpected)} {_PLURAL[kept]} that were never written: {named(tally.unexpected)}")
+        sentences.append(f"{len(tally.unexpected)} {what} that were never written: {named(tally.unexpected)}")
     (findings.notes if is_stand_in else findings.failures).extend(sentences)
     return 0 if is_stand_in else len(gone)
 

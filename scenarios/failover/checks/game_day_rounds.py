@@ -20,10 +20,9 @@ from ...recovery.checks.point_in_time import judge_backup_in_use
 from .game_day import check_game, describe, judge_game_day
 from .game_day_trend import note_trend
 
-_SUMMED = (
-    *("faults", "faults_missed", "lost", "messages", "rows", "entries", "objects", "orders"),
-    *("cluster_rows", "cluster_entries", "cluster_objects", "backups_restored"),
-)
+_CLUSTERS = {"cluster_rows": "MySQL", "cluster_entries": "Redis", "cluster_objects": "object store"}
+_ACKNOWLEDGED = ("messages", "rows", "entries", "objects", "orders", *_CLUSTERS)
+_SUMMED = ("faults", "faults_missed", "lost", "backups_restored", *_ACKNOWLEDGED)
 _WORST = ("rto_ms", "restore_ms")
 _MOST_LINES = 5
 _LONGEST_LINE = 400
@@ -99,8 +98,14 @@ def _judge_rounds(evidence: Evidence) -> Verdict:
     for number, one in rounds.items():
         findings.notes += [f"round {number}: {line}" for line in one["evidence"][1:]]
         findings.notes += [f"after round {number}, data may have stayed: {what}" for what in one.get("untidy", ())]
-    return findings.verdict(
-        lambda n: f"{n['rounds']:.0f} rounds, {describe(n)}; {n.get('backups_restored', 0):.0f} backups restored"
+    return findings.verdict(_describe_rounds)
+
+
+def _describe_rounds(numbers: Mapping[str, float]) -> str:
+    clusters = [name for number, name in _CLUSTERS.items() if number in numbers]
+    return (
+        f"{numbers['rounds']:.0f} rounds, {describe(numbers)}; {numbers.get('backups_restored', 0):.0f} backups "
+        f"restored; clusters under load: {', '.join(clusters) or 'none on this stack'}"
     )
 
 

@@ -32,9 +32,9 @@ def note_trend(summaries: Sequence[Observation], findings: Findings) -> None:
         growth = {kind: _mib_per_hour(sizes) for kind, sizes in by_kind.items() if len(sizes) >= _FEWEST_ROUNDS}
         if growth:
             fastest = sorted(growth, key=lambda kind: -growth[kind])[:_NAMED_KINDS]
-            words += f" (most: {', '.join(f'{kind} {growth[kind]:+.1f}' for kind in fastest)})"  # noqa: PLW2901
+            most = ", ".join(f"{kind} {growth[kind]:+.1f}" for kind in fastest)
             last_mib = sum(by_kind[kind][-1][1] for kind in growth) / _MIB
-            _note(findings, f"servers_{name}", words, last_mib, sum(growth.values()))
+            _note(findings, f"servers_{name}", f"{words} (most: {most})", last_mib, sum(growth.values()))
 
 
 def _note(findings: Findings, name: str, words: str, last_mib: float, mib_per_hour: float) -> None:
