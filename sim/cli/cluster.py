@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
+from sim.cli.cluster_power import power
 from sim.cli.spinner import say, spinner
 from sim.cli.stacks import remove_stack
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
@@ -31,6 +32,9 @@ def _cluster_option(command: options.Command) -> options.Command:
 @click.group()
 def cluster() -> None:
     """Run a real Kubernetes control plane on loopback, with stand-in nodes that run pods as local containers."""
+
+
+cluster.add_command(power)
 
 
 @cluster.command()

@@ -12,12 +12,12 @@ from pathlib import Path
 from subprocess import CompletedProcess
 
 from sim.clock import SystemClock
-from sim.kubernetes import naming
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.manifests import Manifests, read_manifests
 from sim.kubernetes.parts import cluster_parts
 from sim.kubernetes.platform.control import ClusterControl
-from sim.kubernetes.resources import NAMESPACES, NODES, Object, name_of
+from sim.kubernetes.power import set_power
+from sim.kubernetes.resources import NAMESPACES, Object, name_of
 from sim.kubernetes.running import RunningCluster
 from sim.plan.model import Plan
 from sim.preparing import StackOptions, TopologyFile, complete_plan, planner
@@ -65,12 +65,9 @@ class ClusterAccess:
     def powered_off(self, *nodes: str) -> Iterator[None]:
         with ExitStack() as undo:
             for node in nodes:
-                undo.callback(self._set_power, node, None)
-                self._set_power(node, naming.OFF)
+                undo.callback(set_power, self.api, node, on=True)
+                set_power(self.api, node, on=False)
             yield
-
-    def _set_power(self, node: str, power: str | None) -> None:
-        self.api.patch(NODES, "", node, {"metadata": {"annotations": {naming.POWER: power}}})
 
     def overlay(self, environment: str) -> Path:
         return self._tree / self._layout.overlays[environment]

@@ -6,11 +6,11 @@ import platform
 import time
 from datetime import UTC, datetime
 
-from sim.kubernetes import naming
 from sim.kubernetes.agent_context import AgentContext
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.controller import Controller
 from sim.kubernetes.node.pod_spec import ALLOCATABLE, timestamp, uid_of
+from sim.kubernetes.power import is_off
 from sim.kubernetes.resources import LEASES, NODES, Object, name_of
 from sim.plan.model import LOOPBACK
 
@@ -22,10 +22,6 @@ _CONDITIONS = (
     ("PIDPressure", "False", "KubeletHasSufficientPID"),
     ("Ready", "True", "KubeletReady"),
 )
-
-
-def is_off(node: Object | None) -> bool:
-    return node is not None and node["metadata"].get("annotations", {}).get(naming.POWER) == naming.OFF
 
 
 class Heartbeat:
@@ -68,6 +64,8 @@ class Heartbeat:
             "kubernetes.io/hostname": name,
             "kubernetes.io/os": "linux",
             "kubernetes.io/arch": self._architecture,
+            "beta.kubernetes.io/os": "linux",  # kubelets still set these two, and older manifests select by them
+            "beta.kubernetes.io/arch": self._architecture,
             "topology.kubernetes.io/zone": self._context.cluster.nodes[name],
         }
         return self._api.get(NODES, "", name) or self._api.create(NODES, {"metadata": {"name": name, "labels": labels}})

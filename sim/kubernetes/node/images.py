@@ -53,9 +53,9 @@ class Images:
             resolved = future.result()
         if resolved is None:
             return self._local(asked, container), f'Container image "{asked}" already present on machine'
-        about = f'Image "{asked}" runs as {resolved.reference}: {resolved.software} {resolved.version}'
+        about = f'Image "{asked}" runs as {resolved.reference}, {resolved.software} {resolved.version}'
         try:
-            return self._local(resolved.reference, container), f"{about} ({resolved.fidelity.value}) {resolved.reason}"
+            return self._local(resolved.reference, container), "; ".join(filter(None, (about, resolved.reason)))
         except CannotStartError:
             self._resolved.pop(component or "", None)  # removed from the engine since: the next attempt builds it
             raise

@@ -29,9 +29,17 @@ def pod_status(progress: Progress, waiting: Waiting, address: str, now_s: float,
     }
     if init_containers(pod):
         status["initContainerStatuses"] = [statuses[container["name"]] for container in init_containers(pod)]
+    if debuggers := pod["spec"].get("ephemeralContainers"):
+        status["ephemeralContainerStatuses"] = [
+            _container_status(progress, one, _unsupported(one)) for one in debuggers
+        ]
     if address:
         status |= {"podIP": address, "podIPs": [{"ip": address}]}
     return status
+
+
+def _unsupported(container: Object) -> Waiting:
+    return {container["name"]: ("CreateContainerConfigError", "this node runs no ephemeral containers")}
 
 
 def _is_initialized(progress: Progress) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import threading
 from collections import deque
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from sim.kubernetes.cluster import FIRST_POD_HOST
 from sim.kubernetes.node.pod_spec import CannotStartError
@@ -51,13 +51,13 @@ class Attachments:
     def adopt(self, pod_uid: str, node: str, volumes: Collection[str]) -> None:
         self._held[pod_uid] = (node, frozenset(volumes))
 
-    def attach(self, pod_uid: str, node: str, volumes: Collection[str]) -> None:
-        """All or none. Raises CannotStartError while a pod of another node has one of them."""
+    def attach(self, pod_uid: str, node: str, volumes: Mapping[str, str]) -> None:
+        """All or none, of ``volumes`` (the engine's name → Kubernetes'). Raises CannotStartError."""
         with self._lock:
             for other_node, held in self._held.values():
                 if other_node != node and (shared := held.intersection(volumes)):
                     raise CannotStartError(
-                        f'Multi-Attach error for volume "{min(shared)}": it is ReadWriteOnce, and a pod on '
+                        f'Multi-Attach error for volume "{volumes[min(shared)]}": it is ReadWriteOnce, and a pod on '
                         f"{other_node} uses it",
                         "FailedAttachVolume",
                     )

@@ -80,11 +80,11 @@ class PodVolumes:
         shared, cluster = self._shared, self._shared.context.cluster
         volumes = [volume for volume in _used(pod) if not any(kind in volume for kind in projection.KINDS)]
         bound = {one["name"]: self._bound(pod, one) for one in volumes if not {"emptyDir", "hostPath"} & one.keys()}
-        exclusive = [
-            engine_volume_name(cluster.id, volume)
+        exclusive = {
+            engine_volume_name(cluster.id, volume): name_of(volume)
             for volume in bound.values()
             if not {"ReadWriteMany", "ReadOnlyMany"}.intersection(volume["spec"]["accessModes"])
-        ]
+        }
         shared.attachments.attach(uid_of(pod), pod["spec"]["nodeName"], exclusive)
         for volume in volumes:
             if persistent := bound.get(volume["name"]):

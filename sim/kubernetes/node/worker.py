@@ -10,15 +10,15 @@ from sim.errors import Refused, SimError
 from sim.kubernetes import naming
 from sim.kubernetes.api import CONFLICT, NOT_FOUND
 from sim.kubernetes.node.containers import Containers
-from sim.kubernetes.node.heartbeat import is_off
 from sim.kubernetes.node.pod_spec import CannotStartError, all_containers, epoch_seconds, has_ended, uid_of
 from sim.kubernetes.node.pod_status import pod_status
 from sim.kubernetes.node.sandbox import Sandbox
 from sim.kubernetes.node.shared import Shared
 from sim.kubernetes.node.volumes import remove_volumes
+from sim.kubernetes.power import is_off
 from sim.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of
 
-_RETRY_S = 2.0
+_RETRY_S, _LONGEST_RETRY_S = 2.0, 10.0
 _RESYNC_S = 60.0
 """Only tokens need it; everything else wakes the worker."""
 _DEADLINE_EXCEEDED = {
@@ -41,6 +41,7 @@ class PodWorker:
         self._waiting: dict[str, tuple[str, str]] = {}
         self._held: set[str] = set()
         self._wake_at_s = 0.0
+        self._failures = 0
         self._ending_since_s: float | None = None
         self._is_stale = True
         self._is_gone = False
@@ -179,6 +180,7 @@ class PodWorker:
         try:
             if self._containers.start(pod, container, crashed=crashed):
                 self._held.discard(name)
+                self._failures = 0
                 self.wake()  # it may have ended already, or be a sidecar that the next container waits for
             else:
                 self._waiting[name] = ("", f'getting image "{container["image"]}"')
@@ -188,7 +190,7 @@ class PodWorker:
             self._waiting[name] = (error.reason, error.what)
             if waited_for != self._waiting[name]:
                 events.warn(pod, "Failed", f"Error: {error.what}")
-            self._wake_by(time.time() + 5 * _RETRY_S)
+            self._wake_by(time.time() + _LONGEST_RETRY_S)
         except SimError as error:
             self._waiting[name] = ("CreateContainerError", f"{error.what} {error.evidence}".strip())
             events.warn(pod, "Failed", f"Error: {self._waiting[name][1]}")
@@ -267,7 +269,8 @@ class PodWorker:
     def _retry(self) -> None:
         """A call that failed may have taken effect all the same, so the engine is read again."""
         self._is_stale = True
-        self._wake_by(time.time() + _RETRY_S)
+        self._failures += 1
+        self._wake_by(time.time() + min(self._failures * _RETRY_S, _LONGEST_RETRY_S))
 
     def _wake_by(self, at_s: float) -> None:
         self._wake_at_s = min(self._wake_at_s, at_s)

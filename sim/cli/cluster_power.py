@@ -1,0 +1,28 @@
+"""``sim cluster power``: loses a node or a zone as a power cut does, and brings it back."""
+
+from __future__ import annotations
+
+import click
+
+from sim.cli.spinner import spinner
+
+
+@click.command()
+@click.argument("names", metavar="[NODE]...", nargs=-1)
+@click.argument("state", type=click.Choice(["off", "on"]))
+@click.option("--zone", metavar="NAME", help="All nodes of this zone.")
+@click.option("--stack", metavar="ID", help="Which cluster, when several are up. Default: the only one.")
+def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
+    """Cut or restore the power of nodes: their containers are killed, and Kubernetes has to notice by itself."""
+    with spinner("loading"):
+        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.kubernetes.power import chosen_nodes, set_power  # noqa: PLC0415
+
+    running = open_cluster(resolve_cluster_id(stack))
+    nodes = chosen_nodes(running.cluster.nodes, names, zone)
+    for node in nodes:
+        set_power(running.api, node, on=state == "on")
+    click.echo(f"power {state}: {', '.join(nodes)}")
+    if state == "off":
+        click.echo("Kubernetes notices once their heartbeats have been missing for a while: kubectl get nodes --watch")
