@@ -9,7 +9,7 @@ import pytest
 
 from sim.errors import RigError
 from sim.images.candidate import candidates
-from sim.images.conda import conda_binary
+from sim.images.conda import conda_binary, conda_programs
 from sim.images.lock import load_lock
 from sim.images.resolution import ImageUnavailableError, eligible_candidates, obtain_best
 from tests.unit.test_images_resolution import ImageSources
@@ -36,6 +36,12 @@ def micromamba(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_locked_program_is_taken_from_conda_forge_alone(micromamba: Path, tmp_path: Path) -> None:
     assert conda_binary(_PACKAGE, "thing", tmp_path, sha256=_SHA256).read_text() == "program"
     assert "--override-channels --channel conda-forge" in micromamba.with_suffix(".arguments").read_text()
+
+
+@pytest.mark.usefixtures("micromamba")
+def test_each_of_several_programs_is_checked(tmp_path: Path) -> None:
+    with pytest.raises(ImageUnavailableError, match="no program 'other'"):
+        conda_programs(_PACKAGE, {"thing": _SHA256, "other": _SHA256}, tmp_path)
 
 
 @pytest.mark.usefixtures("micromamba")

@@ -14,7 +14,7 @@ from sim.kubernetes.power import is_off
 from sim.kubernetes.resources import LEASES, NODES, Object, name_of
 from sim.plan.model import LOOPBACK
 
-_RENEW_S, _LEASE_S = 4.0, 40
+RENEW_S, _LEASE_S = 4.0, 40
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 _CONDITIONS = (
     ("MemoryPressure", "False", "KubeletHasSufficientMemory"),
@@ -49,7 +49,7 @@ class Heartbeat:
             node = self._register(name)
             if not is_off(node):
                 self._report(node)
-        Controller("heartbeat", self._beat, [self._nodes], resync_s=_RENEW_S).start(self._context.stopping)
+        Controller("heartbeat", self._beat, [self._nodes], resync_s=RENEW_S).start(self._context.stopping)
 
     def _beat(self) -> None:
         for name in self._context.cluster.nodes:

@@ -87,7 +87,7 @@ def pod_metrics(metadata: Object, latest: Round) -> Object | None:
     return _common(metadata, latest) | {"containers": containers}
 
 
-def node_metrics(metadata: Object, latest: Round) -> Object | None:
+def node_metrics(metadata: Object, latest: Round) -> Object:
     """The sum of its pods: the nodes share one machine, whose own usage belongs to none of them."""
     used = [one for pod in latest.pods.values() if pod.node == metadata["name"] for one in pod.containers.values()]
     return _common(metadata, latest) | {"usage": _total(used)}

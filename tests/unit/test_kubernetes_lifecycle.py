@@ -1,0 +1,150 @@
+"""A cluster without an engine: options, names, prerequisites, credentials, and the agent's lock."""
+
+from __future__ import annotations
+
+import platform
+import subprocess
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from click.testing import CliRunner
+
+from sim.cli.app import cli
+from sim.errors import BadInput, RigError
+from sim.images.lock import load_lock
+from sim.kubernetes.cluster import Cluster, load_cluster, resolve_cluster_id, save_cluster
+from sim.kubernetes.control_plane import prerequisites, programs, settings
+from sim.kubernetes.control_plane.certificates import write_credentials
+from sim.kubernetes.lifecycle import ClusterSpec
+from sim.kubernetes.node.heartbeat import RENEW_S
+from sim.pipes import child_environment
+from sim.runtime import cluster_state, state
+from sim.runtime.stack import find_or_reclaim_stack
+from sim.runtime.sweeping import orphans
+
+_HOLDS_THE_LOCK = (
+    "import sys; from sim.runtime.cluster_state import lock_as_agent; "
+    "lock = lock_as_agent('one'); print(flush=True); sys.stdin.read()"
+)
+
+
+@pytest.fixture(autouse=True)
+def _own_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    monkeypatch.setenv("DOCKER_HOST", f"unix://{tmp_path}/no-engine.sock")
+
+
+def _saved(name: str, *, kept: bool = True) -> Cluster:
+    cluster = Cluster(name, "10.213.1.0/24", 20001, {"node-1": "a"}, "", "pause", "tools", "plane")
+    cluster.folder.mkdir(parents=True)
+    save_cluster(cluster)
+    if kept:
+        cluster_state.mark_kept(name)
+    return cluster
+
+
+def _engine(url: str = "http+docker://localhost", containers: tuple[Cluster, ...] = (), **info: Any) -> Any:
+    api = SimpleNamespace(
+        base_url=url,
+        containers=lambda **_: [{"Labels": cluster.labels()} for cluster in containers],
+        networks=lambda **_: [],
+        volumes=lambda **_: {"Volumes": None},
+    )
+    return SimpleNamespace(api=api, info=lambda: {"Name": platform.node(), "KernelVersion": platform.release()} | info)
+
+
+def test_nodes_are_spread_over_the_zones_in_turn() -> None:
+    assert ClusterSpec("x", "", 3, ("a", "b")).node_zones == {"node-1": "a", "node-2": "b", "node-3": "a"}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("up", "--zones", "a b"), "cannot name a zone"),
+        (("up", "--zones", ""), "cannot name a zone"),
+        (("up", "--zones", "a,a"), "a zone twice"),
+        (("up", "--zones", "a,b", "--nodes", "1"), "2 zones need as many nodes"),
+        (("up", "--stack", "../x"), "cannot name a stack"),
+        (("kubeconfig",), "No cluster is up"),
+        (("down", "--stack", "x"), "No cluster 'x'"),
+    ],
+)
+def test_bad_input_is_refused_before_an_engine_is_needed(arguments: tuple[str, ...], message: str) -> None:
+    error = CliRunner().invoke(cli, ["cluster", *arguments]).exception
+    assert isinstance(error, BadInput)
+    assert message in error.what
+
+
+def test_saved_cluster_is_found_and_is_no_stack() -> None:
+    cluster = _saved("one")
+    assert (load_cluster(resolve_cluster_id(None)), state.remembered()) == (cluster, ())
+    assert CliRunner().invoke(cli, ["cluster", "kubeconfig"]).output == f"{cluster.kubeconfig}\n"
+    _saved("two")
+    with pytest.raises(BadInput, match="Several clusters are up: one, two"):
+        resolve_cluster_id(None)
+
+
+def test_only_a_cluster_that_was_not_kept_is_an_orphan() -> None:
+    assert orphans(_engine(containers=(_saved("kept"), _saved("left", kept=False)))) == {"left"}
+
+
+def test_stack_cannot_take_the_name_of_a_cluster() -> None:
+    with pytest.raises(BadInput, match="'one' is the name of a cluster"):
+        find_or_reclaim_stack(_engine(containers=(_saved("one"),)), "one")
+
+
+def test_agent_is_known_by_its_lock_and_not_by_a_process_id_that_outlived_it() -> None:
+    _saved("one")
+    command = [sys.executable, "-c", _HOLDS_THE_LOCK]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=child_environment()) as agent:
+        assert agent.stdout is not None
+        agent.stdout.readline()
+        assert cluster_state.agent_pid("one") == agent.pid
+        cluster_state.stop_agent("one")
+        assert (agent.wait(timeout=60), cluster_state.agent_pid("one")) == (-9, None)
+
+
+@pytest.mark.parametrize(
+    ("engine", "reason"),
+    [
+        (_engine("https://127.0.0.1:2376"), "over the network"),
+        (_engine("http+docker://ssh"), "over the network"),
+        (_engine(SecurityOptions=["name=rootless"]), "rootless"),
+        (_engine(Name="docker-desktop"), "runs on 'docker-desktop'"),
+    ],
+)
+def test_engine_without_this_machines_network_is_refused(engine: Any, reason: str) -> None:
+    prerequisites.require_local_engine(_engine())
+    with pytest.raises(RigError, match=reason):
+        prerequisites.require_local_engine(engine)
+
+
+def test_image_is_built_only_on_request_and_needs_micromamba(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    assert prerequisites.COMPONENT not in load_lock().servers
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(prerequisites, "resolve_present", lambda *_, **__: {})
+    with pytest.raises(RigError, match=r"no micromamba on the PATH(.|\n)*sim images import"):
+        prerequisites.cluster_images(_engine(), print)
+
+
+def test_credentials_are_the_owners_alone_and_nobody_can_sign_for_the_agent() -> None:
+    cluster = _saved("one")
+    write_credentials(cluster)
+    assert {file.stat().st_mode & 0o777 for file in (cluster.kubeconfig, *cluster.pki.iterdir())} == {0o600}
+    assert (cluster.pki / "agent-ca.crt").exists()
+    assert not (cluster.pki / "agent-ca.key").exists()
+
+
+def test_only_the_api_server_opens_a_port_and_on_loopback() -> None:
+    flags = {name: dict(f[2:].split("=", 1) for f in programs.command(name, 20001)[1:]) for name in programs.PROGRAMS}
+    assert {value.partition(":")[0] for name, value in flags["etcd"].items() if name.endswith("-urls")} == {"unix"}
+    assert [flags[name]["secure-port"] for name in programs.CONTROLLERS] == ["0", "0"]
+    assert flags["kube-apiserver"]["bind-address"] == "127.0.0.1"
+
+
+def test_node_outlasts_a_stall_of_15_s_and_loses_its_pods_within_half_a_minute() -> None:
+    assert RENEW_S + 15 < settings.NODE_GRACE_S
+    assert settings.NODE_GRACE_S + settings.NODE_MONITOR_PERIOD_S + settings.DEFAULT_TOLERATION_S <= 30
