@@ -12,9 +12,9 @@ from sim.errors import Refused
 from sim.kubernetes.agent_context import AgentContext
 from sim.kubernetes.api import NOT_FOUND
 from sim.kubernetes.local_ports import ANNOTATION_PREFIX, local_port
-from sim.kubernetes.network.events import warn
 from sim.kubernetes.network.forwarder import Forwarder
 from sim.kubernetes.network.services import service_key, service_ports
+from sim.kubernetes.node.events import Events
 from sim.kubernetes.resources import ENDPOINT_SLICES, SERVICES, Object
 from sim.plan.model import LOOPBACK
 
@@ -25,7 +25,8 @@ _Key = tuple[str, int, int]
 
 
 class LoadBalancers:
-    def __init__(self, context: AgentContext, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, context: AgentContext, loop: asyncio.AbstractEventLoop, events: Events) -> None:
+        self._events = events
         self._context = context
         self._loop = loop
         self._forwarders: dict[_Key, Forwarder] = {}
@@ -63,7 +64,7 @@ class LoadBalancers:
         forwarder.listen([*adopted, *((node_port,) if node_port else ())])
         if node_port and forwarder.port not in {node_port, published}:
             message = f"{LOOPBACK}:{node_port} is in use, so port {port} is at {LOOPBACK}:{forwarder.port}"
-            warn(self._context.api, service, "NodePortInUse", message)
+            self._events.warn(service, "NodePortInUse", message)
 
     def _publish(self, service: Object, listening: Mapping[int, int]) -> None:
         annotations = service["metadata"].get("annotations") or {}

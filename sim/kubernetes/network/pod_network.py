@@ -12,13 +12,13 @@ from requests.exceptions import RequestException
 from sim.errors import RigError
 from sim.kubernetes import naming
 from sim.kubernetes.agent_context import AgentContext
-from sim.kubernetes.network.events import warn
 from sim.kubernetes.network.in_force import record_in_force
 from sim.kubernetes.network.nft_program import GONE
 from sim.kubernetes.network.pod_tables import PodTables, Sandbox, Writer
 from sim.kubernetes.network.policies import namespace_from, pod_of, policy_of
 from sim.kubernetes.network.resolver import resolv_conf
 from sim.kubernetes.network.services import service_ports
+from sim.kubernetes.node.events import Events
 from sim.kubernetes.resources import (
     ENDPOINT_SLICES,
     NAMESPACES,
@@ -40,7 +40,8 @@ WATCHED = (ENDPOINT_SLICES, NAMESPACES, NETWORK_POLICIES, PODS, SERVICES)
 class PodNetwork:
     """Implements ``PodNetworking``. Pods that arrive or leave during an update share the next one."""
 
-    def __init__(self, context: AgentContext, write: Writer) -> None:
+    def __init__(self, context: AgentContext, write: Writer, events: Events) -> None:
+        self._events = events
         self._context = context
         self._tables = PodTables(context.cluster.subnet, write)
         self._updating = threading.Lock()
@@ -145,5 +146,5 @@ class PodNetwork:
         policy, fault = policy_of(found)
         if fault:
             message = f"The policy isolates its pods and allows nothing, because it cannot be enforced: {fault}"
-            warn(self._context.api, found, "Unenforceable", message)
+            self._events.warn(found, "Unenforceable", message)
         return policy

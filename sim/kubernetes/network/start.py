@@ -14,6 +14,7 @@ from sim.kubernetes.network.dns_server import DNS_SERVICE, DnsServer
 from sim.kubernetes.network.load_balancers import LoadBalancers
 from sim.kubernetes.network.nft_writer import ContainerWriter, can_enter_namespaces
 from sim.kubernetes.network.pod_network import WATCHED, PodNetwork
+from sim.kubernetes.node.events import Events
 from sim.kubernetes.resources import ENDPOINT_SLICES, SERVICES
 from sim.plan.cluster import DNS_POD
 from sim.waiting import poll, wait_until
@@ -36,8 +37,10 @@ def start_network(context: AgentContext) -> PodNetworking:
         next_step="sim cluster status",
     )
     dns.start()
+    events = Events(context.api, "network-stand-in")
+    events.start()
     container = ContainerWriter(context.engine, context.cluster)
-    network = PodNetwork(context, nft_program.write_all if can_enter_namespaces() else container.write_all)
+    network = PodNetwork(context, nft_program.write_all if can_enter_namespaces() else container.write_all, events)
     network.add_dns_server(dns.container, dns.address)
     network.adopt_running_pods()
     network.reconcile()
@@ -46,7 +49,7 @@ def start_network(context: AgentContext) -> PodNetworking:
     threading.Thread(target=loop.run_forever, name="forwarders", daemon=True).start()
     of_services = [context.cache.store(SERVICES), context.cache.store(ENDPOINT_SLICES)]
     Controller("dns", dns.write_zone, of_services).start(context.stopping)
-    Controller("load balancers", LoadBalancers(context, loop).reconcile, of_services).start(context.stopping)
+    Controller("load balancers", LoadBalancers(context, loop, events).reconcile, of_services).start(context.stopping)
     Controller("pod network", network.reconcile, stores).start(context.stopping)
     return network
 

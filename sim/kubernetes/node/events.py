@@ -20,8 +20,9 @@ _log = logging.getLogger(__name__)
 
 
 class Events:
-    def __init__(self, api: KubernetesApi) -> None:
+    def __init__(self, api: KubernetesApi, component: str = "kubelet-stand-in") -> None:
         self._api = api
+        self._component = component
         self._queue: queue.SimpleQueue[tuple[Object, str, str, str, float]] = queue.SimpleQueue()
         self._seen: dict[tuple[str, str, str], tuple[Object, float]] = {}
 
@@ -43,7 +44,7 @@ class Events:
 
     def _send(self, about: Object, kind: str, reason: str, message: str, at_s: float) -> None:
         key = (uid_of(about), reason, message)
-        event, sent_s = self._seen.pop(key, (_new_event(about, kind, reason, message, at_s), 0.0))
+        event, sent_s = self._seen.pop(key, (_new_event(about, self._component, kind, reason, message, at_s), 0.0))
         event |= {"count": event["count"] + 1, "lastTimestamp": timestamp(at_s)}
         is_due = at_s - sent_s >= _REPEAT_AFTER_S
         self._seen[key] = (event, at_s if is_due else sent_s)
@@ -53,18 +54,18 @@ class Events:
             (self._api.apply if sent_s else self._api.create)(EVENTS, event)
 
 
-def _new_event(about: Object, kind: str, reason: str, message: str, at_s: float) -> Object:
+def _new_event(about: Object, component: str, kind: str, reason: str, message: str, at_s: float) -> Object:
     name, namespace = name_of(about), namespace_of(about)
     return {
         "metadata": {"name": f"{name[:_LONGEST_PREFIX].rstrip('.-')}.{time.time_ns():x}", "namespace": namespace},
         "involvedObject": {
-            "apiVersion": "v1",
-            "kind": "Pod",
+            "apiVersion": about.get("apiVersion", "v1"),
+            "kind": about.get("kind", "Pod"),
             "namespace": namespace,
             "name": name,
             "uid": uid_of(about),
         },
-        "source": {"component": "kubelet-stand-in", "host": about["spec"]["nodeName"]},
+        "source": {"component": component, "host": about["spec"].get("nodeName", "")},
         "type": kind,
         "reason": reason,
         "message": message,
