@@ -25,6 +25,7 @@ PAGES = {
     "clusters": "scenarios/recovery/README.md",
     "compose": "compose/README.md",
     "kustomize": "sim/render/kustomize/README.md",
+    "kubernetes": "sim/kubernetes/README.md",
     "code": "sim/README.md",
     "contributing": "CONTRIBUTING.md",
     "changelog": "CHANGELOG.md",
