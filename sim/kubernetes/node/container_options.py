@@ -20,7 +20,9 @@ _LOGS = {"Type": "json-file", "Config": {"max-size": "10m", "max-file": "2"}}
 _LONGEST_HOSTNAME = 63
 _CPU_PERIOD_US = 100_000
 _LEAST_QUOTA_US = 1000
-_SHARES_PER_CORE, _LEAST_SHARES, _MOST_SHARES = 1024, 2, 262_144
+_SHARES_PER_CORE, _MOST_SHARES = 1024, 262_144
+_LEAST_SHARES = 1024
+"""The engine's default. With a kubelet's 2, every other container of the machine would starve the pods."""
 _LEAST_MEMORY_BYTES = 6 * 2**20  # the engine refuses less
 # Only for the command that prepares the pod's volumes as root. The pause process is not root, and has none of them.
 _VOLUME_CAPABILITIES = ("CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID")
