@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from tests.docker.kept import removed_afterwards
+from tests.docker.shared_cluster import skip_without_cluster
 
 _MANUAL = Path(__file__).parents[2] / "sim" / "kubernetes" / "README.md"
 _SECTION = "From a blank machine to a drained node"
@@ -39,13 +40,13 @@ def _pasted(folder: Path) -> list[str]:
     blocks = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
     cluster, log = f"transcript-{secrets.token_hex(3)}", folder / "transcript.log"
     script = _PREAMBLE.format(cluster=cluster) + f'echo; echo "{_NEXT_BLOCK} $SECONDS"\n'.join(blocks)
-    with removed_afterwards(folder / "state", cluster), log.open("w") as output:
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("KUBE")}
-        environment |= {
-            "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-            "KUBECACHEDIR": str(folder / "kubectl"),
-            "KUBERC": "off",
-        }
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("KUBE")} | {
+        "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
+        "XDG_STATE_HOME": str(folder / "state"),
+        "KUBECACHEDIR": str(folder / "kubectl"),
+        "KUBERC": "off",
+    }
+    with removed_afterwards(cluster, environment), log.open("w") as output:
         shell = subprocess.Popen(
             ["bash", "-c", script],
             cwd=folder,
@@ -69,6 +70,7 @@ def _pasted(folder: Path) -> list[str]:
 
 
 def test_the_production_overlay_sells_survives_a_drain_scales_and_refuses_a_privileged_pod(tmp_path: Path) -> None:
+    skip_without_cluster()
     applied, _, _, drained, scaled, refused, removed = _pasted(tmp_path)
 
     pods = {

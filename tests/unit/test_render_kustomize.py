@@ -271,6 +271,15 @@ def test_databases_have_no_root_for_other_hosts(built: Mapping[str, Path]) -> No
     assert all({"name": "MYSQL_ROOT_HOST", "value": "localhost"} in container["env"] for container in databases)
 
 
+def test_no_liveness_probe_can_kill_a_server_that_starts_or_answers_slowly(built: Mapping[str, Path]) -> None:
+    workloads = [each for each in _objects(built["production"]) if each["kind"] in {"Deployment", "DaemonSet"}]
+    for workload in workloads:
+        (container,) = workload["spec"]["template"]["spec"]["containers"]
+        startup = container["startupProbe"]
+        assert startup["periodSeconds"] * startup["failureThreshold"] >= 300, workload["metadata"]["name"]
+        assert container["livenessProbe"]["timeoutSeconds"] > 1, workload["metadata"]["name"]
+
+
 def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[str, Path], tmp_path: Path) -> None:
     assert _render(tmp_path, "--small").exit_code == 0
     (build,) = build_all([tmp_path / "k8s/overlays/production-small"])
@@ -280,7 +289,7 @@ def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[s
     assert {pair for pair in least if pair[1] != 1} == {("RabbitmqCluster", 3)}
     budgets = [spec for kind, spec in specs if kind == "PodDisruptionBudget"]
     assert [(spec.get("minAvailable"), spec["maxUnavailable"]) for spec in budgets] == [(None, 1)]
-    changed = {"replicas", "minReplicas", "minAvailable", "maxUnavailable", "startupProbe", "readinessProbe"}
+    changed = {"replicas", "minReplicas", "minAvailable", "maxUnavailable", "readinessProbe"}
 
     def rest(value: Any) -> Any:
         if isinstance(value, dict):

@@ -6,12 +6,14 @@ from sim.plan.model import ServerSpec
 from sim.plan.pod_labels import NAME
 from sim.render.kustomize.credentials import files_secret
 from sim.render.kustomize.objects import (
+    PROBE_TIMEOUT_S,
     Object,
     container_security,
     kubernetes_object,
     pod_security,
     recommended_labels,
     resources,
+    startup_probe,
 )
 from sim.render.kustomize.stores import file_mounts
 from sim.topology.model import Topology
@@ -54,7 +56,7 @@ def _exporter(server: ServerSpec, topology: Topology, kind: str, spec: Object) -
 
 
 def _exporter_pod(server: ServerSpec, topology: Topology, container: Object, volumes: list[Object]) -> Object:
-    probe = {"httpGet": {"path": "/", "port": server.ports[0].name}}
+    probe = {"httpGet": {"path": "/", "port": server.ports[0].name}, "timeoutSeconds": PROBE_TIMEOUT_S}
     # Open: the document gives the exporters no resources; these are twice their measured usage.
     usual = {"requests": {"memory": "32Mi", "cpu": "50m"}, "limits": {"memory": "64Mi", "cpu": "200m"}}
     return {
@@ -68,6 +70,7 @@ def _exporter_pod(server: ServerSpec, topology: Topology, container: Object, vol
                     "image": server.image.reference,
                     "ports": [{"name": port.name, "containerPort": port.number} for port in server.ports],
                     "resources": resources(server.requests, server.limits) or usual,
+                    "startupProbe": startup_probe(server.ports[0].name),
                     "livenessProbe": probe,
                     "readinessProbe": probe,
                     "securityContext": container_security(read_only_root=True),

@@ -13,6 +13,8 @@ from sim.topology.quantities import format_cpu, format_memory
 PART_OF = "app.kubernetes.io/part-of"
 INSTANCE = "app.kubernetes.io/instance"
 Object = dict[str, Any]
+PROBE_TIMEOUT_S = 5
+"""The default of 1 s is too short for a container that its CPU limit throttles."""
 
 
 def recommended_labels(platform: str, name: str, component: str) -> dict[str, str]:
@@ -66,6 +68,11 @@ def spread_constraints(spread: Spread, app: str) -> list[Object]:
         }
         for key in keys
     ]
+
+
+def startup_probe(port: str) -> Object:
+    """Five minutes to open the port. Without it the liveness probe kills a server that starts slowly, each time."""
+    return {"tcpSocket": {"port": port}, "periodSeconds": 10, "failureThreshold": 30}
 
 
 def container_security(*, read_only_root: bool) -> Object:

@@ -1,4 +1,4 @@
-"""An overlay on top of an environment's, for a cluster on one machine: one replica each, and probes that do not wait.
+"""An overlay on top of an environment's, for a cluster on one machine: one replica each, databases ready at once.
 
 The broker keeps its nodes: its configuration and the services list them, and a queue needs a majority during a drain.
 """
@@ -17,8 +17,6 @@ from sim.topology.model import Topology
 SUFFIX = "-small"
 _SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},{MICROSERVICE})"}
 _DATABASES = {"kind": "Deployment", "labelSelector": f"{COMPONENT}={DATABASE}"}
-_CONTAINER = "/spec/template/spec/containers/0"
-_PERIOD_S = 2
 
 
 def small_overlays(topology: Topology) -> Mapping[str, str]:
@@ -37,19 +35,13 @@ def small_overlays(topology: Topology) -> Mapping[str, str]:
 
 
 def quick_probe_patches() -> list[Object]:
-    """Entries of a kustomization's ``patches``. Probes come more often, and give up no sooner than before.
+    """Entries of a kustomization's ``patches``: a database is ready once its port is open.
 
-    The documented probe of a database waits 45 s at each start, because ``mysqladmin ping`` over the socket would
-    already succeed with the temporary server of a first start. That server opens no port.
+    The documented probe waits 45 s at each start. It has to, because ``mysqladmin ping`` over the socket would already
+    succeed with the temporary server of a first start. That server opens no port.
     """
-    port_open = {"tcpSocket": {"port": "mysql"}, "periodSeconds": _PERIOD_S, "failureThreshold": 30 // _PERIOD_S}
     return [
-        _patch(_DATABASES, _set(f"{_CONTAINER}/readinessProbe", port_open)),
-        _patch(
-            _SERVICES,
-            *_more_often("startupProbe", gives_up_s=300),
-            *_more_often("readinessProbe", gives_up_s=30),
-        ),
+        _patch(_DATABASES, _set("/spec/template/spec/containers/0/readinessProbe", {"tcpSocket": {"port": "mysql"}}))
     ]
 
 
@@ -65,11 +57,6 @@ def _one_replica_patches() -> list[Object]:
             _set("/spec/maxUnavailable", 1),
         ),
     ]
-
-
-def _more_often(probe: str, *, gives_up_s: int) -> list[Object]:
-    fields = {"periodSeconds": _PERIOD_S, "failureThreshold": gives_up_s // _PERIOD_S}
-    return [_set(f"{_CONTAINER}/{probe}/{field}", value) for field, value in fields.items()]
 
 
 def _set(path: str, value: object) -> Object:

@@ -8,12 +8,14 @@ from sim.plan.model import PLACEHOLDER, FileSpec, ServerSpec
 from sim.plan.pod_labels import APP
 from sim.render.kustomize.credentials import external_secret, file_key, files_secret, has_secret
 from sim.render.kustomize.objects import (
+    PROBE_TIMEOUT_S,
     Object,
     container_security,
     kubernetes_object,
     pod_security,
     recommended_labels,
     resources,
+    startup_probe,
 )
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER, documented_flags
@@ -98,7 +100,8 @@ def object_store_objects(server: ServerSpec, topology: Topology) -> list[Object]
         live, ready = ({"httpGet": {"path": f"/minio/health/{word}", "port": port}} for word in ("live", "ready"))
     else:
         live = ready = {"tcpSocket": {"port": port}}
-    return _from_plan(server, topology, {"livenessProbe": live, "readinessProbe": ready})
+    patient = {"timeoutSeconds": PROBE_TIMEOUT_S}
+    return _from_plan(server, topology, {"livenessProbe": live | patient, "readinessProbe": ready | patient})
 
 
 def store_secrets(server: ServerSpec, topology: Topology, namespace: str | None) -> list[Object]:
@@ -144,7 +147,7 @@ def _probe(probe: Probe) -> Object:
         "exec": {"command": list(probe.command or ())},
         "initialDelaySeconds": probe.initial_delay_s,
         "periodSeconds": probe.period_s,
-        "timeoutSeconds": 5,
+        "timeoutSeconds": PROBE_TIMEOUT_S,
     }
 
 
@@ -171,6 +174,7 @@ def _store(
                         "ports": [{"name": port.name, "containerPort": port.number} for port in server.ports],
                         "resources": resources(server.requests, server.limits),
                         "securityContext": container_security(read_only_root=server.kind == "redis"),
+                        "startupProbe": startup_probe(server.ports[0].name),
                         **container,
                     }
                 ],
