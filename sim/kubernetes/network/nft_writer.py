@@ -39,7 +39,11 @@ class ContainerWriter:
             self._connection.send(json.dumps(batch).encode() + b"\n")
             answers: list[str] = json.loads(self._connection.receive())
         except (OSError, ValueError) as error:
-            self._connection.close()
-            self._connection = None
+            self.close()
             raise RigError("The container that loads the pods' rules has ended.", evidence=str(error)[:200]) from error
         return answers
+
+    def close(self) -> None:
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
