@@ -143,7 +143,7 @@ def test_rules_reach_a_pod_through_a_container_for_a_user_who_is_not_root(pods: 
     server = pods.engine.api.inspect_container(pods.container("server"))
     writer = ContainerWriter(pods.engine, pods.running.cluster)
     # Only a pod's namespace has this table.
-    texts = ("list table ip sim_services", "list table ip missing")
+    texts = ("list table ip sim_services", "list table ip sim_absent")
     try:
         found, missing, gone = writer.write_all(
             [*((server["Id"], server["State"]["Pid"], text) for text in texts), (server["Id"], 0, "")]
