@@ -156,7 +156,7 @@ def _status_lines(found: ClusterStatus) -> list[str]:
     for node in found.nodes:
         state = "Ready" if node.ready else "NotReady"
         lines.append(f"{'✓' if node.ready else '✗'} {node.name:<24} {state}, zone {node.zone}, pods: {node.pods}")
-    if "exited" in found.programs.values():
+    if set(found.programs.values()) != {"running"}:
         lines += ["", f"Start it again: sim cluster up --stack {found.cluster}", f"The agent's log: {found.agent_log}"]
     else:
         lines += ["", f"export KUBECONFIG={shlex.quote(found.kubeconfig)}"]

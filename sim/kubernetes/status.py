@@ -35,7 +35,7 @@ class NodeStatus:
 
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
-    """``state``: ready or degraded. ``version`` is empty when the API server does not answer."""
+    """``state``: ready or degraded. ``version`` and ``nodes`` are empty when the API server does not answer."""
 
     cluster: str
     state: str
@@ -63,15 +63,14 @@ def cluster_status(client: docker.DockerClient, running: RunningCluster) -> Clus
     cluster, api = running.cluster, running.api
     programs = program_states(client, cluster)
     version = ""
-    ready: set[str] = set()
-    pods: Counter[str] = Counter()
+    nodes: tuple[NodeStatus, ...] = ()
     if programs[API_SERVER] == "running":
         with suppress(Unreachable, Refused):
             ready = {name_of(node) for node in api.items(NODES) if has_condition(node, "Ready")}
             pods = Counter(pod["spec"].get("nodeName", "") for pod in api.items(PODS))
             version = api.request("GET", "/version").json()["gitVersion"]
-    nodes = tuple(NodeStatus(name, zone, name in ready, pods[name]) for name, zone in cluster.nodes.items())
-    healthy = set(programs.values()) == {"running"} and all(node.ready for node in nodes)
+            nodes = tuple(NodeStatus(name, zone, name in ready, pods[name]) for name, zone in cluster.nodes.items())
+    healthy = set(programs.values()) == {"running"} and {node.ready for node in nodes} == {True}
     return ClusterStatus(
         cluster=cluster.id,
         state="ready" if healthy else "degraded",

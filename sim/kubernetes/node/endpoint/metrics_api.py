@@ -22,6 +22,7 @@ GROUP, VERSION = "metrics.k8s.io", "v1beta1"
 _API_VERSION = f"{GROUP}/{VERSION}"
 _KINDS = {PODS: "PodMetrics", NODES: "NodeMetrics"}
 _ONLY_METADATA = {"Accept": "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"}
+_METADATA = ("name", "namespace", "labels", "creationTimestamp")
 _NANO, _KIB = 1_000_000_000, 1024
 
 
@@ -95,7 +96,7 @@ def node_metrics(metadata: Object, latest: Round) -> Object:
 
 def _common(metadata: Object, latest: Round) -> Object:
     return {
-        "metadata": {key: metadata[key] for key in ("name", "namespace", "labels") if key in metadata},
+        "metadata": {key: metadata[key] for key in _METADATA if key in metadata},
         "timestamp": latest.ended_at.strftime("%Y-%m-%dT%H:%M:%SZ"),
         "window": f"{latest.window_s:.3f}s",
     }
