@@ -27,7 +27,7 @@ from sim.kubernetes.status import program_states
 from sim.resolved_image import ResolvedImage
 from sim.runtime import cluster_state, state
 from sim.runtime.engine import engine_message
-from sim.runtime.lifecycle import watched_ownership
+from sim.runtime.owning import watched_ownership
 from sim.runtime.subnets import choose_subnet, create_pod_network
 from sim.runtime.sweeping import orphans, stacks_present, sweep
 from sim.waiting import wait_until
@@ -41,6 +41,7 @@ Progress = Callable[[str], None]
 _SUBNET_ATTEMPTS = 3
 _READY_DEADLINE_S = 240.0
 _POLL_S = 0.2
+_EXIT_CHECK_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,9 +156,14 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     progress("starting etcd and the API server")
     plane.start((ETCD, API_SERVER))
     agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
+    clock = SystemClock()
+    checked_s = clock.now_s()
 
     def unless_exited(missing: str | None, programs: tuple[str, ...]) -> str | None:
-        plane.require_not_exited(programs)
+        nonlocal checked_s
+        if clock.now_s() - checked_s > _EXIT_CHECK_S:
+            plane.require_not_exited(programs)
+            checked_s = clock.now_s()
         if agent is not None:
             require_not_exited(cluster, agent)
         return missing

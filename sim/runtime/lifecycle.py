@@ -7,7 +7,7 @@ import json
 import random
 import secrets as token
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from sim.errors import BadInput, RigError, Unreachable
 from sim.plan.model import Plan
 from sim.runtime import cluster_state, freshness, secrets, state
+from sim.runtime.owning import watched_ownership
 from sim.runtime.pods import PodEngine
 from sim.runtime.resetting import record_contents
 from sim.runtime.stack import LiveStack, pod_settings
@@ -22,7 +23,7 @@ from sim.runtime.startup import Progress, Starter
 from sim.runtime.state import StackState
 from sim.runtime.subnets import choose_subnet
 from sim.runtime.sweeping import sweep
-from sim.runtime.watchdog import WatchdogHandle, start_watchdog
+from sim.runtime.watchdog import WatchdogHandle
 from sim.waiting import poll
 
 if TYPE_CHECKING:
@@ -85,18 +86,6 @@ def start_stack(
             raise
         finally:
             _keep_or_remove(client, stack_id, watchdog, keep=stack is not None and stack.keep)
-
-
-@contextmanager
-def watched_ownership(stack_id: str) -> Iterator[WatchdogHandle]:
-    """The watchdog starts first: taking the lock creates the stack's folder, which a kill must not leave behind."""
-    with start_watchdog(stack_id) as watchdog, ExitStack() as held:
-        try:
-            held.enter_context(state.ownership(stack_id))
-        except (RigError, OSError):
-            watchdog.release()  # nothing under that name belongs to this process
-            raise
-        yield watchdog
 
 
 def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> LiveStack:

@@ -10,7 +10,7 @@ import pytest
 
 from sim.clock import SteppedClock
 from sim.errors import RigError, Unreachable
-from sim.runtime import freshness, lifecycle, state
+from sim.runtime import freshness, lifecycle, owning, state
 from sim.runtime.state import StackState
 from sim.servers.data_parts import RecordedContents
 from tests.unit.plan_sample import plan
@@ -32,7 +32,7 @@ def watchdog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Mock:
     saved = StackState(_NAME, "", kept=False, ready=False, configuration="", topology="", plan=_PLAN, secrets={})
     stack = Mock(id=_NAME, saved=saved, clock=SteppedClock(), keep=False)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    monkeypatch.setattr(lifecycle, "start_watchdog", start)
+    monkeypatch.setattr(owning, "start_watchdog", start)
     monkeypatch.setattr(lifecycle, "_create", lambda *_: stack)
     monkeypatch.setattr(lifecycle, "Starter", lambda *_: Mock(start_all=lambda _plan: ()))
     monkeypatch.setattr(lifecycle, "record_contents", lambda *_: _CONTENTS)

@@ -17,8 +17,6 @@ from sim.runtime.log_excerpt import log_excerpt
 
 _LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
 _LOG_LINES = 200
-# Go's default of 100 lets the heap grow to twice the live data.
-_GO_ENVIRONMENT = {"GOGC": "60"}
 # On an overloaded machine the programs exit when a step of their start takes too long.
 _RESTART_POLICY = {"Name": "on-failure", "MaximumRetryCount": 3}
 _ROLE = "control-plane"
@@ -78,7 +76,6 @@ class ControlPlane:
             command(program, self._cluster.api_port),
             name=self.container(program),
             labels=self._cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: program},
-            environment=_GO_ENVIRONMENT,
             user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys
             userns_mode="host",
             restart_policy=_RESTART_POLICY,
