@@ -8,7 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 
-from sim.errors import SimError
+from sim.errors import RigError, SimError
+from sim.kubernetes.agent_process import agent_unready
 from sim.kubernetes.cluster import resolve_cluster_id
 from sim.kubernetes.lifecycle import ClusterSpec, open_cluster, start_cluster
 from sim.kubernetes.platform.planning import KINDS_ON_A_CLUSTER, check_options, checked_plan, prepare_plan
@@ -120,7 +121,11 @@ class ReusedCluster:
 
     def run(self, run: Run, output: Output) -> Record:
         del output  # nothing starts
-        with state.ownership(self._running.cluster.id):
+        cluster = self._running.cluster
+        if missing := agent_unready(cluster):
+            again = f"sim cluster up --stack {cluster.id}"
+            raise RigError(f"Cluster {cluster.id} has no working nodes.", evidence=missing, next_step=again)
+        with state.ownership(cluster.id):
             stack = open_platform(connect(), self._running)
             heal_platform(stack)
             return run.on(stack, {})

@@ -42,6 +42,8 @@ def on_cluster(scenarios: Sequence[Scenario], *, reused: bool) -> Selection:
     def reason(scenario: Scenario) -> str:
         if reused and scenario.cluster == "bare":
             return "it needs a cluster of its own, whose namespaces it may remove: leave out --reuse"
+        if "alert-sink" in scenario.needs:
+            return "the overlay's Alertmanager notifies the vault's addresses, not sim's receiver of alerts"
         matching = (why for pattern, why in UNSUPPORTED.items() if fnmatch.fnmatchcase(scenario.name, pattern))
         return next(matching, "")
 

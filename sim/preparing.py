@@ -95,6 +95,16 @@ def read_topology_file(path: Path | None, say: Say | None = None) -> TopologyFil
     return document
 
 
+def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:
+    """There are no manifests for the clusters, so the services' must not name them."""
+    environments = dict(document.topology.environments)
+    for name, environment in environments.items():
+        if environment.clusters:
+            say(f"{name}: its manifests have the single servers, not {', '.join(environment.clusters)}")
+            environments[name] = environment.model_copy(update={"clusters": ()})
+    return TopologyFile(document.text, document.topology.model_copy(update={"environments": environments}))
+
+
 def planner(
     document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage]
 ) -> Callable[[str], Plan]:

@@ -12,7 +12,7 @@ from sim.cli import options
 from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile, images_for, planner, read_topology_file
+from sim.preparing import StackOptions, TopologyFile, images_for, on_single_servers, planner, read_topology_file
 from sim.render.compose import project_subnet, render_compose, render_secrets
 from sim.render.documented import documented_images
 from sim.render.policies import policy_files
@@ -139,7 +139,7 @@ def kustomize_files(
     """The manifests by file name, and the plan of each environment."""
     from sim.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
 
-    document = _on_single_servers(read_topology_file(topology_path))
+    document = on_single_servers(read_topology_file(topology_path), say)
     topology = document.topology
     images = documented_images(topology)
     plans = [
@@ -165,16 +165,6 @@ def scenarios(*, directory: Path) -> None:
     from sim.scenarios import SCENARIOS  # noqa: PLC0415 - only this command needs them
 
     _write(directory / "README.md", render_scenarios(SCENARIOS), 0o644)
-
-
-def _on_single_servers(document: TopologyFile) -> TopologyFile:
-    """There are no manifests for the clusters, so the services' must not name them."""
-    environments = dict(document.topology.environments)
-    for name, environment in environments.items():
-        if environment.clusters:
-            say(f"{name}: its manifests have the single servers, not {', '.join(environment.clusters)}")
-            environments[name] = environment.model_copy(update={"clusters": ()})
-    return TopologyFile(document.text, document.topology.model_copy(update={"environments": environments}))
 
 
 def _keep_secrets(path: Path, plan: Plan) -> None:

@@ -32,7 +32,7 @@ class Manifests:
     def refusal(self, found: Object, words: str) -> str:
         """The API server's ``words``, after the line of the field that they name, or else of the object."""
         field = _REFUSED_FIELD.search(words)
-        file, line = Locations(self.tree).find(identity(found), f"{field[1]}:" if field else "")
+        file, line = Locations(self.tree).find(identity(found), f"{field[1]}:" if field else "kind:")
         shown = file.relative_to(self.base) if file.is_relative_to(self.base) else file
         return f"{shown}:{line}: {identity(found)}: {words}"
 

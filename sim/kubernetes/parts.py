@@ -23,8 +23,11 @@ _STAND_INS = {
 
 
 def cluster_parts(client: docker.DockerClient) -> tuple[ResolvedImage, ...]:
-    stand_ins = (
+    return (*resolve_present((COMPONENT,), client=client).values(), *stand_ins())
+
+
+def stand_ins() -> tuple[ResolvedImage, ...]:
+    return tuple(
         ResolvedImage(name, real, "sim's agent", "", "sim", __version__, Fidelity.STAND_IN, reason)
         for name, (real, reason) in _STAND_INS.items()
     )
-    return (*resolve_present((COMPONENT,), client=client).values(), *stand_ins)

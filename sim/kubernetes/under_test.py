@@ -20,7 +20,7 @@ from sim.kubernetes.power import set_power
 from sim.kubernetes.resources import NAMESPACES, Object, name_of
 from sim.kubernetes.running import RunningCluster
 from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile, complete_plan, planner
+from sim.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
 from sim.record import Host, ServerRow, StartupSpan
 from sim.render.documented import documented_images
 from sim.render.kustomize.layout import Layout
@@ -88,10 +88,11 @@ class ClusterAccess:
     @cached_property
     def _tree(self) -> Path:
         """Rendered on first use, into the cluster's folder."""
-        topology, cluster = self.document.topology, self.running.cluster
+        document = on_single_servers(self.document, lambda _: None)  # such an environment is never raised
+        topology, cluster = document.topology, self.running.cluster
         images = {name: image for name, image in documented_images(topology).items() if name not in self._images}
         plans = [
-            planner(self.document, StackOptions(environment=name, images=self._images), images)(cluster.subnet)
+            planner(document, StackOptions(environment=name, images=self._images), images)(cluster.subnet)
             for name in topology.environments
         ]
         folder = cluster.folder / "manifests"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from typing import Any, NoReturn
 
 import docker
@@ -11,7 +11,7 @@ from docker.errors import DockerException, NotFound
 from docker.models.containers import Container
 
 from sim.clock import SystemClock
-from sim.errors import RigError, Unreachable
+from sim.errors import RigError, SimError, Unreachable
 from sim.kubernetes import naming
 from sim.kubernetes.platform.network import probed_network
 from sim.kubernetes.platform.pods import ServerPods
@@ -28,6 +28,8 @@ from sim.servers.endpoint import Endpoint
 from sim.waiting import wait_until
 
 _RESTARTED_S = 120.0
+_PERIOD_US = 100_000
+_NO_QUOTA = -1
 _ENDING_SIGNALS = frozenset({"SIGKILL", "SIGTERM"})
 
 
@@ -39,6 +41,7 @@ class ClusterControl(PodEngine):
     ) -> None:
         super().__init__(client, plan, PodSettings(running.cluster.id, secrets))
         self._running = running
+        self._held: set[str] = set()
         self.pods = ServerPods(running.api, plan)
         self._namespaces = NetworkNamespaces(client, self.stack_id, running.cluster.tools_image, lambda pause: pause)
 
@@ -81,10 +84,25 @@ class ClusterControl(PodEngine):
             next_step="sim cluster status",
         )
 
+    def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None:
+        """The engine changes a CPU limit only in the form in which the node has set it."""
+        if memory_bytes is not None:
+            super().limit(server, memory_bytes=memory_bytes)
+        if cpu_cores is not None:
+            self._act(server, "update", cpu_period=_PERIOD_US, cpu_quota=round(cpu_cores * _PERIOD_US) or _NO_QUOTA)
+
+    def release(self) -> None:
+        """Also lets the nodes restart what is still held, as after a kill that the engine refused."""
+        super().release()
+        for server in tuple(self._held):
+            with suppress(SimError):
+                self._hold(server, None)
+
     def _hold(self, server: str, value: str | None) -> None:
         pod = self.pods.of(server)
         change = {"metadata": {"annotations": {naming.HOLD: value}}}
         self._running.api.patch(PODS, namespace_of(pod), name_of(pod), change)
+        (self._held.add if value else self._held.discard)(server)
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         pause = naming.pause_name(self.stack_id, self.pods.of(server))

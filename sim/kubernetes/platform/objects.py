@@ -12,7 +12,7 @@ from sim.render.kustomize.objects import kubernetes_object, resources
 from sim.render.kustomize.stores import file_mounts
 from sim.topology.model import Topology
 
-OUTSIDE_THE_OVERLAY = ("jaeger", "log-agent", "alert-sink")
+OUTSIDE_THE_OVERLAY = ("jaeger", "log-agent")
 """Kinds of servers."""
 _OF_TRAEFIK = ("traefik.io/", "cert-manager.io/")
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from sim.errors import BadInput
+from sim.kubernetes.documented_images import resolve_documented
 from sim.kubernetes.parts import cluster_parts
 from sim.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
 from sim.plan.model import Departure, Plan, ServerKind
@@ -44,6 +45,11 @@ def check_options(options: StackOptions) -> None:
 def checked_plan(document: TopologyFile, options: StackOptions) -> Plan:
     """Without images. Raises BadInput for unknown names, and for servers that a cluster does not have."""
     planned = check_names(document, options)
+    if clusters := document.topology.environments[planned.environment].clusters:
+        raise BadInput(
+            f"The environment {planned.environment} uses {', '.join(clusters)}, for which no manifests are rendered.",
+            next_step="another --env, or leave out --on kubernetes",
+        )
     for server in planned.servers:
         if server.kind not in KINDS_ON_A_CLUSTER and {server.name, server.app, server.kind} & set(options.only):
             raise BadInput(f"The rendered overlay has no {server.app}.", next_step="leave out --on kubernetes")
@@ -54,8 +60,6 @@ def prepare_plan(
     client: docker.DockerClient, document: TopologyFile, options: StackOptions, say: Say
 ) -> Callable[[str], Plan]:
     """Get the images that the nodes will run and check the memory. Returns a function from the subnet to the plan."""
-    from sim.kubernetes.documented_images import resolve_documented  # noqa: PLC0415
-
     planned = checked_plan(document, options)
     check_budget(client, planned)
     images = dict(documented_images(document.topology))
