@@ -54,6 +54,12 @@ def test_an_endpoint_that_is_no_pod_address_is_left_out(address: str) -> None:
     assert _translations(_ports({"addresses": [address]})) == []
 
 
+@pytest.mark.parametrize("address", ["010.096.001.001", "::ffff:10.96.1.1"])
+def test_an_address_in_an_old_form_spoils_neither_table_nor_zone(address: str) -> None:
+    assert _translations(_ports({"addresses": ["010.200.000.010"]}, clusterIP=address)) == ["dnat to 10.200.0.10:8080"]
+    assert render_records([service(clusterIP=address)], []) == render_records([service()], [])
+
+
 def test_a_local_traffic_policy_stays_on_the_node() -> None:
     ports = _ports(endpoint(10, nodeName="node-1"), endpoint(11, nodeName="node-2"), internalTrafficPolicy="Local")
     assert _translations(ports, "node-2") == ["dnat to 10.200.0.11:8080"]

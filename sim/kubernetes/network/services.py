@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -57,6 +58,12 @@ def slices_by_service(slices: Iterable[Object]) -> Mapping[ServiceKey, Sequence[
     return found
 
 
+def ipv4(written: str) -> str:
+    """In the usual form. The API server also accepts leading zeros, which nft reads as octal, and ``::ffff:``."""
+    text = re.sub(r"\b0+(?=\d)", "", written)
+    return str(ipaddress.IPv6Address(text).ipv4_mapped) if ":" in text else text
+
+
 def is_ready(endpoint: Object) -> bool:
     """An unknown condition counts as true, as the API says."""
     return (endpoint.get("conditions") or {}).get("ready") is not False
@@ -81,7 +88,7 @@ def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: 
             ports.append(
                 ServicePort(
                     key,
-                    spec["clusterIP"],
+                    ipv4(spec["clusterIP"]),
                     port["protocol"],
                     port["port"],
                     tuple(sorted(found for found in endpoints if found.address in pod_addresses)),
@@ -102,5 +109,5 @@ def _endpoints(one: Object, port: Object) -> Iterator[Endpoint]:
             draining = conditions.get("terminating") and conditions.get("serving") is not False
             if target.get("port") and (is_ready(endpoint) or draining):
                 yield Endpoint(
-                    endpoint["addresses"][0], target["port"], endpoint.get("nodeName", ""), is_ready(endpoint)
+                    ipv4(endpoint["addresses"][0]), target["port"], endpoint.get("nodeName", ""), is_ready(endpoint)
                 )

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from sim.kubernetes.cluster import CLUSTER_DOMAIN
-from sim.kubernetes.network.services import HEADLESS, is_ready, service_key, slices_by_service
+from sim.kubernetes.network.services import HEADLESS, ipv4, is_ready, service_key, slices_by_service
 from sim.kubernetes.resources import Object
 
 _NAME = re.compile(r"(?=.{1,254}$)([\w-]{1,63}\.)+")
@@ -43,12 +43,12 @@ def _records(service: Object, slices: Sequence[Object]) -> Iterator[str]:
         if _NAME.fullmatch(target):
             yield f"{own} 0 IN CNAME {target}"
     elif spec["clusterIP"] != HEADLESS:
-        yield from _host(own, spec["clusterIP"], own, spec.get("ports") or ())
+        yield from _host(own, ipv4(spec["clusterIP"]), own, spec.get("ports") or ())
     else:
         for one in slices:
             # With publishNotReadyAddresses the slice calls every endpoint ready.
             for endpoint in filter(is_ready, one.get("endpoints") or ()):
-                address = endpoint["addresses"][0]
+                address = ipv4(endpoint["addresses"][0])
                 host = f"{endpoint.get('hostname') or address.replace('.', '-')}.{own}"
                 yield f"{own} 0 IN A {address}"
                 yield from _host(host, address, own, one.get("ports") or ())
