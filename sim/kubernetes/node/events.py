@@ -44,7 +44,9 @@ class Events:
 
     def _send(self, about: Object, kind: str, reason: str, message: str, at_s: float) -> None:
         key = (uid_of(about), reason, message)
-        event, sent_s = self._seen.pop(key, (_new_event(about, self._component, kind, reason, message, at_s), 0.0))
+        event, sent_s = self._seen.pop(
+            key, (_new_event(about, kind, reason, message, at_s, component=self._component), 0.0)
+        )
         event |= {"count": event["count"] + 1, "lastTimestamp": timestamp(at_s)}
         is_due = at_s - sent_s >= _REPEAT_AFTER_S
         self._seen[key] = (event, at_s if is_due else sent_s)
@@ -54,7 +56,7 @@ class Events:
             (self._api.apply if sent_s else self._api.create)(EVENTS, event)
 
 
-def _new_event(about: Object, component: str, kind: str, reason: str, message: str, at_s: float) -> Object:
+def _new_event(about: Object, kind: str, reason: str, message: str, at_s: float, *, component: str) -> Object:
     name, namespace = name_of(about), namespace_of(about)
     return {
         "metadata": {"name": f"{name[:_LONGEST_PREFIX].rstrip('.-')}.{time.time_ns():x}", "namespace": namespace},
