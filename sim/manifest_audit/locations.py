@@ -55,7 +55,6 @@ class Locations:
         if not alike:
             return self._root, 1
         found = alike[0]
-        before, same, _ = found.text.partition(near)
-        start = _KIND.search(found.text)
-        offset = before if same and near else found.text[: start.start()] if start else ""
-        return found.file, found.line + offset.count("\n")
+        at, kind = found.text.find(near) if near else -1, _KIND.search(found.text)
+        offset = at if at >= 0 else kind.start() if kind else 0
+        return found.file, found.line + found.text.count("\n", 0, offset)
