@@ -14,6 +14,7 @@ from sim.policy.tree import ManifestTree, read_tree
 
 _REFUSED_FIELD = re.compile(
     r"(\w+)(?:\[\d+\])?: (?:Invalid value|Unsupported value|Forbidden|Too long|field not declared|expected )"
+    r'|unknown field "(?:[^"]*\.)?(\w+)"'
 )
 
 
@@ -32,7 +33,7 @@ class Manifests:
     def refusal(self, found: Object, words: str) -> str:
         """The API server's ``words``, after the line of the field that they name, or else of the object."""
         field = _REFUSED_FIELD.search(words)
-        file, line = Locations(self.tree).find(identity(found), f"{field[1]}:" if field else "kind:")
+        file, line = Locations(self.tree).find(identity(found), f"{field[1] or field[2]}:" if field else "")
         shown = file.relative_to(self.base) if file.is_relative_to(self.base) else file
         return f"{shown}:{line}: {identity(found)}: {words}"
 
