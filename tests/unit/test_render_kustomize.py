@@ -206,6 +206,25 @@ def test_pods_meet_the_restricted_pod_security_standard(built: Mapping[str, Path
                 assert container["resources"]["limits"]
 
 
+def test_roles_are_bound_in_every_namespace_and_cover_every_custom_resource(built: Mapping[str, Path]) -> None:
+    objects = _objects(built["staging"])
+    namespaces = {o["metadata"]["name"] for o in objects if o["kind"] == "Namespace"}
+    bound = {(o["metadata"]["namespace"], o["subjects"][0]["name"]) for o in objects if o["kind"] == "RoleBinding"}
+    assert bound == {(namespace, role) for namespace in namespaces for role in ("developer", "operator", "admin")}
+    groups = {o["apiVersion"].rpartition("/")[0] for o in objects}
+    (reading,) = (o for o in objects if o["metadata"]["name"] == "e-commerce-staging-custom-resources-read")
+    assert {rule["apiGroups"][0] for rule in reading["rules"]} == {g for g in groups if "." in g and "k8s.io" not in g}
+    assert {verb for rule in reading["rules"] for verb in rule["verbs"]} == {"get", "list", "watch"}
+
+
+def test_admission_policy_has_no_namespace_and_binds_those_of_the_application(built: Mapping[str, Path]) -> None:
+    policy, binding = (o for o in _objects(built["development"]) if o["kind"].startswith("ValidatingAdmission"))
+    assert "namespace" not in policy["metadata"] | binding["metadata"]
+    assert binding["spec"]["policyName"] == policy["metadata"]["name"]
+    (selected,) = binding["spec"]["matchResources"]["namespaceSelector"]["matchExpressions"]
+    assert selected["values"] == ["e-commerce-dev", "e-commerce-messaging"]
+
+
 def test_traefik_resources_equal_the_routes_and_middlewares_of_traefiks_file(built: Mapping[str, Path]) -> None:
     for environment in ENVIRONMENTS:
         objects = [o for o in _objects(built[environment]) if o["apiVersion"].startswith("traefik.io/")]

@@ -7,12 +7,13 @@ from typing import Any
 
 from sim.plan.model import Limits, Plan
 from sim.plan.pod_labels import CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
+from sim.render.kustomize import admission
 from sim.render.kustomize.availability import autoscalers, disruption_budgets
 from sim.render.kustomize.entry import certificate
-from sim.render.kustomize.gitops import role_bindings
 from sim.render.kustomize.layout import Layout
 from sim.render.kustomize.monitoring import database_probes
 from sim.render.kustomize.objects import INSTANCE, Object, kubernetes_object, resources
+from sim.render.kustomize.roles import role_objects
 from sim.render.kustomize.services import CONTAINER
 from sim.render.kustomize.stores import database_arguments
 from sim.servers.mysql.plan import arguments_in
@@ -24,6 +25,15 @@ _SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},
 _STORES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({CACHE},{DATABASE},{OBJECT_STORE})"}
 _ANY = "any"  # kustomize ignores a patch's metadata.name where the patch has a target
 _POD_SECURITY = "pod-security.kubernetes.io"
+_RULED_KINDS = ("rabbitmq", "object-store")
+_CLUSTER_WIDE = {
+    "apiVersion": "builtin",
+    "kind": "PatchTransformer",
+    "metadata": {"name": "cluster-wide"},
+    "patch": '[{"op": "remove", "path": "/metadata/namespace"}]',
+    "target": {"group": admission.GROUP},
+}
+"""Kustomize does not know that admission policies belong to no namespace, and gives them one."""
 
 
 def overlay_files(
@@ -32,10 +42,15 @@ def overlay_files(
     """File in the overlay's folder → objects. ``policies``: those that name this environment's namespace."""
     name = plan.environment
     environment = topology.environments[name]
+    others = _other_namespaces(plan)
+    # Not the monitoring namespace: agents that read a node's files, such as FluentBit, run as root.
+    ruled = dict.fromkeys((plan.namespace, *(each.namespace for each in plan.pods if each.kind in _RULED_KINDS)))
+    rules = admission.admission_rules(topology, name, list(ruled))
     own = {
-        "namespaces.yaml": _namespaces(plan),
+        "namespaces.yaml": [kubernetes_object("Namespace", "v1", other) for other in others],
         "network-policies.yaml": policies,
-        "role-bindings.yaml": role_bindings(topology, name),
+        "role-bindings.yaml": role_objects(topology, name, others),
+        "admission-rules.yaml": rules,
         "certificate.yaml": certificate(topology, environment),
         "autoscalers.yaml": autoscalers(topology, environment),
         "disruption-budgets.yaml": disruption_budgets(topology, environment),
@@ -60,7 +75,7 @@ def overlay_files(
     }
     return {
         "kustomization.yaml": [kustomization],
-        "namespace.yaml": [transformer],
+        "namespace.yaml": [transformer, _CLUSTER_WIDE] if rules else [transformer],
         **files,
         **{path: [patch] for path, (patch, _) in patches.items()},
     }
@@ -71,10 +86,10 @@ def _shared(layout: Layout, name: EnvironmentName) -> list[str]:
     return [layout.from_overlay(name, part) for part in parts]
 
 
-def _namespaces(plan: Plan) -> list[Object]:
+def _other_namespaces(plan: Plan) -> list[str]:
     """Without the ingress controller's namespace, which belongs to the cluster."""
     names = dict.fromkeys(server.namespace for server in plan.pods if server.kind != TRAEFIK)
-    return [kubernetes_object("Namespace", "v1", name) for name in names if name != plan.namespace]
+    return [name for name in names if name != plan.namespace]
 
 
 def _patches(
