@@ -13,6 +13,7 @@ from .contract import table as contract
 from .edge import table as edge
 from .failover import table as failover
 from .isolation import table as isolation
+from .kubernetes import table as kubernetes
 from .limits import table as limits
 from .observability import table as observability
 from .platform import table as platform
@@ -38,6 +39,7 @@ SCENARIOS: Mapping[str, Scenario] = {
             *secrets.SCENARIOS,
             *limits.SCENARIOS,
             *throughput.SCENARIOS,
+            *kubernetes.SCENARIOS,
         )
     )
 }

@@ -291,6 +291,21 @@ STORE_ANSWER = "store-answer"
 EXPOSED = "exposed"
 """The names of ``secrets`` in the environment or on the command line of ``target``, a pod of ``app``."""
 
+# Claims about a Kubernetes cluster (:mod:`scenarios.kubernetes`).
+DRY_RUN = "dry-run"
+ACCESS_REVIEW = "access-review"
+RULES_REVIEW = "rules-review"
+TOKEN_MOUNT = "token-mount"  # noqa: S105 - an operation
+POD_ADMISSION = "pod-admission"
+POD_CONNECTIONS = "pod-connections"
+NODE_DRAIN = "node-drain"
+POD_SPREAD = "pod-spread"
+NODE_LOSS = "node-loss"
+SCALING_STEP = "scaling-step"
+SCALING_PLATEAU = "scaling-plateau"
+ROLLOUT = "rollout"
+SHOPPING_PHASE = "shopping-phase"
+
 # Load tests.
 SEGMENT, INTERVAL, KIND = "segment", "interval", "kind"
 """A stretch of load at one rate, each of its seconds, and its requests by kind (:mod:`sim.statistics.load_history`)."""

@@ -32,7 +32,8 @@ def test_every_scenario_applies_to_the_packaged_topology_in_production() -> None
 
 def test_point_in_time_recovery_scenarios_are_left_out_in_development() -> None:
     """Only production promises it, so the reason names ``--env production``."""
-    _, left_out = applicable(tuple(SCENARIOS.values()), packaged(), "development", _kinds(packaged()))
+    others = tuple(scenario for scenario in SCENARIOS.values() if scenario.name != "kubernetes/drain-while-buying")
+    _, left_out = applicable(others, packaged(), "development", _kinds(packaged()))
     assert {one.name for one in left_out} == {
         f"recovery/{name}" for name in ("binary-log", "dropped-table", "bad-migration", "lost-volume", "one-instant")
     }

@@ -1,0 +1,117 @@
+"""Offers the API server the rendered pods, and pods that each break one rule."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+
+from sim import operations as ops
+from sim.history import Outcome
+from sim.kubernetes.resources import Object, namespace_of
+from sim.scenario import ScenarioContext
+from sim.waiting import poll
+
+from .checks.admission import NO_LABELS, NO_POLICY, RENDERED, forbidden_by_rules, ruled_namespaces
+from .pods import WORKLOADS, largest_environment, pod_of, refusal_of
+from .scratch import Scratch, scratch
+
+_IN_FORCE_S = 30.0
+_ESCALATING = {"privileged": True, "allowPrivilegeEscalation": True}
+
+
+def _in_container(**settings: object) -> Callable[[Object], None]:
+    return lambda spec: spec["containers"][0]["securityContext"].update(settings)
+
+
+def _in_pod(**settings: object) -> Callable[[Object], None]:
+    return lambda spec: spec.update(settings)
+
+
+_BREAKS: Mapping[str, Callable[[Object], None]] = {
+    "privileged": _in_container(**_ESCALATING),
+    "privileged-init": _in_pod(initContainers=[{"name": "init", "image": "init", "securityContext": _ESCALATING}]),
+    "host-network": _in_pod(hostNetwork=True),
+    "host-pid": _in_pod(hostPID=True),
+    "host-ipc": _in_pod(hostIPC=True),
+    "host-path": lambda spec: spec["volumes"].append({"name": "node", "hostPath": {"path": "/srv"}}),
+    "root": _in_container(runAsUser=0, runAsNonRoot=False),
+    "any-user": _in_pod(securityContext={"seccompProfile": {"type": "RuntimeDefault"}}),
+    "escalation": _in_container(allowPrivilegeEscalation=True),
+    "capabilities": _in_container(capabilities={}),
+    "no-seccomp": lambda spec: spec["securityContext"].pop("seccompProfile"),
+}
+"""Changes to the gateway's pod. All are dry runs: no such pod is ever stored or started."""
+
+
+def try_pod_security(context: ScenarioContext) -> None:
+    for environment, documented in context.topology.environments.items():
+        with scratch(context, environment) as place:
+            place.open([place.namespace])
+            _offer_rendered(place, [place.namespace])
+            _offer_broken(place, place.namespace)
+        if documented.pod_security:
+            with scratch(context, environment) as place:
+                _without_pod_security(place).open([place.namespace])
+                _offer_broken(place, place.namespace, NO_LABELS)
+
+
+def try_admission_rules(context: ScenarioContext) -> None:
+    """Without Pod Security, which would refuse the same pods first."""
+    for environment in context.topology.environments:
+        with scratch(context, environment) as place:
+            ruled = ruled_namespaces(context.topology, environment)
+            namespaces = [name for name, rendered in place.rendered_names.items() if rendered in ruled]
+            _without_pod_security(place).open(namespaces)
+            if environment == largest_environment(context.topology):
+                _offer_broken(place, place.namespace, NO_POLICY)
+            place.create(place.of_kind("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"))
+            _wait_for_policy(place)
+            _offer_rendered(place, namespaces)
+            for namespace in namespaces:
+                _offer_broken(place, namespace)
+
+
+def _wait_for_policy(place: Scratch) -> None:
+    """The server compiles new policies once a second. One that never refuses anything is for the judge to find."""
+    pod = _broken(place, place.namespace, min(forbidden_by_rules(place.context.topology)))
+    poll(lambda: refusal_of(place.context, pod), place.context.clock, deadline_s=_IN_FORCE_S)
+
+
+def _without_pod_security(place: Scratch) -> Scratch:
+    for namespace in place.of_kind("Namespace"):
+        labels = namespace["metadata"].get("labels", {})
+        namespace["metadata"]["labels"] = {key: labels[key] for key in labels if not key.startswith("pod-security.")}
+    return place
+
+
+def _broken(place: Scratch, namespace: str, rule: str) -> Object:
+    pod = pod_of(place.named("Deployment", place.context.topology.gateway.name))
+    pod["metadata"]["namespace"] = namespace
+    pod["spec"]["serviceAccountName"] = "default"
+    _BREAKS[rule](pod["spec"])
+    return pod
+
+
+def _offer_rendered(place: Scratch, namespaces: Collection[str]) -> None:
+    for workload in place.of_kind(*WORKLOADS):
+        if namespace_of(workload) in namespaces:
+            offer(place, pod_of(workload), RENDERED)
+
+
+def _offer_broken(place: Scratch, namespace: str, control: str = "") -> None:
+    for rule in _BREAKS:
+        offer(place, _broken(place, namespace, rule), rule, control)
+
+
+def offer(place: Scratch, pod: Object, case: str, control: str = "", *, dry_run: bool = True) -> None:
+    """Record whether the server admits the pod."""
+    refusal = refusal_of(place.context, pod, dry_run=dry_run)
+    place.context.record(
+        ops.POD_ADMISSION,
+        pod["metadata"]["name"],
+        Outcome.FAILED if refusal else Outcome.OK,
+        control=control,
+        environment=place.environment,
+        namespace=place.rendered_names[namespace_of(pod)],
+        case=case,
+        message=refusal,
+    )

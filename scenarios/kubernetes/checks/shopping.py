@@ -1,0 +1,129 @@
+"""Checks rollouts and a drain by what customers saw, and by the orders that exist afterwards.
+
+Beside the observations of a sale (:mod:`sim.checks.sales`), one ``shopping-phase`` at the end of each phase: when it
+``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), and what was done.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sim import operations as ops
+from sim.checks.findings import Findings
+from sim.checks.sales import BEFORE, faults_of, sales
+from sim.history import Observation, Outcome, only
+from sim.scenario import Evidence
+from sim.verdict import Verdict
+
+from .controls import note_control, of_control
+
+CALM, UPDATE, FAILED_ROLLOUT, DRAIN = "calm", "rolling update", "failed rollout", "drain"
+RECREATE = "the same update by the strategy Recreate"
+ALL_AT_ONCE = "the same rollout with maxUnavailable 100 %"
+EMPTY_DIR = "the database's pod replaced with an emptyDir for its claim"
+_EMPTY_BASKET = 409
+"""The last order's event may empty a basket that was just filled again."""
+
+
+def _phase(evidence: Evidence, name: str, control: str = "") -> Observation | None:
+    phases = only(of_control(evidence.observations, control), ops.SHOPPING_PHASE)
+    return next((o for o in phases if o.target == name), None)
+
+
+def _checkouts(evidence: Evidence, phase: Observation) -> list[Observation]:
+    return [o for o in only(evidence.observations, ops.CHECKOUT) if phase.detail["began_s"] <= o.t_s <= phase.t_s]
+
+
+def _failed_checkouts(evidence: Evidence, phase: Observation | None) -> list[str]:
+    """One sentence, or none."""
+    tried = _checkouts(evidence, phase) if phase else []
+    failed = [o for o in tried if o.outcome is not Outcome.OK and o.detail["status"] != _EMPTY_BASKET]
+    answers = ", ".join(sorted({str(o.detail["status"] or "no answer") for o in failed}))
+    return [f"{len(failed)} of {len(tried)} checkouts failed ({answers})"] if failed else []
+
+
+def _check_ledger(observations: Sequence[Observation], findings: Findings) -> None:
+    found = sales(observations)
+    if isinstance(found, str):
+        findings.inconclusive.append(found)
+        return
+    findings.failures += faults_of(found, may_stay_reserved=found.unsure + sum(found.refused.values()))
+    findings.numbers |= found.numbers()
+
+
+def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observation | None:
+    """What every scenario here asks: the orders add up, the phase ends with all pods ready, and the shop sells."""
+    _check_ledger(of_control(evidence.observations, ""), findings)
+    calm, phase = _phase(evidence, CALM), _phase(evidence, name)
+    if calm is None or phase is None or not calm.detail["sells_after"]:
+        findings.inconclusive.append(f"no {name} was seen in a shop that sold before it")
+        return None
+    if phase.detail["gap"]:
+        findings.failures.append(f"after the {name}: {phase.detail['gap']}")
+    if not phase.detail["sells_after"]:
+        findings.failures.append(f"the shop did not sell after the {name}")
+    findings.numbers["checkouts_in_phase"] = len(_checkouts(evidence, phase))
+    findings.numbers["phase_s"] = round(phase.t_s - phase.detail["began_s"], 1)
+    return phase
+
+
+def _check_undisturbed(evidence: Evidence, phase: Observation, control: str, findings: Findings) -> None:
+    if before := _failed_checkouts(evidence, _phase(evidence, CALM)):
+        findings.inconclusive.append(f"already before the {phase.target}, {before[0]}")
+    else:
+        findings.failures += [f"during the {phase.target}, {line}" for line in _failed_checkouts(evidence, phase)]
+    note_control(findings, control, _failed_checkouts(evidence, _phase(evidence, phase.target, control)))
+
+
+def judge_update(evidence: Evidence) -> Verdict:
+    findings = Findings()
+    if phase := _check_phase(evidence, UPDATE, findings):
+        _check_undisturbed(evidence, phase, RECREATE, findings)
+        findings.numbers["pods_replaced"] = phase.detail["old_pods"] - phase.detail["old_pods_left"]
+        if phase.detail["old_pods_left"]:
+            findings.inconclusive.append(f"{phase.detail['old_pods_left']} pods were not replaced")
+    return findings.verdict(
+        lambda numbers: (
+            f"{numbers['pods_replaced']:.0f} pods replaced in {numbers['phase_s']:.0f} s; none of "
+            f"{numbers['checkouts_in_phase']:.0f} checkouts failed, and no order is lost"
+        )
+    )
+
+
+def judge_failed_rollout(evidence: Evidence) -> Verdict:
+    findings = Findings()
+    if phase := _check_phase(evidence, FAILED_ROLLOUT, findings):
+        _check_undisturbed(evidence, phase, ALL_AT_ONCE, findings)
+        if not phase.detail["stalled"]:
+            findings.failures.append("the rollout of a version that cannot reach its database was not stopped")
+        if not phase.detail["undone"]:
+            findings.failures.append("kubectl rollout undo did not bring the earlier version back")
+    return findings.verdict(
+        lambda numbers: (
+            f"the rollout stalled and was undone; none of {numbers['checkouts_in_phase']:.0f} checkouts failed, and no "
+            "order is lost"
+        )
+    )
+
+
+def judge_drain(evidence: Evidence) -> Verdict:
+    """Checkouts may fail: each database has one pod."""
+    findings, control = Findings(), Findings()
+    if phase := _check_phase(evidence, DRAIN, findings):
+        node, evicted = phase.detail["node"], phase.detail["evicted"]
+        if not phase.detail["emptied"]:
+            findings.failures.append(f"{node} could not be drained: {phase.detail['message']}")
+        if not evicted:
+            findings.inconclusive.append(f"no pod left {node}")
+        findings.numbers["pods_evicted"] = len(evicted)
+        findings.notes.append(f"evicted from {node}: {', '.join(evicted)}")
+        findings.notes += [f"{line}: each database has one pod" for line in _failed_checkouts(evidence, phase)]
+    sale = [o for o in evidence.observations if o.op == ops.CHECKOUT or o.detail.get("phase") == BEFORE]
+    _check_ledger((*sale, *of_control(evidence.observations, EMPTY_DIR)), control)
+    note_control(findings, EMPTY_DIR, control.failures)
+    return findings.verdict(
+        lambda numbers: (
+            f"{numbers['pods_evicted']:.0f} pods evicted, the orders' database among them; each of "
+            f"{numbers['accepted']:.0f} accepted checkouts has one order, one delivery and one stock movement"
+        )
+    )

@@ -1,0 +1,61 @@
+"""Sends every object of every overlay to the API server, as a dry run with strict field validation."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable
+from functools import cache, partial
+
+from sim import operations as ops
+from sim.errors import Refused
+from sim.history import Outcome
+from sim.kubernetes.manifests import Manifests, identity, read_manifests
+from sim.kubernetes.resources import Object, name_of, namespace_of
+from sim.scenario import ScenarioContext
+
+from .checks.manifests import MISSPELT, SHADOWED
+from .pods import container_of, largest_environment
+from .scratch import Scratch, scratch
+
+_STRICT_DRY_RUN = {"dryRun": "All", "fieldValidation": "Strict"}
+
+
+def send_all(context: ScenarioContext) -> None:
+    for environment in context.topology.environments:
+        overlay = context.cluster.overlay(environment)
+        with scratch(context, environment) as place:
+            # Built again only if there is something to locate.
+            send = partial(_send, place, cache(partial(read_manifests, overlay, overlay.parent.parent)))
+            for namespace in place.of_kind("Namespace"):
+                send(namespace)
+            place.create(place.of_kind("Namespace"))
+            for found in place.objects:
+                if found["kind"] != "Namespace":
+                    send(found)
+            if environment == largest_environment(context.topology):
+                gateway = place.named("Deployment", context.topology.gateway.name)
+                misspelt, shadowed = copy.deepcopy(gateway), copy.deepcopy(gateway)
+                container_of(misspelt)["comand"] = ["true"]
+                container_of(shadowed)["env"] += container_of(shadowed)["env"][:1]
+                send(misspelt, MISSPELT)
+                send(shadowed, SHADOWED)
+
+
+def _send(place: Scratch, manifests: Callable[[], Manifests], found: Object, control: str = "") -> None:
+    try:
+        path = place.resource(found).path(namespace_of(found))
+        answer = place.context.cluster.api.request("POST", path, found, parameters=_STRICT_DRY_RUN)
+        outcome, words = Outcome.OK, answer.headers.get("Warning", "").removeprefix("299 - ").replace('\\"', '"')
+    except Refused as error:
+        outcome, words = Outcome.FAILED, error.evidence or error.what
+    namespace, name = (place.rendered_names.get(each, each) for each in (namespace_of(found), name_of(found)))
+    rendered = found | {"metadata": {"namespace": namespace, "name": name}}
+    place.context.record(
+        ops.DRY_RUN,
+        str(identity(rendered)),
+        outcome,
+        control=control,
+        environment=place.environment,
+        group=identity(found).group,
+        message=manifests().refusal(rendered, words) if words else "",
+    )

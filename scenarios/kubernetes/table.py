@@ -1,0 +1,238 @@
+"""The scenarios that need a cluster: first those that only ask its API server, then small pods, then the platform."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from sim.requirements import Requirement, services
+from sim.scenario import Scenario
+from sim.topology.model import Topology
+from sim.topology.references import OTHERS
+
+from . import (
+    access,
+    admission,
+    autoscaler,
+    budgets,
+    maintenance,
+    manifests,
+    placement,
+    policies,
+    quotas,
+    rollouts,
+    tokens,
+)
+from .checks import access as access_checks
+from .checks import admission as admission_checks
+from .checks import availability as availability_checks
+from .checks import shopping as shopping_checks
+from .checks.autoscaler import judge_autoscaler
+from .checks.manifests import judge_manifests
+from .checks.policies import judge_policies
+from .pods import largest_environment
+
+
+def _has_roles(topology: Topology) -> bool:
+    return topology.security.access_control is not None and bool(topology.security.access_control.roles)
+
+
+def _mounts_no_token(topology: Topology) -> bool:
+    return topology.security.access_control is None or not topology.security.access_control.automount_token
+
+
+def _autoscales(topology: Topology) -> bool:
+    return bool(topology.autoscaling) and topology.environments[largest_environment(topology)].autoscaling
+
+
+def _has_usable_budget(topology: Topology) -> bool:
+    """A budget is rendered only where it allows an eviction (C18)."""
+    environment = topology.environments[largest_environment(topology)]
+    floors = {row.service: row.min_replicas for row in topology.autoscaling if environment.autoscaling}
+    return any(
+        0 < budget.min_available < floors.get(budget.service, floors.get(OTHERS, environment.replicas))
+        for budget in topology.disruption_budgets
+    )
+
+
+_SPREAD = Requirement(
+    "an environment with replicas that are spread over zones",
+    lambda topology: topology.spread.over_zones and topology.environments[largest_environment(topology)].replicas > 1,
+)
+_CHECKOUT = services("auth", "products", "baskets", "addresses", "orders", "deliveries")
+
+_bare = partial(Scenario, needs=(), essential=False, cluster="bare")
+_with_pods = partial(_bare, stand_ins=("kubelet",))
+_with_shoppers = partial(
+    Scenario,
+    needs=("gateway", "service", "mysql", "rabbitmq", "redis", "object-store"),
+    essential=False,
+    needs_reset_after=True,
+    cluster="platform",
+    stand_ins=("kubelet", "pod-network", "operators"),
+    requires=_CHECKOUT,
+)
+
+ON_THE_API_SERVER: tuple[Scenario, ...] = (
+    _bare(
+        name="kubernetes/manifests",
+        claim="The API server accepts every object of every overlay without a warning, under strict field validation.",
+        section="4",
+        run=manifests.send_all,
+        judge=judge_manifests,
+        stand_ins=("operators",),
+        source="Kubernetes API concepts, Field validation and Dry-run",
+    ),
+    _bare(
+        name="kubernetes/roles",
+        claim="In every environment each role may do what the role table says, and nothing else.",
+        section="10",
+        run=access.review_roles,
+        judge=access_checks.judge_roles,
+        requires=(Requirement("roles", _has_roles),),
+        source="Kubernetes documentation, Authorization and Using RBAC Authorization",
+    ),
+    _bare(
+        name="kubernetes/service-accounts",
+        claim="The service accounts of the gateway, the services and their stores may do nothing in the cluster.",
+        section="10",
+        run=access.review_accounts,
+        judge=access_checks.judge_accounts,
+        source="Kubernetes documentation, Service Accounts",
+    ),
+    _bare(
+        name="kubernetes/pod-security",
+        claim="Each environment's namespace admits the rendered pods, and refuses what its Pod Security level forbids.",
+        section="10",
+        run=admission.try_pod_security,
+        judge=admission_checks.judge_pod_security,
+        requires=(
+            Requirement(
+                "an environment with a Pod Security level",
+                lambda topology: any(each.pod_security for each in topology.environments.values()),
+            ),
+        ),
+        source="Kubernetes documentation, Pod Security Standards",
+    ),
+    _bare(
+        name="kubernetes/admission-rules",
+        claim="A ValidatingAdmissionPolicy, Gatekeeper's stand-in, refuses privileged, host-namespace and root pods.",
+        section="10",
+        run=admission.try_admission_rules,
+        judge=admission_checks.judge_admission_rules,
+        requires=(Requirement("rules for pods", lambda topology: bool(admission_checks.forbidden_by_rules(topology))),),
+        source="Kubernetes documentation, Validating Admission Policy",
+    ),
+    _bare(
+        name="kubernetes/quotas",
+        claim="Every rendered pod states requests and limits, so a quota admits and counts it, and refuses one more.",
+        section="12",
+        run=quotas.fill_quotas,
+        judge=admission_checks.judge_quotas,
+        source="document, deployment checklist; Kubernetes documentation, Resource Quotas",
+    ),
+)
+
+SCENARIOS: tuple[Scenario, ...] = (
+    *ON_THE_API_SERVER,
+    _with_pods(
+        name="kubernetes/tokens",
+        claim="No rendered pod has a service account's token.",
+        section="10",
+        run=tokens.look_for_tokens,
+        judge=access_checks.judge_tokens,
+        requires=(Requirement("automountToken: false", _mounts_no_token),),
+        source="Kubernetes documentation, Service Accounts",
+    ),
+    _with_pods(
+        name="kubernetes/network-policies",
+        claim="The NetworkPolicies in the API server are enforced between pods, and a change of them is followed.",
+        section="10",
+        run=policies.try_connections,
+        judge=judge_policies,
+        stand_ins=("kubelet", "pod-network"),
+        source="Kubernetes documentation, Network Policies",
+    ),
+    _with_pods(
+        name="kubernetes/drain-budget",
+        claim="kubectl drain never takes a service below its disruption budget, and can empty one node after another.",
+        section="12",
+        run=budgets.drain_under_budget,
+        judge=availability_checks.judge_drains,
+        requires=(Requirement("a disruption budget that allows an eviction", _has_usable_budget),),
+        source="Kubernetes documentation, Safely Drain a Node",
+    ),
+    _with_pods(
+        name="kubernetes/spread",
+        claim="A Deployment's pods are spread evenly over the zones, also after a rolling update.",
+        section="12",
+        run=placement.see_spread,
+        judge=availability_checks.judge_spread,
+        requires=(_SPREAD,),
+        source="Kubernetes documentation, Pod Topology Spread Constraints",
+    ),
+    _with_pods(
+        name="kubernetes/autoscaler",
+        claim="Under CPU load the real autoscaler adds the pods that the rig's model predicts, then removes them.",
+        section="12",
+        run=autoscaler.follow_autoscaler,
+        judge=judge_autoscaler,
+        stand_ins=("kubelet", "pod-network"),
+        requires=(Requirement("an environment with autoscalers", _autoscales),),
+        expected_duration_s=150.0,
+        source="Kubernetes documentation, Horizontal Pod Autoscaling",
+    ),
+    _with_pods(
+        name="kubernetes/node-loss",
+        claim="When a node loses power a Deployment keeps pods, and the lost one is replaced after its toleration.",
+        section="12",
+        run=placement.lose_node,
+        judge=availability_checks.judge_loss,
+        requires=(_SPREAD,),
+        expected_duration_s=70.0,
+        source="Kubernetes documentation, Taints and Tolerations",
+    ),
+    _with_pods(
+        name="kubernetes/zone-loss",
+        claim="When a zone loses power a Deployment keeps pods, and the lost ones are replaced in the other zones.",
+        section="12",
+        run=placement.lose_zone,
+        judge=availability_checks.judge_loss,
+        requires=(_SPREAD,),
+        expected_duration_s=80.0,
+        source="Kubernetes documentation, Node controller",
+    ),
+    _with_shoppers(
+        name="kubernetes/rolling-update",
+        claim="During a rolling update of the gateway and the orders service no checkout fails and no order is lost.",
+        section="11",
+        run=rollouts.roll_update,
+        judge=shopping_checks.judge_update,
+        expected_duration_s=150.0,
+        source="Kubernetes documentation, Deployments",
+    ),
+    _with_shoppers(
+        name="kubernetes/failed-rollout",
+        claim="A version that never gets ready stalls and is undone, while no checkout fails and no order is lost.",
+        section="11",
+        run=rollouts.fail_rollout,
+        judge=shopping_checks.judge_failed_rollout,
+        expected_duration_s=150.0,
+        source="Kubernetes documentation, Deployments",
+    ),
+    _with_shoppers(
+        name="kubernetes/drain-while-buying",
+        claim="When the node with the orders' database is drained while customers buy, no accepted order is lost.",
+        section="12",
+        run=maintenance.drain_while_buying,
+        judge=shopping_checks.judge_drain,
+        requires=(
+            *_CHECKOUT,
+            Requirement(
+                "persistent volumes in this environment (--env staging has them)",
+                is_met_in=lambda topology, name: topology.environments[name].storage != "emptyDir",
+            ),
+        ),
+        expected_duration_s=300.0,
+        source="Kubernetes documentation, Safely Drain a Node",
+    ),
+)

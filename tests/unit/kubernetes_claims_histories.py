@@ -1,0 +1,355 @@
+"""For each scenario ``kubernetes/*``: a history that passes, and the changes that must keep it from passing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from scenarios.kubernetes.checks import access, admission, autoscaler, availability, manifests, policies, shopping
+from sim import operations as ops
+from sim.history import Observation, Outcome
+
+Change = Callable[[Sequence[Observation]], list[Observation]]
+_NAMESPACES = {"development": "e-commerce-dev", "staging": "e-commerce-staging", "production": "e-commerce-prod"}
+_MESSAGING = "e-commerce-messaging"
+OK, FAILED, UNSURE = Outcome.OK, Outcome.FAILED, Outcome.INDETERMINATE
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """``failing`` and ``unclear`` are by words of the verdict's reason. ``harmless``: a control that does not fail."""
+
+    good: Sequence[Observation]
+    failing: Mapping[str, Change]
+    harmless: Sequence[Change]
+    unclear: Mapping[str, Change] = field(default_factory=dict)
+
+
+def seen(op: str, target: str = "it", outcome: Outcome = OK, t_s: float = 0.0, **detail: Any) -> Observation:
+    return Observation(t_s, "kubernetes/any", "rig", op, target, outcome, detail)
+
+
+def change(where: Mapping[str, Any], outcome: Outcome | None = None, **detail: Any) -> Change:
+    """Changes all observations with these details, ``op`` or ``target``; the trial's, unless a control is named."""
+
+    def matches(o: Observation) -> bool:
+        known = {"control": "", "op": o.op, "target": o.target, **o.detail}
+        return all(known.get(key) == value for key, value in {"control": "", **where}.items())
+
+    def changed(history: Sequence[Observation]) -> list[Observation]:
+        assert any(map(matches, history)), where
+        return [
+            replace(o, outcome=outcome or o.outcome, detail={**o.detail, **detail}) if matches(o) else o
+            for o in history
+        ]
+
+    return changed
+
+
+def _manifests() -> Case:
+    def sent(environment: str, outcome: Outcome = OK, message: str = "", **detail: Any) -> Observation:
+        return seen(ops.DRY_RUN, "it", outcome, environment=environment, group="apps", message=message, **detail)
+
+    controls = (manifests.MISSPELT, manifests.SHADOWED)
+    staging = {"environment": "staging"}
+    return Case(
+        [
+            *map(sent, _NAMESPACES),
+            sent("production", FAILED, "unknown field", control=controls[0]),
+            sent("production", OK, "hides", control=controls[1]),
+        ],
+        {
+            "refused in staging: a.yaml:3": change(staging, FAILED, message="a.yaml:3: unknown field"),
+            "accepted with a warning": change(staging, message="a.yaml:3: deprecated"),
+        },
+        [change({"control": control}, OK, message="") for control in controls],
+    )
+
+
+def _roles() -> Case:
+    def may(*, read: bool, write: bool, secrets: bool, quota: bool = False) -> dict[str, dict[str, bool]]:
+        return {"pods": {"get": read, "patch": write}, "secrets": {"get": secrets}, "resourcequotas": {"patch": quota}}
+
+    def review(role: str, environment: str, allowed: object, **detail: Any) -> Observation:
+        detail = {"namespace": _NAMESPACES[environment], **detail}
+        return seen(ops.ACCESS_REVIEW, role, environment=environment, allowed=allowed, **detail)
+
+    nothing, reading = may(read=False, write=False, secrets=False), may(read=True, write=False, secrets=False)
+    full = may(read=True, write=True, secrets=True)
+    table = {"developer": (reading, reading, nothing), "operator": (full, full, nothing), "admin": (full, full, full)}
+    return Case(
+        [
+            *(review(role, *cell) for role, row in table.items() for cell in zip(_NAMESPACES, row, strict=True)),
+            review("admin", "production", nothing, namespace=""),
+            review("nobody", "production", full, control=access.WIDE_BINDING),
+            review("admin", "production", nothing, control=access.MISSING_BINDING),
+        ],
+        {
+            "operator may get, patch pods in e-commerce-prod": change({"target": "operator"}, allowed=full),
+            "developer may get secrets": change(
+                {"allowed": reading}, allowed=may(read=True, write=False, secrets=True)
+            ),
+            "admin may not patch pods": change({"target": "admin", "allowed": full}, allowed=reading),
+            "may patch resourcequotas": change({"allowed": full}, allowed=full | {"resourcequotas": {"patch": True}}),
+            "in the whole cluster": change({"namespace": ""}, allowed=reading),
+        },
+        [
+            change({"control": access.WIDE_BINDING}, allowed=nothing),
+            change({"control": access.MISSING_BINDING}, allowed=full),
+        ],
+        {"admin was not reviewed": change({"target": "admin"}, allowed={})},
+    )
+
+
+def _accounts() -> Case:
+    usual = {"selfsubjectreviews": ["create"]}
+    return Case(
+        [
+            *(seen(ops.RULES_REVIEW, environment=name, allowed=usual) for name in _NAMESPACES),
+            seen(ops.RULES_REVIEW, environment="production", allowed={"pods": ["get"]}, control=access.BOUND_ACCOUNT),
+        ],
+        {"may list secrets": change({"environment": "staging"}, allowed={"secrets": ["list"]})},
+        [change({"control": access.BOUND_ACCOUNT}, allowed=usual)],
+        {"could not list": change({"environment": "staging"}, UNSURE)},
+    )
+
+
+def _tokens() -> Case:
+    ways = (access.ADMITTED, access.RUNNING)
+    return Case(
+        [
+            seen(ops.TOKEN_MOUNT, seen=way, mounted=bool(control), control=control)
+            for way in ways
+            for control in ("", access.AUTOMOUNT)
+        ],
+        {f"{way}, has a token": change({"seen": way}, mounted=True) for way in ways},
+        [change({"seen": way, "control": access.AUTOMOUNT}, mounted=False) for way in ways],
+    )
+
+
+def _offers(environment: str, namespace: str, refused: Sequence[str], words: str) -> list[Observation]:
+    where: dict[str, Any] = {"environment": environment, "namespace": namespace}
+    return [
+        seen(ops.POD_ADMISSION, case=admission.RENDERED, message="", **where),
+        *(seen(ops.POD_ADMISSION, "it", FAILED, case=case, message=words, **where) for case in refused),
+    ]
+
+
+def _admission(trial: Sequence[Observation], case: str, words: str, control: str) -> Case:
+    admitted = next(o for o in trial if o.detail["case"] == case)
+    return Case(
+        [*trial, replace(admitted, outcome=OK, detail={**admitted.detail, "control": control})],
+        {
+            f"admits it, {case}": change({"case": case}, OK),
+            "refuses it, as rendered": change({"case": admission.RENDERED}, FAILED, message=words),
+        },
+        [change({"control": control}, FAILED, message=words)],
+        {"for another reason": change({"case": case}, message="is invalid")},
+    )
+
+
+_ESCAPES = ("privileged", "privileged-init", "host-network", "host-pid", "host-ipc")
+
+
+def _pod_security() -> Case:
+    baseline, words = (*_ESCAPES, "host-path"), "violates PodSecurity"
+    levels = (baseline, (), (*baseline, "root", "any-user", "escalation", "capabilities", "no-seccomp"))
+    trial = [o for place, level in zip(_NAMESPACES.items(), levels, strict=True) for o in _offers(*place, level, words)]
+    return _admission(trial, "root", words, admission.NO_LABELS)
+
+
+def _admission_rules() -> Case:
+    refused, words = (*_ESCAPES, "root", "any-user"), "ValidatingAdmissionPolicy 'pods' denied request"
+    places = [(name, namespace) for name, main in _NAMESPACES.items() for namespace in (main, _MESSAGING)]
+    trial = [o for place in places for o in _offers(*place, refused, words)]
+    return _admission(trial, "host-pid", words, admission.NO_POLICY)
+
+
+def _quotas() -> Case:
+    words = "exceeded quota: exact"
+    trial = [o for place in _NAMESPACES.items() for o in _offers(*place, (admission.BEYOND,), words)]
+    unstated = {**trial[0].detail, "control": admission.NO_RESOURCES, "message": "failed quota: exact: must specify"}
+    case = _admission(trial, admission.BEYOND, words, admission.NO_QUOTA)
+    return replace(
+        case,
+        good=[*case.good, replace(trial[0], outcome=FAILED, detail=unstated)],
+        harmless=[*case.harmless, change({"control": admission.NO_RESOURCES}, OK)],
+    )
+
+
+def _policies() -> Case:
+    def edges(*answers: str) -> list[dict[str, Any]]:
+        return [{"edge": str(at), "allowed": at == 0, "answer": answer} for at, answer in enumerate(answers)]
+
+    enforced, control = edges("open", "timed out", "timed out"), {"control": policies.NO_POLICIES}
+    return Case(
+        [
+            *(seen(ops.POD_CONNECTIONS, phase=at, edges=enforced) for at in (policies.AT_START, policies.PUT_BACK)),
+            seen(ops.POD_CONNECTIONS, edges=edges("open", "open", "open"), control=policies.NO_POLICIES),
+        ],
+        {
+            "1 is denied": change({"phase": policies.PUT_BACK}, edges=edges("open", "open", "timed out")),
+            "0 is allowed": change({"phase": policies.AT_START}, edges=edges("timed out", "timed out", "timed out")),
+        },
+        [change(control, edges=enforced), change(control, edges=edges("open", "open", "refused"))],
+    )
+
+
+def _drains() -> Case:
+    in_turn, at_once = {"how": availability.IN_TURN}, {"how": availability.AT_ONCE}
+    kept = {"min_available": 2, "ready_before": 3, "fewest_ready": 2, "emptied": True, "refusals": 1, "message": ""}
+    details: list[dict[str, Any]] = [
+        kept | in_turn,
+        kept | at_once | {"emptied": False},
+        kept | at_once | {"fewest_ready": 0, "refusals": 0, "control": availability.NO_BUDGET},
+    ]
+    return Case(
+        [seen(ops.NODE_DRAIN, **detail) for detail in details],
+        {
+            "down to 1, below 2": change(in_turn, fewest_ready=1),
+            "down to 0, below 2": change(at_once, fewest_ready=0),
+            "could not be drained": change(in_turn, emptied=False, fewest_ready=3),
+        },
+        [change({"control": availability.NO_BUDGET}, fewest_ready=2)],
+        {
+            "not the budget stopped it": change(at_once, refusals=0),
+            "no pod was evicted": change(at_once, fewest_ready=3),
+            "no drain was seen": change(in_turn, UNSURE),
+        },
+    )
+
+
+def _spread() -> Case:
+    even = {"a": 2, "b": 1, "c": 1}
+    return Case(
+        [
+            *(seen(ops.POD_SPREAD, phase=phase, pods=even) for phase in (availability.CREATED, availability.UPDATED)),
+            seen(ops.POD_SPREAD, phase=availability.CREATED, pods={"a": 3, "b": 0}, control=availability.ONE_ZONE),
+        ],
+        {"2 in a, 1 in b, 0 in c": change({"phase": availability.UPDATED}, pods={"a": 2, "b": 1, "c": 0})},
+        [change({"control": availability.ONE_ZONE}, pods=even)],
+        {"nothing to spread": change({}, pods={"a": 3})},
+    )
+
+
+def _loss() -> Case:
+    loss: dict[str, Any] = {"nodes": ["node-1"], "noticed_s": 22.0, "allowed_s": 35.0, "toleration_s": 5}
+    control = availability.DEFAULT_TOLERATION
+    return Case(
+        [
+            seen(ops.NODE_LOSS, replicas=3, survivors=2, replaced_s=7.0, **loss),
+            seen(ops.NODE_LOSS, replicas=1, survivors=0, replaced_s=None, control=control, **loss),
+        ],
+        {"lost all its pods": change({}, survivors=0), "still lacked a pod 35 s": change({}, replaced_s=None)},
+        [change({"control": control}, replaced_s=7.0)],
+        {"had no pod on node-1": change({}, survivors=3)},
+    )
+
+
+def _autoscaler() -> Case:
+    bounds: dict[str, Any] = {"min_replicas": 3, "max_replicas": 15, "targets": {"cpu": 70, "memory": 80}}
+
+    def usage(pods: int, *percents: int) -> list[dict[str, list[int]]]:
+        return [{"cpu": [percent] * pods, "memory": [5] * pods} for percent in percents]
+
+    def plateau(phase: str, samples: object, control: str = "") -> Observation:
+        requests = {"cpu": 100, "memory": 100}
+        detail = {"phase": phase, "usage_milli": samples, "requests_milli": requests, "control": control}
+        return seen(ops.SCALING_PLATEAU, "it", OK, 0.0, **detail, **bounds)
+
+    step, loaded, idle = {"op": ops.SCALING_STEP}, {"phase": autoscaler.LOADED}, {"phase": autoscaler.IDLE}
+    return Case(
+        [
+            seen(ops.SCALING_STEP, current=3, desired=5, percents={"cpu": 110, "memory": 5}, message="", **bounds),
+            plateau(autoscaler.LOADED, usage(5, 40, 40, 66)),
+            plateau(autoscaler.IDLE, usage(3, 0, 0)),
+            plateau(autoscaler.LOADED, usage(3, 110, 105), autoscaler.NO_AUTOSCALER),
+        ],
+        {
+            "from 3 to 6 pods, and the model to 5": change(step, desired=6),
+            "5 pods stayed at 95 % CPU, where the model wants 7": change(loaded, usage_milli=usage(5, 95, 95, 70)),
+            "5 pods stayed at 0 % CPU, where the model wants 3": change(idle, usage_milli=usage(5, 0, 0)),
+        },
+        [change({"control": autoscaler.NO_AUTOSCALER}, usage_milli=usage(3, 72, 72))],
+        {
+            "lacked a metric": change(step, percents={"memory": 5}),
+            "the load was too low": change(step, desired=3, percents={"cpu": 72, "memory": 5}),
+            "no steady state": change(loaded, UNSURE),
+        },
+    )
+
+
+def _ledger(orders: Sequence[str], control: str = "") -> list[Observation]:
+    moved = [{"kind": "sold", "reference": order} for order in orders]
+    return [
+        seen(ops.ORDERS, items=[{"order_id": order, "state": "confirmed"} for order in orders], control=control),
+        seen(ops.DELIVERIES, items=[{"order_id": order} for order in orders], control=control),
+        seen(ops.STOCK, phase="after", on_hand=7, reserved=0, movements=moved, control=control),
+    ]
+
+
+def _shopping(name: str, control: str, **done: Any) -> Case:
+    """Each phase lasts ten seconds. The orders are called after the second in which they were accepted."""
+    ended: dict[str, Any] = {"sells_after": True, "gap": "", **done}
+    orders = ("1", "11", "12")
+    phase, lost = {"target": name}, [{"order_id": order, "state": "confirmed"} for order in orders[1:]]
+    return Case(
+        [
+            seen(ops.STOCK, phase="before", on_hand=10),
+            *(seen(ops.CHECKOUT, t_s=float(order), order_id=order, status=201) for order in orders),
+            *(seen(ops.CHECKOUT, f"at {t_s}", FAILED, t_s, status=409) for t_s in (2, 13)),
+            seen(ops.CHECKOUT, "at 21", UNSURE, 21, status=504),
+            seen(ops.SHOPPING_PHASE, shopping.CALM, t_s=9, began_s=0, sells_after=True),
+            seen(ops.SHOPPING_PHASE, name, t_s=19, began_s=10, **ended),
+            seen(ops.SHOPPING_PHASE, name, t_s=29, began_s=20, control=control, **ended),
+            *_ledger(orders),
+        ],
+        {
+            "no such order: 1": change({"op": ops.ORDERS}, items=lost),
+            "did not sell": change(phase, sells_after=False),
+            "0 ready": change(phase, gap="0 ready"),
+            "1 of 3 checkouts failed (502)": change({"target": "at 13"}, UNSURE, status=502),
+        },
+        [change({"target": "at 21"}, FAILED, status=409)],
+        {"already before": change({"target": "at 2"}, UNSURE, status=504)},
+    )
+
+
+def _failed_rollout() -> Case:
+    case = _shopping(shopping.FAILED_ROLLOUT, shopping.ALL_AT_ONCE, stalled=True, undone=True)
+    phase = {"target": shopping.FAILED_ROLLOUT}
+    more = {"was not stopped": change(phase, stalled=False), "did not bring": change(phase, undone=False)}
+    return replace(case, failing={**case.failing, **more})
+
+
+def _drain_while_buying() -> Case:
+    case = _shopping(shopping.DRAIN, "unused", node="node-1", emptied=True, evicted=["mysql"], message="")
+    phase = {"target": shopping.DRAIN}
+    failing = {words: each for words, each in case.failing.items() if "checkouts failed" not in words}
+    return Case(
+        [*change({"target": "at 13"}, UNSURE, status=502)(case.good), *_ledger((), shopping.EMPTY_DIR)],
+        failing | {"could not be drained": change(phase, emptied=False)},
+        [lambda _: [*case.good, *_ledger(("1", "11", "12"), shopping.EMPTY_DIR)]],
+        {"no pod left": change(phase, evicted=[])},
+    )
+
+
+CASES: Mapping[str, Case] = {
+    "manifests": _manifests(),
+    "roles": _roles(),
+    "service-accounts": _accounts(),
+    "pod-security": _pod_security(),
+    "admission-rules": _admission_rules(),
+    "quotas": _quotas(),
+    "tokens": _tokens(),
+    "network-policies": _policies(),
+    "drain-budget": _drains(),
+    "spread": _spread(),
+    "autoscaler": _autoscaler(),
+    "node-loss": _loss(),
+    "zone-loss": _loss(),
+    "rolling-update": _shopping(shopping.UPDATE, shopping.RECREATE, old_pods=2, old_pods_left=0),
+    "failed-rollout": _failed_rollout(),
+    "drain-while-buying": _drain_while_buying(),
+}
