@@ -14,6 +14,7 @@ _NOT_PORTED = "this group is not made for a cluster"
 _BY_CONTROLLERS = "it replaces containers itself, which on a cluster the controllers do (see kubernetes/*)"
 UNSUPPORTED: Mapping[str, str] = {
     "isolation/policy-*": "it tests sim's policy engine on a network of its own, and nothing of the cluster",
+    "isolation/names-under-policies": "sim's prober asks the engine's DNS server, which a cluster's pods do not use",
     "failover/broker-rolling-restart": _BY_CONTROLLERS,
     **dict.fromkeys(
         ("contract/*", "edge/*", "alerts/*", "observability/*", "recovery/*", "secrets/*", "limits/*", "throughput/*"),

@@ -15,7 +15,7 @@ from sim.errors import RigError, SimError, Unreachable
 from sim.kubernetes import naming
 from sim.kubernetes.platform.network import probed_network
 from sim.kubernetes.platform.pods import ServerPods
-from sim.kubernetes.resources import PODS, name_of, namespace_of
+from sim.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, name_of, namespace_of
 from sim.kubernetes.running import RunningCluster
 from sim.plan.model import Plan
 from sim.policy.objects import Pod
@@ -103,6 +103,17 @@ class ClusterControl(PodEngine):
         change = {"metadata": {"annotations": {naming.HOLD: value}}}
         self._running.api.patch(PODS, namespace_of(pod), name_of(pod), change)
         (self._held.add if value else self._held.discard)(server)
+
+    def resolve(self, server: str, name: str) -> tuple[str, ...]:
+        """A Service's own address is replaced by those of the ready pods to which it leads."""
+        api, found = self._running.api, set(super().resolve(server, name))
+        for service in [each for each in api.items(SERVICES) if each["spec"].get("clusterIP") in found]:
+            selector = f"kubernetes.io/service-name={name_of(service)}"
+            slices = api.items(ENDPOINT_SLICES, namespace_of(service), labelSelector=selector)
+            endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
+            if ready := {endpoint["addresses"][0] for endpoint in endpoints if endpoint["conditions"].get("ready")}:
+                found = found - {service["spec"]["clusterIP"]} | ready
+        return tuple(sorted(found))
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         pause = naming.pause_name(self.stack_id, self.pods.of(server))
