@@ -112,6 +112,8 @@ POD_STATE = "pod-state"
 """What the engine and kube-state-metrics report of the same pods (``scenarios/observability/checks/pod_state.py``)."""
 POD_ALERT = "pod-alert"
 """The scrape targets by whose series an alert fires for one pod (``scenarios/observability/checks/pod_state.py``)."""
+GITOPS = "gitops"
+"""What an Application and the cluster say after one step (``scenarios/kubernetes/checks/gitops.py``)."""
 LIMITED = "limited"
 
 # Clusters of databases, caches and object stores.

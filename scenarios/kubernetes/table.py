@@ -14,6 +14,7 @@ from . import (
     admission,
     autoscaler,
     budgets,
+    gitops,
     maintenance,
     manifests,
     placement,
@@ -134,6 +135,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
 
 SCENARIOS: tuple[Scenario, ...] = (
     *ON_THE_API_SERVER,
+    *gitops.SCENARIOS,
     _with_pods(
         name="kubernetes/tokens",
         claim="No rendered pod has a service account's token.",

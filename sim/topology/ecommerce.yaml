@@ -913,7 +913,7 @@ contradictions:
     what: >-
       Self-healing in production is to wait for an approval, yet the Application shown heals automatically, and ArgoCD has
       no such approval to set.
-    default: Both facts are kept; nothing is simulated.
+    default: The Application is rendered as shown; kubernetes/gitops-approval tries it with and without self-heal.
     section: "11"
   - id: C25
     what: >-

@@ -1,0 +1,43 @@
+"""``sim run --on kubernetes`` with the smallest platform: the cache from the rendered overlay."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+from scenarios import SCENARIOS
+from sim.judging import judge_run
+from sim.record import RECORD_FILE, read_record
+from sim.report.summary import rerun_command
+from sim.runtime.engine import connect
+from sim.runtime.sweeping import stacks_present
+from sim.verdict import Fidelity, Status
+from tests.docker.kept import SIM
+from tests.docker.shared_cluster import skip_without_cluster
+
+_CHOSEN = ("conformance/limits-redis", "conformance/cache-password-required")
+_TIMEOUT_S = 900
+
+
+def test_existing_scenarios_run_on_the_overlay_and_the_cluster_is_removed(tmp_path: Path) -> None:
+    skip_without_cluster()
+    done = subprocess.run(
+        [*SIM, "run", *_CHOSEN, "isolation/policy-dns", "--on", "kubernetes", "--report", str(tmp_path / "reports")],
+        env={**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")},
+        capture_output=True,
+        text=True,
+        timeout=_TIMEOUT_S,
+        check=False,
+    )
+    assert done.returncode == 0, f"{done.stdout}\n{done.stderr}"
+    report = tmp_path / "reports" / "latest"
+    record = read_record(report / RECORD_FILE)
+    assert {result.name: result.verdict for result in record.scenarios} == dict.fromkeys(_CHOSEN, Status.PASS)
+    assert [one.name for one in record.left_out] == ["isolation/policy-dns"]
+    assert (record.runtime, [server.name for server in record.servers]) == ("kubernetes", ["redis"])
+    fidelities = {image.component: image.fidelity for image in record.images}
+    assert (fidelities["kubernetes"], fidelities["kubelet"]) == (Fidelity.SAME_SOFTWARE, Fidelity.STAND_IN)
+    assert "--on kubernetes" in rerun_command(record, record.scenarios[0])
+    assert judge_run(report, SCENARIOS) == record
+    assert record.stack not in stacks_present(connect())

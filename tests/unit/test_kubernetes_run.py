@@ -1,0 +1,114 @@
+"""``--on kubernetes`` up to the start of a cluster: what runs where, what is refused, and what would be applied."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from click.testing import CliRunner
+
+from scenarios import SCENARIOS
+from sim.cli.run import run
+from sim.cli.up import up
+from sim.errors import BadInput
+from sim.kubernetes.platform.objects import beside_the_overlay, planned_objects
+from sim.kubernetes.platform.planning import checked_plan
+from sim.kubernetes.platform.pods import assigned
+from sim.kubernetes.resources import Object, name_of
+from sim.kubernetes_selection import UNSUPPORTED, on_cluster
+from sim.plan.pod_labels import NAME
+from sim.preparing import StackOptions, complete_plan, read_topology_file
+from sim.runtime import cluster_state
+from sim.runtime.inventory import resolve_stack_id
+from sim.selection import select
+
+_DOCUMENT = read_topology_file(None)
+_ON = ("--on", "kubernetes")
+
+
+@pytest.fixture(autouse=True)
+def _no_cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    monkeypatch.chdir(tmp_path)
+
+
+def test_a_run_elsewhere_leaves_the_cluster_scenarios_out_and_passes(tmp_path: Path) -> None:
+    done = CliRunner().invoke(run, ["conformance/cache-port", "kubernetes/gitops-sync", "--runtime", "fake"])
+    assert done.exit_code == 0, done.output
+    (left_out,) = json.loads((tmp_path / "reports/latest/record.json").read_text())["left_out"]
+    assert left_out["name"] == "kubernetes/gitops-sync"
+    assert "sim run 'kubernetes/*'" in left_out["reason"]
+
+
+@pytest.mark.parametrize(
+    ("command", "arguments", "words"),
+    [
+        (run, ("kubernetes/*", "--runtime", "fake"), "needs a Kubernetes cluster"),
+        (run, ("kubernetes/*", "--jobs", "2"), "leave out --jobs"),
+        (run, (*_ON, "--compose", "shop"), "leave out --compose"),
+        (run, (*_ON, "--no-policies"), "leave out --no-policies"),
+        (run, (*_ON, "recovery/*"), "not made for a cluster"),
+        (run, (*_ON, "--reuse"), "No cluster is up"),
+        (up, (*_ON, "--limits", "none"), "leave out --limits"),
+        (up, (*_ON, "--with", "vault"), "leave out --with"),
+        (up, (*_ON, "--port", "gateway=8080"), "kubectl port-forward"),
+        (up, (*_ON, "--only", "fail2ban"), "has no fail2ban"),
+    ],
+)
+def test_what_cannot_work_is_refused_before_anything_starts(
+    command: Any, arguments: tuple[str, ...], words: str
+) -> None:
+    error = CliRunner().invoke(command, arguments).exception
+    assert isinstance(error, BadInput)
+    assert words in str(error)
+
+
+def test_every_unsupported_pattern_names_scenarios() -> None:
+    assert all(select(SCENARIOS, [pattern]) for pattern in UNSUPPORTED)
+
+
+def test_bare_scenarios_stay_off_the_users_cluster() -> None:
+    kept, left_out = on_cluster(select(SCENARIOS, ["conformance/cache-port", "kubernetes/gitops-sync"]), reused=True)
+    assert [each.name for each in (*kept, *left_out)] == ["conformance/cache-port", "kubernetes/gitops-sync"]
+    assert "leave out --reuse" in left_out[0].reason
+
+
+def test_commands_for_stacks_say_what_to_use_on_a_cluster() -> None:
+    cluster_state.saved_file("shop").parent.mkdir(parents=True)
+    cluster_state.saved_file("shop").touch()
+    for name in ("shop", None):
+        with pytest.raises(BadInput, match=r"(?s)'shop' is a Kubernetes cluster.*kubectl logs"):
+            resolve_stack_id(name)
+
+
+def test_only_the_planned_servers_are_applied_with_all_that_belongs_to_none() -> None:
+    def named(name: str, version: str = "v1") -> Object:
+        return {"apiVersion": version, "metadata": {"name": name, "labels": {NAME: name}}}
+
+    overlay = [*map(named, ("redis", "minio", "minio-setup", "policy")), named("route", "traefik.io/v1alpha1")]
+    complete, plan = complete_plan(_DOCUMENT, "development"), checked_plan(_DOCUMENT, StackOptions(only=("redis",)))
+    assert [name_of(each) for each in planned_objects(overlay, plan, complete)] == ["redis", "policy"]
+    assert planned_objects(overlay, complete, complete) == overlay
+    beside = beside_the_overlay(complete, _DOCUMENT.topology)
+    assert {name_of(each) for each in beside if each["kind"] == "Deployment"} == {"jaeger", "fluentbit"}
+
+
+def _pod(name: str, labels: Object, *, ready: bool = True, **metadata: str) -> Object:
+    conditions = [{"type": "Ready", "status": str(ready)}]
+    return {
+        "metadata": {"name": name, "namespace": "shop", "uid": name, "labels": labels, **metadata},
+        "status": {"phase": "Running", "conditions": conditions},
+    }
+
+
+def test_a_server_keeps_its_pod_until_that_is_deleted() -> None:
+    any_server = complete_plan(_DOCUMENT, "development").servers[0]
+    servers = [replace(any_server, name=name, app=name[:-2], namespace="shop") for name in ("web-0", "db-0", "db-1")]
+    web, second = {"app": "web"}, _pod("db-server-1", {NAME: "db", "apps.kubernetes.io/pod-index": "1"})
+    first = assigned(servers, [_pod("a", web, ready=False), _pod("b", web), second], {})
+    assert {server: name_of(pod) for server, pod in first.items()} == {"web-0": "b", "db-1": "db-server-1"}
+    assert name_of(assigned(servers, [_pod("a", web), _pod("b", web, ready=False)], first)["web-0"]) == "b"
+    assert name_of(assigned(servers, [_pod("a", web), _pod("b", web, deletionTimestamp="now")], first)["web-0"]) == "a"
