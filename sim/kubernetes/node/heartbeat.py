@@ -64,8 +64,6 @@ class Heartbeat:
             "kubernetes.io/hostname": name,
             "kubernetes.io/os": "linux",
             "kubernetes.io/arch": self._architecture,
-            "beta.kubernetes.io/os": "linux",  # kubelets still set these two, and older manifests select by them
-            "beta.kubernetes.io/arch": self._architecture,
             "topology.kubernetes.io/zone": self._context.cluster.nodes[name],
         }
         return self._api.get(NODES, "", name) or self._api.create(NODES, {"metadata": {"name": name, "labels": labels}})

@@ -136,7 +136,8 @@ class Monitor:
                 try:
                     failure = perform(probe, self.target, shell.run, probe.get("timeoutSeconds", 1))
                 except SimError as error:
-                    _log.warning("%s probe of %s: %s %s", kind, self.run.id[:12], error.what, error.evidence)
+                    if not self.target.ended.wait(_EAGER_PERIOD_S):  # most often it has just ended
+                        _log.warning("%s probe of %s: %s %s", kind, self.run.id[:12], error.what, error.evidence)
                     next_s = due_s
                     continue
                 passed = failure is None
