@@ -128,7 +128,7 @@ def test_quantities(text: str, value: float) -> None:
 def test_pod_gets_nothing_of_the_machine_and_is_warned_of_each_thing() -> None:
     security = {"capabilities": {"add": ["CAP_sys_admin", "ALL", "CHOWN"]}, "seccompProfile": {"type": "Unconfined"}}
     one = container(securityContext=security, ports=[{"containerPort": 80, "hostPort": 80}])
-    spec = {
+    spec: Object = {
         **dict.fromkeys(("hostNetwork", "hostPID", "hostIPC"), True),
         "volumes": [{"name": "root", "hostPath": {"path": "/"}}],
         "securityContext": {"sysctls": [{"name": "kernel.msgmax", "value": "1"}]},
@@ -152,7 +152,7 @@ def test_hosts_file_has_the_full_name_first() -> None:
 
 
 def test_stand_in_listens_on_declared_and_probed_ports_or_ends_where_it_should() -> None:
-    probes = {"readinessProbe": {"grpc": {"port": 90}, "periodSeconds": 3}, "livenessProbe": {"exec": {}}}
+    probes: Object = {"readinessProbe": {"grpc": {"port": 90}, "periodSeconds": 3}, "livenessProbe": {"exec": {}}}
     one = container(image="sim/stand-in:v1", args=["x"], ports=[{"containerPort": 80}], **probes)
     served = as_run(pod(one), one)
     assert served["command"][-2:] == ["80", "90"]
