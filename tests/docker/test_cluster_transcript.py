@@ -93,8 +93,8 @@ def test_the_production_overlay_sells_survives_a_drain_scales_and_refuses_a_priv
     assert {order["order_id"], *acknowledged} <= stored
     assert "\n0 acknowledged orders are lost\n" in drained
 
+    assert re.findall(r"^auth-service-hpa .* (\d+) +\w+$", scaled, re.MULTILINE)[0] == "1", scaled
     assert "New size: 2; reason: cpu resource utilization (percentage of request) above target" in scaled, scaled
-    assert "deployment.apps/auth-service condition met" in scaled
 
     assert re.search(r'Forbidden.*violates PodSecurity "restricted:latest": privileged', refused), refused
     assert "is gone" in removed

@@ -315,4 +315,4 @@ def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[s
             return {key: rest(inner) for key, inner in value.items() if key not in changed}
         return list(map(rest, value)) if isinstance(value, list) else value
 
-    assert rest(small) == rest(_objects(built["production"]))
+    assert sorted(map(str, rest(small))) == sorted(map(str, rest(_objects(built["production"]))))

@@ -17,6 +17,12 @@ from sim.topology.model import Topology
 SUFFIX = "-small"
 _SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},{MICROSERVICE})"}
 _DATABASES = {"kind": "Deployment", "labelSelector": f"{COMPONENT}={DATABASE}"}
+_APPLIED_FIRST = (
+    *("Namespace", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "NetworkPolicy"),
+    *("ExternalSecret", "RabbitmqCluster", "ServiceAccount", "ConfigMap", "Service", "PersistentVolumeClaim"),
+    *("ServiceMonitor", "Probe", "PrometheusRule"),
+)
+"""By default these custom resources come after the Deployments that wait for them, and the broker starts last."""
 
 
 def small_overlays(topology: Topology) -> Mapping[str, str]:
@@ -27,6 +33,7 @@ def small_overlays(topology: Topology) -> Mapping[str, str]:
                 "apiVersion": "kustomize.config.k8s.io/v1beta1",
                 "kind": "Kustomization",
                 "resources": [f"../{folder.name}"],
+                "sortOptions": {"order": "legacy", "legacySortOptions": {"orderFirst": list(_APPLIED_FIRST)}},
                 "patches": [*_one_replica_patches(), *quick_probe_patches()],
             }
         )
