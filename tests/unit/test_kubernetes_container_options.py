@@ -115,9 +115,10 @@ def test_run_as_non_root_needs_a_number_other_than_zero(image_user: str, message
 
 
 def test_limits_are_enforced_and_requests_become_shares() -> None:
-    host = _options(container(resources={"limits": {"cpu": "8", "memory": "1Gi"}, "requests": {"cpu": "250m"}}))
-    assert host["HostConfig"].items() >= {"CpuQuota": 800_000, "CpuShares": 256, "MemorySwap": 2**30}.items()
+    host = _options(container(resources={"limits": {"cpu": "8", "memory": "1Gi"}, "requests": {"cpu": "2"}}))
+    assert host["HostConfig"].items() >= {"CpuQuota": 800_000, "CpuShares": 2048, "MemorySwap": 2**30}.items()
     assert not {"CpuQuota", "Memory"} & _options(container())["HostConfig"].keys()
+    assert _options(container(resources={"requests": {"cpu": "50m"}}))["HostConfig"]["CpuShares"] == 1024
 
 
 @pytest.mark.parametrize(("text", "value"), [("0", 0), ("1e3", 1000), ("1500m", 1.5), ("2k", 2000), ("1Ei", 2**60)])
