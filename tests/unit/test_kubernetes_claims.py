@@ -21,7 +21,8 @@ def _judged(name: str, history: Sequence[Observation]) -> Verdict:
 
 
 def test_every_scenario_has_histories_of_each_kind() -> None:
-    assert CASES.keys() == _JUDGES.keys()
+    """Those about GitOps have theirs in test_checks_gitops.py."""
+    assert CASES.keys() == {name for name in _JUDGES if not name.startswith("gitops-")}
     assert all(case.good and case.failing and case.harmless for case in CASES.values())
 
 
