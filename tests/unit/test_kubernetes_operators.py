@@ -20,7 +20,7 @@ from sim.kubernetes.operators.objects import secret, secret_values
 from sim.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
 from sim.kubernetes.operators.reconciling import Outcome, owned, status_of
 from sim.kubernetes.operators.scrape_configuration import Monitored
-from sim.kubernetes.operators.secret_store import generated_values
+from sim.kubernetes.operators.secret_store import entry_name, generated_values
 from sim.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
 from sim.kubernetes.resources import Object
 from sim.plan.model import Plan
@@ -132,6 +132,12 @@ def test_alertmanager_keeps_its_own_template_and_gets_addresses_on_loopback() ->
 def test_template_that_cannot_be_rendered_is_refused(text: str) -> None:
     with pytest.raises(BadInput, match="The template of file"):
         _synced(_changed(_one("ExternalSecret", "auth-mysql-secret"), target={"template": {"data": {"file": text}}}))
+
+
+def test_key_of_the_store_becomes_the_name_of_a_secret() -> None:
+    assert entry_name("/prod/Database") == "prod-database"
+    with pytest.raises(BadInput, match="no letter or digit"):
+        entry_name("///")
 
 
 def test_certificate_is_for_its_names_and_signed_by_the_authority_beside_it() -> None:

@@ -127,6 +127,7 @@ def _stateful_set(cluster: Object, labels: dict[str, str], files: dict[str, str]
             "podManagementPolicy": "Parallel",
             "selector": {"matchLabels": {NAME: name}},
             "template": template,
+            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"},
             **({"volumeClaimTemplates": claims} if claims else {}),
         },
     )

@@ -24,6 +24,8 @@ from sim.kubernetes.resources import (
 )
 
 _RESOURCES = {each.kind: each for each in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)}
+_INVALID = frozenset({"400", "422"})
+"""Refusals that last until the custom resource changes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +56,7 @@ class Reconciler:
     def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
         """For each object of that kind. One that is wrong says so in its status, and holds up no other.
 
-        ``outcome_of`` raises BadInput for what it cannot do. A refusal is raised at the end, so that the loop retries.
+        ``outcome_of`` raises BadInput for what it cannot do. A passing refusal is raised last, so the loop retries.
         """
         refusal = None
         for owner in self._cache.store(resource).objects():
@@ -67,7 +69,8 @@ class Reconciler:
             except BadInput as error:
                 outcome = Outcome((), ready=False, message=error.what)
             except Refused as error:
-                refusal, outcome = error, Outcome((), ready=False, message=error.evidence)
+                refusal = refusal if error.code in _INVALID else error
+                outcome = Outcome((), ready=False, message=error.evidence)
             self._report(resource, owner, outcome)
         if refusal is not None:
             raise refusal

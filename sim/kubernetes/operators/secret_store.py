@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from sim.errors import BadInput
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.operators.kinds import STAND_IN
 from sim.kubernetes.operators.objects import secret, secret_values
@@ -27,8 +28,11 @@ _FORMS = {
 
 
 def entry_name(key: str) -> str:
-    """``shop/Database`` → ``shop-database``."""
-    return re.sub(r"[^a-z0-9]+", "-", key.lower()).strip("-")
+    """``shop/Database`` → ``shop-database``. Raises BadInput for a key without a letter or digit."""
+    name = re.sub(r"[^a-z0-9]+", "-", key.lower()).strip("-")
+    if not name:
+        raise BadInput(f"The key {key!r} cannot name an entry of the store: it has no letter or digit.")
+    return name
 
 
 def generated_values(properties: Iterable[str]) -> dict[str, str]:
