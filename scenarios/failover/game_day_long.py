@@ -33,6 +33,8 @@ _AFTER_AN_ERROR_S = 30.0
 _MOST_KEPT = 3
 """Rounds that are kept in full, of those that failed and again of those that were UNKNOWN."""
 _RESET_ATTEMPTS = 2
+_RESTART_DEADLINE_S = 300.0
+"""Within hours a machine is busy at times; a broker node then took 105 s to start."""
 _CALM = Pace(
     messages_per_s=5.0,
     read_per_s=4.5,
@@ -96,7 +98,7 @@ def _judged_round(context: ScenarioContext, number: int, minutes: float) -> Verd
 
 def _play(context: ScenarioContext, minutes: float, *, takes_backup: bool) -> None:
     """All databases are backed up while a broker node is down; the one with the ledger is restored afterwards."""
-    targets = Targets.of(context)
+    targets = Targets.of(context, _RESTART_DEADLINE_S)
     with ExitStack() as cleanup:
         additions = cleanup.enter_context(cluster_ledgers(context))
         if not takes_backup:

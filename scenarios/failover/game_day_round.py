@@ -83,15 +83,16 @@ class Additions:
 
 @dataclass(frozen=True, slots=True)
 class Targets:
-    """The targets of the faults."""
+    """The targets of the faults. ``restart_deadline_s``: how long one that was ended may take to serve again."""
 
     stage: ScenarioContext
     queue: str
     table: LedgerTable
     storages: dict[str, StorageServer]
+    restart_deadline_s: float
 
     @classmethod
-    def of(cls, stage: ScenarioContext) -> Targets:
+    def of(cls, stage: ScenarioContext, restart_deadline_s: float = 90.0) -> Targets:
         """A new queue and new ledgers; one of the databases, chosen by the seed."""
         mark = f"{stage.rng.getrandbits(48):012x}"
         database = stage.rng.choice(running_databases(stage))
@@ -101,12 +102,12 @@ class Targets:
             ops.ENTRY: redis_storage(stage, f"sim.ledger.{mark}."),
             ops.OBJECT: bucket_storage(stage, f"sim.ledger/{mark}/"),
         }
-        return cls(stage, f"sim.failover.{mark}.game", table, storages)
+        return cls(stage, f"sim.failover.{mark}.game", table, storages, restart_deadline_s)
 
     def kill_node(self) -> Fault:
         broker = self.stage.servers.broker()
         victim = self.stage.rng.choice(broker.nodes)
-        return Kill(victim, ready=lambda: victim in broker.running_nodes(victim))
+        return Kill(victim, lambda: victim in broker.running_nodes(victim), self.restart_deadline_s)
 
     def faults(self) -> tuple[Callable[[], Fault], ...]:
         """The possible faults: each function creates one for a newly drawn target."""
@@ -118,7 +119,7 @@ class Targets:
 
         def end_node() -> Fault:
             victim = node()
-            return Terminate(victim, ready=lambda: victim in broker.running_nodes(victim))
+            return Terminate(victim, lambda: victim in broker.running_nodes(victim), self.restart_deadline_s)
 
         def cut_off_node() -> Fault:
             side, others = isolated(broker.nodes, node())
@@ -127,11 +128,11 @@ class Targets:
         def kill_pod() -> Fault:
             pod = stage.rng.choice([s.name for s in (*stage.plan.of_kind("service"), *stage.plan.of_kind("gateway"))])
             endpoint = stage.servers.service(pod)
-            return Kill(pod, ready=lambda: endpoint.health("ready").accepted)
+            return Kill(pod, lambda: endpoint.health("ready").accepted, self.restart_deadline_s)
 
         def kill_storage(kept: str) -> Callable[[], Fault]:
             storage = self.storages[kept]
-            return lambda: Kill(storage.server, ready=storage.ready)
+            return lambda: Kill(storage.server, storage.ready, self.restart_deadline_s)
 
         storages = tuple(kill_storage(kept) for kept in self.storages)
         return (self.kill_node, lambda: Pause(node()), end_node, cut_off_node, kill_pod, *storages)

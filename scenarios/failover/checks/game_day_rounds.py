@@ -74,10 +74,14 @@ def summary_of(verdict: Verdict) -> dict[str, Any]:
     lines = () if verdict.status is Status.PASS else verdict.evidence[:_MOST_LINES]
     return {
         "verdict": verdict.status.value,
-        "reason": verdict.reason[:_LONGEST_LINE],
-        "evidence": [line[:_LONGEST_LINE] for line in lines],
+        "reason": _one_line(verdict.reason),
+        "evidence": [_one_line(line) for line in lines],
         "numbers": {name: verdict.numbers[name] for name in (*_SUMMED, *_WORST) if name in verdict.numbers},
     }
+
+
+def _one_line(text: str) -> str:
+    return " ".join(text.split())[:_LONGEST_LINE]
 
 
 def _judge_rounds(evidence: Evidence) -> Verdict:
