@@ -61,12 +61,17 @@ def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: floa
     def minutes_left() -> float:
         return minutes - (context.clock.now_s() - began_s) / 60
 
+    queues: list[str] = []
     is_last = False
     while not is_last:
         number, scratch = verdicts.total() + 1, context.history.scratch()
         lasts_minutes = min(round_minutes, max(minutes_left(), _SHORTEST_ROUND_MINUTES))
-        verdict = _judged_round(replace(context, history=scratch), number, lasts_minutes)
+        targets = Targets.of(replace(context, history=scratch), _RESTART_DEADLINE_S)
+        verdict = _judged_round(targets, number, lasts_minutes)
         verdicts[verdict.status] += 1
+        # A deletion during a fault can leave a queue without members, which no reset can count. A second one works.
+        delete = context.servers.broker().delete_queue
+        queues = [queue for queue in (*queues, targets.queue) if _error_of(partial(delete, queue))]
         untidy = _tidy_up(context)
         is_last = minutes_left() <= 0
         if is_last or (verdict.status is not Status.PASS and verdicts[verdict.status] <= _MOST_KEPT):
@@ -84,21 +89,22 @@ def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: floa
     )
 
 
-def _judged_round(context: ScenarioContext, number: int, minutes: float) -> Verdict:
+def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
+    context = targets.stage
     takes_backup = context.topology.backups is not None
     context.record(
         ops.ROUND_START, "", Outcome.OK, number=number, clusters=list(cluster_writes(context)), backup=takes_backup
     )
-    if error := _error_of(partial(_play, context, minutes, takes_backup=takes_backup)):
+    if error := _error_of(partial(_play, targets, minutes, takes_backup=takes_backup)):
         context.record(ops.GAME, "", Outcome.FAILED, message=error)
         context.clock.sleep_s(_AFTER_AN_ERROR_S)
     images = {server.image.component: server.image for server in context.plan.servers}
     return judge_round(Evidence(tuple(context.history), context.topology, context.plan.environment, images))
 
 
-def _play(context: ScenarioContext, minutes: float, *, takes_backup: bool) -> None:
+def _play(targets: Targets, minutes: float, *, takes_backup: bool) -> None:
     """All databases are backed up while a broker node is down; the one with the ledger is restored afterwards."""
-    targets = Targets.of(context, _RESTART_DEADLINE_S)
+    context = targets.stage
     with ExitStack() as cleanup:
         additions = cleanup.enter_context(cluster_ledgers(context))
         if not takes_backup:

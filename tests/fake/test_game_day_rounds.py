@@ -22,7 +22,6 @@ from sim.faults.stage import stage_on
 from sim.history import History, Observation, only, read_history
 from sim.preparing import StackOptions, fake_stack
 from sim.runtime.fake.platform import FakePlatform
-from sim.scenario import ScenarioContext
 from sim.scenario_runner import ScenarioRunner
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import judged, topology
@@ -87,8 +86,9 @@ def test_loss_in_a_cluster_and_a_bad_backup_fail_and_a_users_stack_keeps_its_dat
 
 
 def _breaking_rounds(interrupted: int = 0) -> Callable[..., None]:
-    def play(context: ScenarioContext, *_: object, **__: object) -> None:
-        if next(iter(context.history)).detail["number"] == interrupted:
+    def play(targets: Targets, *_: object, **__: object) -> None:
+        targets.stage.servers.broker().declare_queue(targets.queue)
+        if next(iter(targets.stage.history)).detail["number"] == interrupted:
             raise KeyboardInterrupt
         raise RigError("The engine did not answer.")
 
@@ -97,13 +97,14 @@ def _breaking_rounds(interrupted: int = 0) -> Callable[..., None]:
 
 def test_rounds_that_break_off_are_unknown_and_few_of_them_are_kept(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(game_day_long, "_play", _breaking_rounds())
-    history = History()
-    _play(_platform(), history, 20.0, 5.0, resets=False)
+    platform, history = _platform(), History()
+    _play(platform, history, 20.0, 5.0, resets=False)
     seen = history.of(_GAME.name)
     result = judged(_GAME, seen)
     assert (result.verdict, result.numbers["rounds_unknown"]) == (Status.UNKNOWN, 40)
     assert "The engine did not answer." in result.reason
     assert _rounds(seen, ops.ROUND_START) == [1, 2, 3, 40]
+    assert not [queue for queue in platform.servers.broker().depths() if queue.endswith(".game")]
 
 
 def test_interrupt_keeps_the_rounds_played_so_far(monkeypatch: pytest.MonkeyPatch) -> None:
