@@ -230,7 +230,12 @@ SCENARIOS = (
         "keys",
         "A service's key gives access to the objects of its own bucket, and to nothing in another that is not public.",
         _keys,
-        AccessCheck(checks.expected_keys, S3, "each key gives access to its own bucket only"),
+        AccessCheck(
+            checks.expected_keys,
+            S3,
+            "each key gives access to its own bucket only",
+            may_refuse=checks.foreign_public_reads,
+        ),
     ),
     _scenario(
         "policies",

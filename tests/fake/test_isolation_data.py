@@ -160,3 +160,12 @@ def state_of(platform: FakePlatform) -> dict[str, Any]:
         "buckets": {n: asdict(b) for store in platform.objects.values() for n, b in store.buckets.items()},
         "caches": {n: (dict(c.users), dict(c.values), c.any_password) for n, c in platform.caches.items()},
     }
+
+
+def test_a_key_may_be_refused_another_bucket_that_is_public() -> None:
+    """As MinIO does."""
+
+    def keys_get_no_public_rights(platform: FakePlatform) -> None:
+        platform.objects["minio"].buckets["products"].anonymous.clear()
+
+    assert _run("isolation/buckets-keys", keys_get_no_public_rights).result.verdict is Status.PASS

@@ -99,7 +99,8 @@ class AccessCheck:
 
     ``expected`` computes the whole table; ``holds`` is the sentence for a PASS, after the number of questions.
     ``control``: the control's response codes, if they differ from the table's. ``added``: actions that the first
-    version did not have; a history whose own table lacks them needs no answers to them.
+    version did not have; a history whose own table lacks them needs no answers to them. ``may_refuse``: the
+    questions for which a refusal is as good as the expected answer.
     """
 
     expected: Callable[[Evidence], Mapping[Question, Access]]
@@ -107,12 +108,15 @@ class AccessCheck:
     holds: str
     control: ResponseCodes | None = None
     added: frozenset[str] = frozenset()
+    may_refuse: Callable[[Evidence], Iterable[Question]] = lambda _: ()
 
     def __call__(self, evidence: Evidence) -> Verdict:
         expected = _cached(self.expected, evidence)
         observed = observed_table(evidence.observations, self.codes)
         if self.added:
             expected = self._owed(expected, observed, evidence.observations)
+        if refused := [one for one in self.may_refuse(evidence) if observed.get(one) is Access.REFUSED]:
+            expected = {**expected, **dict.fromkeys(refused, Access.REFUSED)}
         return compare(
             expected,
             observed,

@@ -68,6 +68,17 @@ def expected_keys(evidence: Evidence) -> Mapping[Question, Access]:
     }
 
 
+def foreign_public_reads(evidence: Evidence) -> list[Question]:
+    """MinIO applies a bucket's public policy to anonymous clients alone, and refuses a key that has no such right."""
+    store = evidence.topology.object_store
+    return [
+        Question(user.name, READ.name, bucket.name, store.name)
+        for user in bucket_users(evidence.topology)
+        for bucket in store.buckets
+        if bucket.name != user.bucket and bucket.policy == "public-read"
+    ]
+
+
 def _with_key(bucket: Bucket, own: str, operation: StoreAttempt) -> Access:
     if bucket.name == own:
         return Access.LET_IN if operation in OBJECTS else Access.REFUSED
