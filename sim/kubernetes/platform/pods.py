@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import threading
+import time
 from collections.abc import Mapping, Sequence
 
 from sim.errors import Unreachable
@@ -11,6 +13,9 @@ from sim.kubernetes.readiness import has_condition
 from sim.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.plan.model import Plan, ServerSpec
 from sim.plan.pod_labels import APP, NAME
+
+_FRESH_S = 0.5
+"""Clients look a server up for each connection, and a load test must not be one of the API server."""
 
 
 class ServerPods:
@@ -21,6 +26,7 @@ class ServerPods:
         self._plan = plan
         self._lock = threading.Lock()
         self._pods: Mapping[str, Object] = {}
+        self._seen_s: dict[str, float] = {}
 
     def all(self) -> Mapping[str, Object]:
         """Server → its pod right now; servers without one are left out."""
@@ -31,12 +37,16 @@ class ServerPods:
     def of(self, server: str) -> Object:
         """Raises Unreachable when the server has no pod."""
         last = self._pods.get(server)
+        if last is not None and time.monotonic() - self._seen_s.get(server, -math.inf) < _FRESH_S:
+            return last
         pod = self._api.get(PODS, namespace_of(last), name_of(last)) if last else None
         if last is None or pod is None or _uid(pod) != _uid(last) or not _lasting(pod):
             pod = self.all().get(server)
         if pod is None:
             namespace = self._plan.server(server).namespace
             raise Unreachable(f"{server} has no pod.", next_step=f"kubectl get pods,events -n {namespace}")
+        with self._lock:
+            self._pods, self._seen_s[server] = {**self._pods, server: pod}, time.monotonic()
         return pod
 
 
