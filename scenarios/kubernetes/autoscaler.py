@@ -7,7 +7,7 @@ import math
 from sim import operations as ops
 from sim.autoscaling.model import CPU, MEMORY
 from sim.history import Outcome
-from sim.kubernetes.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S, METRICS_WINDOW_S
+from sim.kubernetes.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S
 from sim.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
 from sim.manifests.values import amount
 from sim.scenario import ScenarioContext
@@ -23,6 +23,7 @@ _REQUESTS_MILLI = {CPU: 25, MEMORY: 1000 * 128 * 2**20}
 _CALLS_PER_S = 10
 _OVERLOAD = 1.5
 """The load in multiples of what the fewest replicas may take. Below 2, the formula decides the step, not its limit."""
+_ARRIVED = 0.9
 _SAMPLE_S = 2.0
 _SHORT_S = 3 * AUTOSCALER_SYNC_S
 _SERVE = """import socket, sys, time
@@ -32,9 +33,11 @@ while True:
         ends_s = time.process_time() + float(client.recv(32) or 0)
         while time.process_time() < ends_s: pass"""
 _CALL = """import socket, sys, time
-_, address, port, cpu_s, every_s = sys.argv
+_, name, port, cpu_s, every_s = sys.argv
+address, due_s = socket.gethostbyname(name), time.monotonic()
 while True:
-    time.sleep(float(every_s) - time.monotonic() % float(every_s))
+    due_s = max(due_s + float(every_s), time.monotonic() - 3)  # catch up after a stall, but not with a flood
+    time.sleep(max(0, due_s - time.monotonic()))
     try:
         with socket.create_connection((address, int(port)), timeout=1) as server: server.send(cpu_s.encode())
     except OSError as error:
@@ -50,12 +53,14 @@ def follow_autoscaler(context: ScenarioContext) -> None:
         servers = small(context, rendered, _SERVE, str(port))
         servers["spec"]["replicas"] = spec["minReplicas"]
         container_of(servers)["resources"]["requests"] = {key: f"{value}m" for key, value in _REQUESTS_MILLI.items()}
+        container_of(servers)["readinessProbe"] = {"tcpSocket": {"port": port}, "periodSeconds": 2}
         place.open([place.namespace])
         place.create([place.named("Service", name_of(rendered))])
         start(place, [servers])
-        load = _load(place, rendered, autoscaler)
+        load_milli = _OVERLOAD * spec["minReplicas"] * _REQUESTS_MILLI[CPU] * _targets(autoscaler)[CPU] / 100
+        load = _load(place, rendered, load_milli)
         start(place, [load])
-        _wait_for_metrics(context, servers)
+        _wait_for_load(context, servers, load_milli)
         _see_plateau(context, servers, autoscaler, LOADED, _SHORT_S, control=NO_AUTOSCALER)
         place.create([autoscaler])
         _see_first_step(context, autoscaler)
@@ -76,24 +81,23 @@ def _bounds(autoscaler: Object) -> Object:
     return {"min_replicas": spec["minReplicas"], "max_replicas": spec["maxReplicas"], "targets": _targets(autoscaler)}
 
 
-def _load(place: Scratch, rendered: Object, autoscaler: Object) -> Object:
+def _load(place: Scratch, rendered: Object, load_milli: float) -> Object:
     """One pod whose calls each cost the same CPU time, however many pods share them."""
-    cores = (
-        _OVERLOAD * autoscaler["spec"]["minReplicas"] * _REQUESTS_MILLI[CPU] / 1000 * _targets(autoscaler)[CPU] / 100
-    )
     port = place.named("Service", name_of(rendered))["spec"]["ports"][0]["port"]
-    arguments = (name_of(rendered), str(port), f"{cores / _CALLS_PER_S:.6f}", str(1 / _CALLS_PER_S))
+    arguments = (name_of(rendered), str(port), f"{load_milli / 1000 / _CALLS_PER_S:.6f}", str(1 / _CALLS_PER_S))
     found = twin(small(place.context, rendered, _CALL, *arguments), "load")
     found["spec"]["replicas"] = 1
     return found
 
 
-def _wait_for_metrics(context: ScenarioContext, servers: Object) -> None:
-    """Until a whole window lies under the load."""
-    ends_s = context.clock.now_s() + 2 * METRICS_WINDOW_S
+def _wait_for_load(context: ScenarioContext, servers: Object, load_milli: float) -> None:
+    def missing() -> str | None:
+        used = sum(_sample(context, servers).get(CPU, ()))
+        return None if used >= _ARRIVED * load_milli else f"they use {used}m of {load_milli:.0f}m"
+
     wait_until(
-        lambda: None if context.clock.now_s() > ends_s and _sample(context, servers) else "a pod has no metrics",
-        "The metrics API knows every pod",
+        missing,
+        "The metrics API shows the load on the pods",
         context.clock,
         deadline_s=DEADLINE_S,
         poll_s=_SAMPLE_S,
