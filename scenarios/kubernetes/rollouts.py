@@ -1,13 +1,18 @@
-"""A rolling update, and a failed one that is undone, while customers buy."""
+"""A rolling update, and failed ones that are undone, while customers buy."""
 
 from __future__ import annotations
 
 import copy
+from collections.abc import Mapping
+from http import HTTPStatus
 
+from sim import operations as ops
+from sim.history import only
 from sim.kubernetes.resources import Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
 from sim.waiting import poll
 
+from ..platform.selling import until
 from .checks.shopping import ALL_AT_ONCE, FAILED_ROLLOUT, RECREATE, UPDATE
 from .pods import condition_of, container_of, kubectl, pods_of, rollout_gap
 from .scratch import POLL_S
@@ -15,6 +20,7 @@ from .shopping import ROLLED_OUT_S, SETTLED_S, live_deployment, open_shop, put_b
 
 _ORDERS = "orders"
 _PROGRESS_DEADLINE_S = 30
+_ALL_AT_ONCE = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": "100%", "maxSurge": 0}}
 
 
 def roll_update(context: ScenarioContext) -> None:
@@ -34,31 +40,45 @@ def roll_update(context: ScenarioContext) -> None:
         shop.see_ledger()
 
 
-def fail_rollout(context: ScenarioContext) -> None:
+def roll_out_crash(context: ScenarioContext) -> None:
+    """A service ends at once when a setting is invalid."""
+    _fail_rollout(context, {"DB_PORT": "none"})
+
+
+def roll_out_unready(context: ScenarioContext) -> None:
+    """No database listens on the pod's own loopback, so the service runs and is never ready."""
+    _fail_rollout(context, {"DB_HOST": "127.0.0.1"})
+
+
+def _fail_rollout(context: ScenarioContext, settings: Mapping[str, str]) -> None:
     orders = live_deployment(context, context.topology.services[_ORDERS].name)
-    all_at_once = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": "100%", "maxSurge": 0}}
+    broken = copy.deepcopy(orders)
+    others = [each for each in container_of(broken)["env"] if each["name"] not in settings]
+    container_of(broken)["env"] = [*others, *({"name": name, "value": value} for name, value in settings.items())]
+    template = broken["spec"]["template"]
     with open_shop(context) as shop:
         with put_back(context, orders):
-            for control, strategy in (("", orders["spec"]["strategy"]), (ALL_AT_ONCE, all_at_once)):
-                with shop.phase(FAILED_ROLLOUT, control) as seen:
-                    seen.update(_fail_and_undo(context, orders, strategy))
+            with shop.phase(FAILED_ROLLOUT) as seen:
+                set_spec(context, orders, template=template, progressDeadlineSeconds=_PROGRESS_DEADLINE_S)
+                seen["stalled"] = until(context, lambda: _is_stalled(context, orders), SETTLED_S, POLL_S)
+                seen.update(_undo(context, orders))
+            with shop.phase(FAILED_ROLLOUT, ALL_AT_ONCE) as seen:
+                before = _server_errors(context)
+                set_spec(context, orders, template=template, strategy=_ALL_AT_ONCE)
+                until(context, lambda: _server_errors(context) > before, SETTLED_S, POLL_S)
+                seen.update(_undo(context, orders))
         shop.see_ledger()
 
 
-def _fail_and_undo(context: ScenarioContext, orders: Object, strategy: Object) -> Object:
-    broken = copy.deepcopy(orders)
-    container = container_of(broken)
-    # The pod's own loopback, where no database listens.
-    container["env"] = [
-        {"name": "DB_HOST", "value": "127.0.0.1"} if each["name"] == "DB_HOST" else each for each in container["env"]
-    ]
-    template = broken["spec"]["template"]
-    set_spec(context, orders, template=template, strategy=strategy, progressDeadlineSeconds=_PROGRESS_DEADLINE_S)
-    stalled = poll(lambda: _is_stalled(context, orders), context.clock, deadline_s=SETTLED_S, poll_s=POLL_S)
-    _rollout(context, "undo", orders)
-    gap = _gap(context, orders)
-    undone = live_deployment(context, name_of(orders))["spec"]["template"] == orders["spec"]["template"]
-    return {"stalled": stalled, "undone": undone, "gap": gap}
+def _undo(context: ScenarioContext, deployment: Object) -> Object:
+    _rollout(context, "undo", deployment)
+    gap, template = _gap(context, deployment), live_deployment(context, name_of(deployment))["spec"]["template"]
+    return {"gap": gap, "undone": template == deployment["spec"]["template"]}
+
+
+def _server_errors(context: ScenarioContext) -> int:
+    checkouts = only(context.history.of(context.scenario), ops.CHECKOUT)
+    return sum(o.detail["status"] >= HTTPStatus.INTERNAL_SERVER_ERROR for o in checkouts)
 
 
 def _is_stalled(context: ScenarioContext, deployment: Object) -> bool:

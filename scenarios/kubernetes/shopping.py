@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from sim import operations as ops
 from sim.errors import RigError
@@ -38,6 +39,7 @@ class Shop:
     sale: Sale
     people: list[tuple[Shopper, str]]
     """Each with the ID of a delivery address."""
+    _first_numbers: Iterator[int] = field(default_factory=lambda: itertools.count(0, _SHOPPERS))
 
     def see_ledger(self) -> None:
         self.sale.see_ledger([shopper for shopper, _ in self.people], SETTLED_S)
@@ -50,7 +52,7 @@ class Shop:
         """
         context, seen = self.context, Object()
         began_s = context.clock.now_s() - context.origin_s
-        with buying(self.sale, self.people, _PAUSE_S) as crowd:
+        with buying(self.sale, self.people, _PAUSE_S, next(self._first_numbers)) as crowd:
             yield seen
             seen["sells_after"] = self._sells(crowd)
         context.record(ops.SHOPPING_PHASE, name, Outcome.OK, actor="rig", control=control, began_s=began_s, **seen)

@@ -214,12 +214,21 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_shoppers(
         name="kubernetes/failed-rollout",
-        claim="A version that never gets ready stalls and is undone, while no checkout fails and no order is lost.",
+        claim="A version that crashes at its start stalls and is undone, while no checkout fails and no order is lost.",
         section="11",
-        run=rollouts.fail_rollout,
+        run=rollouts.roll_out_crash,
         judge=shopping_checks.judge_failed_rollout,
         expected_duration_s=150.0,
         source="Kubernetes documentation, Deployments",
+    ),
+    _with_shoppers(
+        name="kubernetes/unready-rollout",
+        claim="A version that runs but never gets ready gets no requests, so no checkout fails until it is undone.",
+        section="11",
+        run=rollouts.roll_out_unready,
+        judge=shopping_checks.judge_unready_rollout,
+        expected_duration_s=150.0,
+        source="Kubernetes documentation, Readiness probes; contradiction C35",
     ),
     _with_shoppers(
         name="kubernetes/drain-while-buying",

@@ -975,3 +975,9 @@ contradictions:
       than ban an address.
     default: Traefik's rate limit answers 429, and Fail2Ban bans a client that keeps getting that status.
     section: "3"
+  - id: C35
+    what: >-
+      Health checks are to come before routing, but the gateway reaches the services over RabbitMQ, and a readiness probe
+      takes a pod out of its Service only: a new version that is not ready still consumes its share of the requests.
+    default: As documented; a service has to stay off its queue by itself until it is ready, and the stand-ins do not.
+    section: "12"

@@ -351,5 +351,6 @@ CASES: Mapping[str, Case] = {
     "zone-loss": _loss(),
     "rolling-update": _shopping(shopping.UPDATE, shopping.RECREATE, old_pods=2, old_pods_left=0),
     "failed-rollout": _failed_rollout(),
+    "unready-rollout": _failed_rollout(),
     "drain-while-buying": _drain_while_buying(),
 }

@@ -10,7 +10,7 @@ from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import evidence
-from tests.unit.kubernetes_claims_histories import CASES
+from tests.unit.kubernetes_claims_histories import CASES, UNSURE, change
 
 _JUDGES = {scenario.name.removeprefix("kubernetes/"): scenario.judge for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", CASES)
@@ -60,3 +60,13 @@ def test_unclear_histories_are_unknown(name: str) -> None:
     for words, blur in case.unclear.items():
         verdict = _judged(name, blur(case.good))
         assert (verdict.status, words in verdict.reason) == (Status.UNKNOWN, True), (words, verdict.reason)
+
+
+def test_unready_pod_that_answers_503_is_the_documents_contradiction_only_if_nothing_else_is_wrong() -> None:
+    case = CASES["unready-rollout"]
+    answered = change({"target": "at 13"}, UNSURE, status=503)(case.good)
+    verdict = _judged("unready-rollout", answered)
+    assert (verdict.status, verdict.contradiction) == (Status.FAIL, "C35")
+    assert not _judged("failed-rollout", answered).contradiction
+    for spoil in (*case.failing.values(), *case.harmless):
+        assert not _judged("unready-rollout", spoil(answered)).contradiction

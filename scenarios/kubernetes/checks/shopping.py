@@ -6,10 +6,12 @@ Beside the observations of a sale (:mod:`sim.checks.sales`), one ``shopping-phas
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from http import HTTPStatus
 
 from sim import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.known_contradiction import as_known_contradiction
 from sim.checks.sales import BEFORE, faults_of, sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -34,10 +36,14 @@ def _checkouts(evidence: Evidence, phase: Observation) -> list[Observation]:
     return [o for o in only(evidence.observations, ops.CHECKOUT) if phase.detail["began_s"] <= o.t_s <= phase.t_s]
 
 
+def _has_failed(checkout: Observation) -> bool:
+    return checkout.outcome is not Outcome.OK and checkout.detail["status"] != _EMPTY_BASKET
+
+
 def _failed_checkouts(evidence: Evidence, phase: Observation | None) -> list[str]:
     """One sentence, or none."""
     tried = _checkouts(evidence, phase) if phase else []
-    failed = [o for o in tried if o.outcome is not Outcome.OK and o.detail["status"] != _EMPTY_BASKET]
+    failed = [o for o in tried if _has_failed(o)]
     answers = ", ".join(sorted({str(o.detail["status"] or "no answer") for o in failed}))
     return [f"{len(failed)} of {len(tried)} checkouts failed ({answers})"] if failed else []
 
@@ -90,20 +96,34 @@ def judge_update(evidence: Evidence) -> Verdict:
     )
 
 
-def judge_failed_rollout(evidence: Evidence) -> Verdict:
+def _check_failed_rollout(evidence: Evidence) -> Findings:
     findings = Findings()
     if phase := _check_phase(evidence, FAILED_ROLLOUT, findings):
         _check_undisturbed(evidence, phase, ALL_AT_ONCE, findings)
         if not phase.detail["stalled"]:
-            findings.failures.append("the rollout of a version that cannot reach its database was not stopped")
+            findings.failures.append("the rollout of a broken version was not stopped")
         if not phase.detail["undone"]:
             findings.failures.append("kubectl rollout undo did not bring the earlier version back")
-    return findings.verdict(
-        lambda numbers: (
-            f"the rollout stalled and was undone; none of {numbers['checkouts_in_phase']:.0f} checkouts failed, and no "
-            "order is lost"
-        )
-    )
+    return findings
+
+
+def _undone(numbers: Mapping[str, float]) -> str:
+    checkouts = numbers["checkouts_in_phase"]
+    return f"the rollout stalled and was undone; none of {checkouts:.0f} checkouts failed, and no order is lost"
+
+
+def judge_failed_rollout(evidence: Evidence) -> Verdict:
+    return _check_failed_rollout(evidence).verdict(_undone)
+
+
+def judge_unready_rollout(evidence: Evidence) -> Verdict:
+    """The document's contradiction if nothing is wrong but that checkouts were answered with 503."""
+    findings, phase = _check_failed_rollout(evidence), _phase(evidence, FAILED_ROLLOUT)
+    verdict = findings.verdict(_undone)
+    statuses = {o.detail["status"] for o in _checkouts(evidence, phase) if _has_failed(o)} if phase else set()
+    if statuses == {HTTPStatus.SERVICE_UNAVAILABLE} and len(findings.failures) == 1 and not findings.inconclusive:
+        return as_known_contradiction(verdict, evidence.topology, "C35")
+    return verdict
 
 
 def judge_drain(evidence: Evidence) -> Verdict:
