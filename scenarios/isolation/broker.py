@@ -9,6 +9,7 @@ from typing import Any
 
 from sim import operations as ops
 from sim.checks.facts import Fact, ask
+from sim.history import Outcome
 from sim.plan.access import BrokerUser, broker_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
@@ -189,6 +190,7 @@ def users(stage: ScenarioContext) -> None:
             "elsewhere": elsewhere,
         }
 
+    stage.record(ops.INTENT, "", Outcome.OK, tries=[checks.KUBERNETES_PODS])
     ask(stage, ops.USERS, stage.topology.broker.name, everybody)
 
 

@@ -23,7 +23,8 @@ COORDINATOR = "messages-broker"
 # RabbitMQ checks permissions for the default exchange under this name. Every direct reply is published to it.
 _DEFAULT_EXCHANGE = r"amq\.default"
 _NOTHING = "^$"
-_POD_SUFFIX = r"(\d+|[a-z0-9]+-[a-z0-9]{5})"
+NUMBERED_POD = r"\d+"
+ANY_POD = rf"({NUMBERED_POD}|[a-z0-9]+-[a-z0-9]{{5}})"
 """A pod's number in a stack; in Kubernetes, its ReplicaSet's hash and five random characters."""
 
 
@@ -110,9 +111,10 @@ def bucket_users(topology: Topology) -> tuple[BucketUser, ...]:
     )
 
 
-def broker_users(topology: Topology) -> tuple[BrokerUser, ...]:
+def broker_users(topology: Topology, gateway_pod: str = ANY_POD) -> tuple[BrokerUser, ...]:
+    """``gateway_pod``: a pattern for the end of a gateway pod's name."""
     return (
-        _gateway(topology),
+        _gateway(topology, gateway_pod),
         *(
             _coordinator(topology, service.name) if key == COORDINATOR else _service(topology, key, service.name)
             for key, service in topology.services.items()
@@ -163,10 +165,10 @@ def literal(name: str) -> str:
     return re.escape(name).replace(r"\-", "-")
 
 
-def _gateway(topology: Topology) -> BrokerUser:
+def _gateway(topology: Topology, pod: str) -> BrokerUser:
     """Permissions of the gateway: send requests to services, and receive broadcasts on one queue per gateway pod."""
     broker, name = topology.broker, topology.gateway.name
-    own = re.escape(broadcasts_queue(f"{name}-N")).replace("N", _POD_SUFFIX)
+    own = re.escape(broadcasts_queue(f"{name}-N")).replace("N", pod)
     return BrokerUser(
         name,
         broker_secret(name),

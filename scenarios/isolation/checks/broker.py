@@ -7,8 +7,17 @@ from typing import Any
 
 from sim.checks import tables
 from sim.checks.facts import exactly
+from sim.checks.intents import is_owed
 from sim.checks.ledger import named
-from sim.plan.access import COORDINATOR, BrokerUser, broker_users, unclaimed_exchange, unclaimed_queue
+from sim.plan.access import (
+    ANY_POD,
+    COORDINATOR,
+    NUMBERED_POD,
+    BrokerUser,
+    broker_users,
+    unclaimed_exchange,
+    unclaimed_queue,
+)
 from sim.scenario import Evidence
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.servers.rabbitmq.plan import ADMIN_USER, APPLICATION_USER
@@ -24,6 +33,8 @@ LOG_IN = "log in"
 OWN_VHOST, ANOTHERS_VHOST, DEFAULT_VHOST = "its own virtual host", "another's virtual host", "/"
 STRAY = "a queue of nobody's"
 NEW = "a new queue"
+KUBERNETES_PODS = "gateway queues of pods that Kubernetes names"
+"""Earlier versions planned them for numbered pods only."""
 PATHS = ("whoami", "overview", "queues", "connections", "users", "permissions", "definitions", "nodes")
 """Paths of the management API that an operator reads."""
 _RIGHTS = ("configure", "write", "read")
@@ -142,8 +153,9 @@ def expected_management(evidence: Evidence) -> Mapping[Question, Access]:
 def expected_users(evidence: Evidence) -> Mapping[str, Any]:
     """Every user with its tags and permission patterns, including the rig's own two."""
     everything = [".*", ".*", ".*"]
+    pod = ANY_POD if is_owed(KUBERNETES_PODS, {KUBERNETES_PODS}, evidence.observations) else NUMBERED_POD
     services = {
-        u.name: {"tags": [], "patterns": [u.configure, u.write, u.read]} for u in broker_users(evidence.topology)
+        u.name: {"tags": [], "patterns": [u.configure, u.write, u.read]} for u in broker_users(evidence.topology, pod)
     }
     rig = {
         ADMIN_USER: {"tags": ["administrator"], "patterns": everything},
