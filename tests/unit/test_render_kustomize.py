@@ -217,6 +217,12 @@ def test_roles_are_bound_in_every_namespace_and_cover_every_custom_resource(buil
     assert {verb for rule in reading["rules"] for verb in rule["verbs"]} == {"get", "list", "watch"}
 
 
+def test_spread_counts_only_the_pods_of_one_version(built: Mapping[str, Path]) -> None:
+    pods = [o["spec"]["template"]["spec"] for o in _objects(built["production"]) if o["kind"] == "Deployment"]
+    keys = [each["matchLabelKeys"] for pod in pods for each in pod.get("topologySpreadConstraints", ())]
+    assert keys == [["pod-template-hash"]] * 2 * 14
+
+
 def test_admission_policy_has_no_namespace_and_binds_those_of_the_application(built: Mapping[str, Path]) -> None:
     policy, binding = (o for o in _objects(built["development"]) if o["kind"].startswith("ValidatingAdmission"))
     assert "namespace" not in policy["metadata"] | binding["metadata"]

@@ -65,6 +65,8 @@ def spread_constraints(spread: Spread, app: str) -> list[Object]:
             "topologyKey": key,
             "whenUnsatisfiable": "ScheduleAnyway",
             "labelSelector": {"matchLabels": {APP: app}},
+            # Counted with the pods that it replaces, a rolling update can leave a zone empty.
+            "matchLabelKeys": ["pod-template-hash"],
         }
         for key in keys
     ]
