@@ -26,6 +26,7 @@ PAGES = {
     "compose": "compose/README.md",
     "kustomize": "sim/render/kustomize/README.md",
     "kubernetes": "sim/kubernetes/README.md",
+    "kubernetes-scenarios": "scenarios/kubernetes/README.md",
     "code": "sim/README.md",
     "contributing": "CONTRIBUTING.md",
     "changelog": "CHANGELOG.md",
