@@ -10,8 +10,10 @@ from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import evidence
-from tests.unit.kubernetes_claims_histories import CASES, UNSURE, change
+from tests.unit.kubernetes_claims_histories import ACCESS_AND_ADMISSION, UNSURE, change
+from tests.unit.kubernetes_claims_pod_histories import WITH_PODS
 
+CASES = {**ACCESS_AND_ADMISSION, **WITH_PODS}
 _JUDGES = {scenario.name.removeprefix("kubernetes/"): scenario.judge for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", CASES)
 
