@@ -27,7 +27,7 @@ RECORD_FILE = "record.json"
 HISTORY_FILE = "history.jsonl"
 TOPOLOGY_FILE = "topology.yaml"
 KUBERNETES = "kubernetes"
-"""The ``runtime`` of a run on a cluster."""
+"""The ``runtime`` of a run on a cluster, and the component of its control plane among the images."""
 
 _RUN_AGAIN = "run the scenarios again; a record is never edited by hand"
 

@@ -10,6 +10,7 @@ from sim import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
 from sim.plan.model import ServerKind, ServerSpec
+from sim.record import KUBERNETES
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer, ScrapeTarget
 
@@ -61,14 +62,14 @@ def _all_scraped(targets: tuple[ScrapeTarget, ...]) -> bool:
     return all(target.health == "up" for target in targets)
 
 
-def _documented_targets(evidence: Evidence) -> dict[str, int]:
-    """Job → documented number of targets."""
+def _documented_targets(evidence: Evidence) -> dict[str, int | None]:
+    """Job → documented number of targets; None for some, as the document gives no number of nodes."""
     topology = evidence.topology
     counts = {
         "broker": topology.broker.replicas,
         "databases": len(topology.databases),
         "object-store": topology.object_store.replicas,
-        "node": 1,
+        "node": None if KUBERNETES in evidence.images else 1,
         "prometheus": topology.monitoring.prometheus.replicas,
         "alertmanager": topology.monitoring.alertmanager.replicas,
     }
@@ -78,9 +79,9 @@ def _documented_targets(evidence: Evidence) -> dict[str, int]:
 
 def _up_problem(observed: Any, documented: Any) -> str:
     wrong = [
-        f"{job} has {len(found)} targets, documented {count}"
+        f"{job} has {len(found)} targets, documented {count or 'one on each node'}"
         for job, count in documented.items()
-        if len(found := [t for t in observed if t["job"] == job]) != count
+        if len(found := [t for t in observed if t["job"] == job]) != (count or max(len(found), 1))
     ]
     wrong += [f"{t['instance']} of {t['job']} is down" for t in observed if t["health"] == "down"]
     unseen = [f"{t['instance']} of {t['job']}" for t in observed if t["health"] == "unknown"]
@@ -151,21 +152,27 @@ def _rules_problem(observed: Any, documented: Any) -> str:
     return "; ".join(problem for problem in wrong if problem)
 
 
+def _pod_at(stage: ScenarioContext, address: str) -> str:
+    """A stack's targets are named after their pods; an operator lists them by their addresses."""
+    host = address.partition(":")[0]
+    return next((pod.name for pod in stage.plan.pods if pod.address == host), host.partition(".")[0])
+
+
 def _alertmanagers(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
-    """Record the Alertmanagers by pod name, the first label of each address."""
+    """Record the Alertmanagers by pod name."""
     expected = stage.topology.monitoring.alertmanager.replicas
     found = functools.partial(
         until, stage, prometheus.alertmanagers, lambda seen: len(seen) == expected, _FIRST_SCRAPE_S
     )
-    ask(stage, ops.ALERTMANAGERS, spec.name, lambda: sorted(address.partition(".")[0] for address in found()))
+    ask(stage, ops.ALERTMANAGERS, spec.name, lambda: sorted(_pod_at(stage, address) for address in found()))
 
 
 def _broker_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
-    """Record the nodes whose queue counts Prometheus has stored, by the first label of the scraped address."""
+    """Record the nodes whose queue counts Prometheus has stored, by pod name."""
     replicas = stage.topology.broker.replicas
 
     def nodes() -> set[str]:
-        return {labels.get("instance", "").partition(".")[0] for labels, _ in prometheus.query("rabbitmq_queues")}
+        return {_pod_at(stage, labels.get("instance", "")) for labels, _ in prometheus.query("rabbitmq_queues")}
 
     ask(stage, ops.SERIES, spec.name, lambda: until(stage, nodes, lambda seen: len(seen) == replicas, _FIRST_SCRAPE_S))
 

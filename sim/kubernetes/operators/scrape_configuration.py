@@ -47,7 +47,7 @@ def prometheus_files(prometheus: Object, monitored: Monitored) -> dict[str, str]
             file = f"{name_of(monitor)}-{number}.targets.json"
             targets[file] = list(_targets(monitor, endpoint.get("port"), monitored))
             name = f"serviceMonitor/{namespace_of(monitor)}/{name_of(monitor)}/{number}"
-            jobs.append({"job_name": name, **_scrape_settings(endpoint), **_from_file(file)})
+            jobs.append({"job_name": name, **_scrape_settings(endpoint), **_relabeling(endpoint), **_from_file(file)})
     jobs += map(_probe_job, _selected(prometheus, "probeSelector", monitored.probes))
     groups = [
         # A group's name must be unique in its file; the operator writes a file for each PrometheusRule.
@@ -84,6 +84,13 @@ def _matching(label_selector: Object, candidates: Sequence[Object]) -> list[Obje
 
 def _scrape_settings(endpoint: Object) -> Object:
     return {setting: endpoint[field] for field, setting in _ENDPOINT_FIELDS.items() if field in endpoint}
+
+
+def _relabeling(endpoint: Object) -> Object:
+    """The rules see the labels that a target ends up with, not those of Prometheus' own discovery."""
+    names = {"sourceLabels": "source_labels", "targetLabel": "target_label"}
+    rules = [{names.get(key, key): value for key, value in rule.items()} for rule in endpoint.get("relabelings", ())]
+    return {"relabel_configs": rules} if rules else {}
 
 
 def _from_file(file: str) -> Object:

@@ -269,9 +269,15 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
     spec = {
         "namespaceSelector": {"matchNames": namespaces},
         "selector": {"matchLabels": selector},
-        "endpoints": [endpoint],
+        "endpoints": [endpoint | _job_label(job)],
     }
     return [_object(topology, "ServiceMonitor", name, spec)]
+
+
+def _job_label(job: ScrapeJob) -> Object:
+    """The operator calls a job like its Service, and these Services have other names than the documented jobs."""
+    renamed = job.target in {"broker", "node", "ingress"}
+    return {"relabelings": [{"action": "replace", "targetLabel": "job", "replacement": job.name}]} if renamed else {}
 
 
 def _main_namespaces(topology: Topology) -> list[str]:
