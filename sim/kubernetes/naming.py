@@ -16,6 +16,9 @@ POWER, OFF = "sim.local/power", "off"
 HOLD = "sim.local/hold"
 """While a Pod has this annotation its ended containers are not restarted: a drill decides how long a server is down."""
 
+PREVIOUS = "_previous"
+"""Added to a container's name when the node restarts it; the one before that is removed."""
+
 _UID_CHARACTERS = 8
 
 

@@ -7,6 +7,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 from docker.errors import DockerException
 from docker.models.containers import Container
@@ -88,9 +89,13 @@ class ContainerView(ABC):
             raise RigError(f"{server} cannot resolve names.", evidence=output[-300:])
         return tuple(sorted({line.split()[0] for line in output.splitlines() if line.strip()}))
 
+    def _log(self, server: str, **options: Any) -> bytes:
+        raw: bytes = self._container(server).logs(**options)
+        return raw
+
     def logs(self, server: str, tail: int | str = "all") -> str:
         try:
-            raw: bytes = self._container(server).logs(tail=tail)
+            raw = self._log(server, tail=tail)
         except Unreachable as error:
             return str(error)
         return raw.decode(errors="replace")
@@ -123,7 +128,7 @@ class ContainerView(ABC):
 
     def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
         began_s = time.time() - time.monotonic()
-        raw: bytes = self._container(server).logs(timestamps=True, since=began_s + since_s)
+        raw = self._log(server, timestamps=True, since=began_s + since_s)
         return log_lines.parse_log(raw.decode(errors="replace"), began_s)
 
 

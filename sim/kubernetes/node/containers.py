@@ -20,8 +20,6 @@ from sim.kubernetes.node.shared import Shared
 from sim.kubernetes.node.stand_in import as_run
 from sim.kubernetes.resources import SERVICES, Object
 
-_PREVIOUS = "_previous"
-
 
 class Containers:
     """For the pod's worker alone. Each container's latest run stays in the engine, and the one before it, for logs."""
@@ -121,10 +119,10 @@ class Containers:
 
     def _set_aside(self, name: str) -> None:
         if name in self._ids:
-            if name + _PREVIOUS in self._ids:
-                self._shared.engine.remove(self._ids[name + _PREVIOUS])
-            self._shared.engine.rename(self._ids[name], name + _PREVIOUS)
-            self._ids[name + _PREVIOUS] = self._ids.pop(name)
+            if name + naming.PREVIOUS in self._ids:
+                self._shared.engine.remove(self._ids[name + naming.PREVIOUS])
+            self._shared.engine.rename(self._ids[name], name + naming.PREVIOUS)
+            self._ids[name + naming.PREVIOUS] = self._ids.pop(name)
 
     def _follow(self, pod: Object, container: Object, run: Run) -> None:
         name = container["name"]

@@ -55,6 +55,13 @@ class ClusterControl(PodEngine):
         except (DockerException, OSError) as error:
             raise no_answer(error) from error
 
+    def _log(self, server: str, **options: Any) -> bytes:
+        """A restart makes a new container, and drills also read what a server wrote before they killed it."""
+        current, earlier = self._container(server), b""
+        with suppress(NotFound):
+            earlier = self._client.api.logs(f"{current.name}{naming.PREVIOUS}", **options)
+        return earlier + bytes(current.logs(**options))
+
     def endpoints(self, server: str) -> Mapping[int, Endpoint]:
         """Nothing is published: this machine is the node, and reaches the pod's own address."""
         address = self.pods.of(server)["status"].get("podIP")
