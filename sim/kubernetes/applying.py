@@ -25,10 +25,13 @@ _FIRST = (
     "PersistentVolumeClaim",
     "Service",
 )
+# Pods that start take the CPU from the API server. The slowest server goes first.
+_LAST = ("RabbitmqCluster", "StatefulSet", "DaemonSet", "Deployment", "Job")
+_RANKS = {kind: rank for rank, kind in enumerate((*_FIRST, "", *_LAST))}
 
 
 def in_order(objects: Iterable[Object]) -> list[Object]:
-    return sorted(objects, key=lambda found: _FIRST.index(found["kind"]) if found["kind"] in _FIRST else len(_FIRST))
+    return sorted(objects, key=lambda found: _RANKS.get(found["kind"], _RANKS[""]))
 
 
 @dataclass(frozen=True, slots=True)
