@@ -16,7 +16,16 @@ from pathlib import Path
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.history import Observation, read_history
 from sim.operations import RIG_FAULT
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, read_record, read_text
+from sim.record import (
+    HISTORY_FILE,
+    KUBERNETES,
+    RECORD_FILE,
+    TOPOLOGY_FILE,
+    Record,
+    ScenarioResult,
+    read_record,
+    read_text,
+)
 from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence, Scenario
 from sim.servers.kinds import KINDS
@@ -146,6 +155,8 @@ def judge_run(
     topology = parse_topology(read_text(topology_path), str(topology_path))
     scenarios = {**scenarios, **{scenario.name: scenario for scenario in added(topology)}}
     known = [scenarios[r.name] for r in record.scenarios if r.name in scenarios]
+    if record.runtime == KUBERNETES:
+        known = [scenario.on_a_cluster() for scenario in known]
     images = {row.component: row.resolved() for row in record.images}
     stacks = {result.name: result.stack for result in record.scenarios}
     judged = {

@@ -135,7 +135,8 @@ def _selection(
     file: TopologyFile, environment: str, chosen: Sequence[Scenario], kinds: set[str], *, reused: bool
 ) -> Selection:
     supported, unsupported = on_cluster(chosen, reused=reused)
-    kept, lacking = applicable(supported, file.topology, environment, kinds, platform="platform on Kubernetes")
+    fitted = [scenario.on_a_cluster() for scenario in supported]
+    kept, lacking = applicable(fitted, file.topology, environment, kinds, platform="platform on Kubernetes")
     return kept, (*lacking, *unsupported)
 
 

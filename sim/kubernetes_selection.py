@@ -22,6 +22,7 @@ UNSUPPORTED: Mapping[str, str] = {
     ),
 }
 """Scenario names or patterns → why the platform on a cluster would prove nothing for them."""
+_OF_EVERY_SERVER = ("conformance/servers-running", "conformance/images-on-record")
 
 Selection = tuple[tuple[Scenario, ...], tuple[LeftOut, ...]]
 
@@ -45,6 +46,8 @@ def on_cluster(scenarios: Sequence[Scenario], *, reused: bool) -> Selection:
             return "it needs a cluster of its own, whose namespaces it may remove: leave out --reuse"
         if "alert-sink" in scenario.needs:
             return "the overlay's Alertmanager notifies the vault's addresses, not sim's receiver of alerts"
+        if scenario.name in _OF_EVERY_SERVER and "fail2ban" in scenario.needs:
+            return "it expects every documented server, and the rendered overlay has no Fail2Ban"
         matching = (why for pattern, why in UNSUPPORTED.items() if fnmatch.fnmatchcase(scenario.name, pattern))
         return next(matching, "")
 

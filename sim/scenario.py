@@ -172,6 +172,10 @@ class Scenario:
         """The kinds that it uses with these parameters, and can do without."""
         return self.long_form.kinds if self.long_form and self.long_form.applies(self.parameters) else ()
 
+    def on_a_cluster(self) -> Scenario:
+        """A cluster has Traefik's pod without Fail2Ban, which has no name or address of its own."""
+        return replace(self, needs=tuple(dict.fromkeys("traefik" if k == "fail2ban" else k for k in self.needs)))
+
     def without_optional(self, kinds: Container[ServerKind]) -> Scenario:
         if self.long_form is None:
             return self
