@@ -27,7 +27,9 @@ class Crowd:
 
 
 @contextmanager
-def buying(sale: Sale, people: list[tuple[Shopper, str]], pause_s: float = 0.0, first_number: int = 0) -> Iterator[Crowd]:
+def buying(
+    sale: Sale, people: list[tuple[Shopper, str]], pause_s: float = 0.0, first_number: int = 0
+) -> Iterator[Crowd]:
     """Idempotency keys are made of the customers' numbers, so a second crowd of one sale needs other numbers."""
     crowd = Crowd(pause_s=pause_s)
     threads = [
