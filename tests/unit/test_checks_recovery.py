@@ -23,14 +23,14 @@ def _write_load(paced: Paced) -> Load:
     return writers("write", paced.rate_per_s, paced.writers)
 
 
-_GAME = game_day._RATES
+_GAME = game_day._BRISK.writes_per_s
 KINDS: Mapping[str, tuple[Load, float]] = {
     "messages": (pipeline("publish", broker_drills.RATE_PER_S), 0.003),
     "rows": (_write_load(mysql_crash._LOAD), 0.004),
     "cache entries": (_write_load(cache_and_store_crash._CACHE), 0.001),
     "objects": (_write_load(cache_and_store_crash._OBJECTS), 0.008),
     "requests": (askers("call", shop_drills._WATCHED_PER_S, shop_drills._ASKERS), 0.008),
-    "messages of a game day": (pipeline("publish", game_day._MESSAGES_PER_S), 0.003),
+    "messages of a game day": (pipeline("publish", game_day._BRISK.messages_per_s), 0.003),
     "rows of a game day": (writers("row", _GAME[ROW], 2), 0.004),
     "cache entries of a game day": (writers("entry", _GAME[ENTRY], 2), 0.001),
 }

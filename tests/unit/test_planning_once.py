@@ -53,7 +53,7 @@ def test_run_in_containers_is_planned_once_without_images_and_once_on_its_subnet
     monkeypatch.setattr(preparing, "images_for", lambda *_, **__: fake_images(packaged()))
     monkeypatch.setattr(preparing, "check_budget", Mock())
     monkeypatch.setattr(lifecycle, "choose_subnet", lambda *_: _SUBNET)
-    monkeypatch.setattr(lifecycle, "start_watchdog", lambda _: nullcontext(Mock()))
+    monkeypatch.setattr("sim.runtime.owning.start_watchdog", lambda _: nullcontext(Mock()))
     monkeypatch.setattr(lifecycle, "PodEngine", Mock())
     monkeypatch.setattr(lifecycle, "sweep", Mock())
     monkeypatch.setattr(lifecycle, "Starter", Mock(side_effect=_StartedError))
