@@ -36,7 +36,6 @@ _FIRST = (
     "test_drill_controls.py",
     "test_testing.py",
     "cluster",
-    "test_cluster_transcript.py",
 )
 """The long groups. The short ones come after them, so that neither worker waits long for the other at the end."""
 

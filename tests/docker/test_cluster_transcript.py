@@ -12,8 +12,12 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
+
 from tests.docker.kept import removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster
+
+pytestmark = pytest.mark.alone  # its start and its drain each take both cores for a minute
 
 _MANUAL = Path(__file__).parents[2] / "sim" / "kubernetes" / "README.md"
 _SECTION = "From a blank machine to a drained node"

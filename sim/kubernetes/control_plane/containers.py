@@ -12,6 +12,7 @@ import docker
 from sim.errors import RigError
 from sim.kubernetes.cluster import Cluster
 from sim.kubernetes.control_plane.programs import API_SERVER, ETCD, ETCD_PATH, PKI_PATH, PROGRAMS, command
+from sim.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
 from sim.runtime import labels
 from sim.runtime.log_excerpt import log_excerpt
 
@@ -79,6 +80,7 @@ class ControlPlane:
             user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys
             userns_mode="host",
             restart_policy=_RESTART_POLICY,
+            cpu_shares=SYSTEM_CPU_SHARES,
             read_only=True,
             cap_drop=["ALL"],
             security_opt=["no-new-privileges"],

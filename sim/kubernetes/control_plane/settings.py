@@ -26,3 +26,6 @@ The agent renews a Lease every few seconds, so a machine that stalls for 15 s lo
 
 DEFAULT_TOLERATION_S = 5
 """How long a pod without a toleration of its own stays on a node that is not ready or unreachable. Default: 300."""
+
+SYSTEM_CPU_SHARES = 16 * 1024
+"""For the control plane and DNS, which a real cluster gives CPU of their own. A pod's container has 1024."""

@@ -15,6 +15,7 @@ from requests.exceptions import RequestException
 
 from sim.errors import RigError
 from sim.kubernetes.agent_context import AgentContext
+from sim.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
 from sim.kubernetes.network.resolver import DNS_SERVICE_ADDRESS
 from sim.kubernetes.network.services import SERVICE_NAME_LABEL
 from sim.kubernetes.network.zone import next_zone, render_records
@@ -85,6 +86,7 @@ class DnsServer:
             network_mode=cluster.network,
             binds={str(self._folder): {"bind": _MOUNTED, "mode": "ro"}},
             dns=[LOOPBACK],
+            cpu_shares=SYSTEM_CPU_SHARES,
             read_only=True,
             cap_drop=["ALL"],
             security_opt=["no-new-privileges"],
