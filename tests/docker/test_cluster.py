@@ -59,7 +59,11 @@ def _pod(image: str) -> Object:
     }
     return {
         "metadata": _named(_POD) | {"labels": {"app": _POD}},
-        "spec": {"containers": [container], "volumes": [{"name": "data", "emptyDir": {}}]},
+        "spec": {
+            "containers": [container],
+            "volumes": [{"name": "data", "emptyDir": {}}],
+            "tolerations": [{"operator": "Exists"}],  # a slow restart of the agent must not get it evicted
+        },
     }
 
 
