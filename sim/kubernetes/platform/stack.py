@@ -12,10 +12,14 @@ from pydantic import TypeAdapter, ValidationError
 from sim.errors import RigError
 from sim.kubernetes.cluster import Cluster
 from sim.kubernetes.platform.control import ClusterControl
+from sim.kubernetes.platform.gateway_queues import for_gateway_pods
 from sim.kubernetes.platform.network import with_addresses
+from sim.kubernetes.resources import PODS, name_of
 from sim.kubernetes.under_test import ClusterAccess
+from sim.plan.pod_labels import APP
 from sim.record import ServerRow
 from sim.reset_report import Reset
+from sim.runtime import freshness
 from sim.runtime.resetting import Resetter
 from sim.runtime.stack import LiveStack
 from sim.runtime.state import StackState
@@ -87,6 +91,14 @@ class ClusterStack(LiveStack):
     def reset(self) -> Reset:
         """The cluster's network keeps the policies' rules, so they are not compared."""
         self.follow_pods()
+        self._follow_gateway_queues()
         return Resetter(
             self.id, self.plan, self.engine, self.servers, self.clock, self.probe, self.set_up, compare_policies=False
         ).run()
+
+    def _follow_gateway_queues(self) -> None:
+        fresh, gateways = freshness.load(self.id), self.plan.of_kind("gateway")
+        if fresh.broker is not None and gateways:
+            pods = self.cluster.api.items(PODS, gateways[0].namespace, labelSelector=f"{APP}={gateways[0].app}")
+            fresh.broker = for_gateway_pods(fresh.broker, [name_of(pod) for pod in pods])
+            freshness.save(self.id, fresh)
