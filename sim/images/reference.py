@@ -21,6 +21,11 @@ def repository_of(reference: str) -> str:
     return head if colon and "/" not in tag else bare
 
 
+def short_reference(reference: str) -> str:
+    """Without the parts that are the default, so that all spellings of a reference are equal."""
+    return reference.removeprefix(f"{_DEFAULT_REGISTRY}/").removeprefix("library/").removesuffix(":latest")
+
+
 def pinned(reference: str, digest: str | None) -> str:
     """The reference to pull: by digest where there is one."""
     return f"{repository_of(reference)}@{digest}" if digest else reference

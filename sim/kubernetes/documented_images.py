@@ -8,6 +8,7 @@ from sim.images.candidate import REPOSITORY
 from sim.images.ensure import Say, ensure_images
 from sim.images.lock import Lock, load_lock
 from sim.images.mysql_entrypoint import with_entrypoint
+from sim.images.reference import short_reference
 from sim.resolved_image import ResolvedImage
 from sim.topology.model import Topology
 from sim.topology.software import component_images
@@ -39,8 +40,3 @@ def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
         if wanted in {short_reference(image) for image in known if image}:
             return _INSTEAD.get(name, name)
     return None
-
-
-def short_reference(reference: str) -> str:
-    """Without the parts that are the default, so that all spellings of a reference are equal."""
-    return reference.removeprefix("docker.io/").removeprefix("library/").removesuffix(":latest")

@@ -167,8 +167,8 @@ def test_stand_in_listens_on_declared_and_probed_ports_or_ends_where_it_should()
 def test_documented_references_name_their_component() -> None:
     lock, topology = load_lock(), load_topology()
     components = {
-        "docker.io/library/mysql:8.0": "mysql",
-        "quay.io/minio/minio": "object-store-cluster",
+        "library/mysql:8.0": "mysql",
+        topology.object_store.image: "object-store-cluster",
         "sim/service:latest": "service",
         "mysql:5.7": None,
         "sim/service:mine": None,
