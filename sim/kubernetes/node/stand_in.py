@@ -6,7 +6,7 @@ meant to end (an init container, a Job), it ends at once with success.
 
 from __future__ import annotations
 
-from sim.kubernetes.documented_images import short_reference
+from sim.images.reference import short_reference
 from sim.kubernetes.node.pod_spec import init_containers, port_number, sidecars
 from sim.kubernetes.resources import Object
 
