@@ -10,7 +10,7 @@ from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import evidence
-from tests.unit.kubernetes_claims_histories import ACCESS_AND_ADMISSION, UNSURE, change
+from tests.unit.kubernetes_claims_histories import ACCESS_AND_ADMISSION, FAILED, UNSURE, change
 from tests.unit.kubernetes_claims_pod_histories import WITH_PODS
 
 CASES = {**ACCESS_AND_ADMISSION, **WITH_PODS}
@@ -72,3 +72,13 @@ def test_unready_pod_that_answers_503_is_the_documents_contradiction_only_if_not
     assert not _judged("failed-rollout", answered).contradiction
     for spoil in (*case.failing.values(), *case.harmless):
         assert not _judged("unready-rollout", spoil(answered)).contradiction
+
+
+@pytest.mark.parametrize(
+    ("calm_s", "status", "expected"), [(1.8, 504, Status.UNKNOWN), (0.2, 504, Status.FAIL), (1.8, 502, Status.FAIL)]
+)
+def test_timeouts_are_not_blamed_on_a_rollout_where_the_shop_was_slow_before_it(
+    calm_s: float, status: int, expected: Status
+) -> None:
+    history = change({"target": "at 2"}, FAILED, latency_s=calm_s)(CASES["rolling-update"].good)
+    assert _judged("rolling-update", change({"target": "at 13"}, UNSURE, status=status)(history)).status is expected

@@ -25,6 +25,7 @@ ALL_AT_ONCE = "the same rollout with maxUnavailable 100 %"
 EMPTY_DIR = "the database's pod replaced with an emptyDir for its claim"
 _EMPTY_BASKET = 409
 """The last order's event may empty a basket that was just filled again."""
+_SLOW_CHECKOUT_S = 1.0
 
 
 def _phase(evidence: Evidence, name: str, control: str = "") -> Observation | None:
@@ -76,9 +77,21 @@ def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observati
 def _check_undisturbed(evidence: Evidence, phase: Observation, control: str, findings: Findings) -> None:
     if before := _failed_checkouts(evidence, _phase(evidence, CALM)):
         findings.inconclusive.append(f"already before the {phase.target}, {before[0]}")
+    elif slow := _slow_machine(evidence, phase):
+        findings.inconclusive.append(slow)
     else:
         findings.failures += [f"during the {phase.target}, {line}" for line in _failed_checkouts(evidence, phase)]
     note_control(findings, control, _failed_checkouts(evidence, _phase(evidence, phase.target, control)))
+
+
+def _slow_machine(evidence: Evidence, phase: Observation) -> str:
+    """Why timeouts alone say nothing about the rollout; empty if there are other failures, or the shop was quick."""
+    calm = _phase(evidence, CALM)
+    statuses = {o.detail["status"] for o in _checkouts(evidence, phase) if _has_failed(o)}
+    slowest_s = max((o.detail.get("latency_s", 0.0) for o in _checkouts(evidence, calm)), default=0.0) if calm else 0.0
+    if statuses != {HTTPStatus.GATEWAY_TIMEOUT} or slowest_s <= _SLOW_CHECKOUT_S:
+        return ""
+    return f"checkouts timed out, but one took {slowest_s:.1f} s already before the {phase.target}: the machine is busy"
 
 
 def judge_update(evidence: Evidence) -> Verdict:
