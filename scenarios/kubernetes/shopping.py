@@ -125,10 +125,15 @@ def set_spec(context: ScenarioContext, deployment: Object, **fields: object) -> 
 
 @contextmanager
 def put_back(context: ScenarioContext, deployment: Object) -> Iterator[None]:
-    """After the block the Deployment runs as it was given."""
+    """After the block the Deployment runs as it was given. After Ctrl-C that is asked for, but not waited for."""
+    interrupted = False
     try:
         yield
+    except KeyboardInterrupt:
+        interrupted = True
+        raise
     finally:
         fields = ("template", "strategy", "progressDeadlineSeconds")
         set_spec(context, deployment, **{key: deployment["spec"][key] for key in fields})
-        wait_for_rollout(context, deployment, ROLLED_OUT_S)
+        if not interrupted:
+            wait_for_rollout(context, deployment, ROLLED_OUT_S)
