@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from sim.errors import Refused, Unreachable
-from sim.kubernetes import naming
 from sim.kubernetes.api import KubernetesApi
 from sim.kubernetes.operators.kinds import DEFINITIONS
+from sim.kubernetes.power import is_off
 from sim.kubernetes.resources import API_SERVICES, NODES, Object, Resource, name_of
 
 _SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
@@ -42,10 +42,6 @@ def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
 def has_condition(found: Object, kind: str) -> bool:
     conditions = found.get("status", {}).get("conditions") or ()
     return any(one["type"] == kind and one["status"] == "True" for one in conditions)
-
-
-def is_off(node: Object) -> bool:
-    return bool(node["metadata"].get("annotations", {}).get(naming.POWER) == naming.OFF)
 
 
 def _usable(node: Object) -> bool:

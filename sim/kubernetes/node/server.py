@@ -31,7 +31,7 @@ from sim.kubernetes.node.endpoint.exchange import Exchange, HttpError, read_requ
 from sim.kubernetes.node.endpoint.logs import send_log
 from sim.kubernetes.node.endpoint.port_forward import PortForward
 from sim.kubernetes.node.endpoint.usage import UsageMeter
-from sim.kubernetes.readiness import is_off
+from sim.kubernetes.power import is_off
 from sim.kubernetes.resources import NODES, PODS, Object
 from sim.plan.model import LOOPBACK
 from sim.runtime import cgroups, container_limits

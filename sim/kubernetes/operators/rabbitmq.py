@@ -24,6 +24,7 @@ from sim.kubernetes.operators.rabbitmq_objects import (
     rabbitmq_objects,
 )
 from sim.kubernetes.operators.reconciling import Outcome, Reconciler
+from sim.kubernetes.readiness import has_condition
 from sim.kubernetes.resources import CONFIG_MAPS, PODS, SECRETS, SERVICES, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.runtime.secrets import generate
 from sim.servers.rabbitmq.plan import HUNG_IMPORT
@@ -57,7 +58,7 @@ class _Operator:
         replicas, store = cluster["spec"]["replicas"], self._context.cache.store(PODS)
         objects = rabbitmq_objects(cluster, self._cookie(cluster))
         pods = [pod for name in pod_names(cluster) if (pod := store.get(namespace_of(cluster), name))]
-        waiting = [pod for pod in pods if not _is_ready(pod)]
+        waiting = [pod for pod in pods if not has_condition(pod, "Ready")]
         key = cluster["metadata"]["uid"], replicas
         grown = key in self._grown or cluster.get("status", {}).get(_GROWN) == replicas
         message = f"{len(pods) - len(waiting)} of {replicas} nodes are ready"
@@ -102,8 +103,3 @@ class _Operator:
         path = PODS.path(namespace_of(pod), name_of(pod), "log")
         log = self._context.api.request("GET", path, parameters={"container": CONTAINER, "tailLines": "300"}).text
         return HUNG_IMPORT.search(log) is not None
-
-
-def _is_ready(pod: Object) -> bool:
-    conditions = pod.get("status", {}).get("conditions", ())
-    return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
