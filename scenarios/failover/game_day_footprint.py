@@ -1,7 +1,9 @@
-"""Measures the memory and the disk space that a long game day takes."""
+"""The memory and the disk space that a long game day takes: how they are kept from growing, and measured."""
 
 from __future__ import annotations
 
+import ctypes
+import gc
 from collections import Counter
 from contextlib import suppress
 from typing import Any
@@ -9,7 +11,37 @@ from typing import Any
 import psutil
 
 from sim.errors import SimError
+from sim.faults.rolling import Rolling
 from sim.scenario import ScenarioContext
+from sim.servers.mysql_cluster.plan import ROUTER_KIND
+
+from ..recovery.mysql_ledger import cluster_of
+
+
+def restart_databases(context: ScenarioContext, deadline_s: float) -> None:
+    """From its second start on, a MySQL server takes 48 MiB more.
+
+    Left to the faults, these steps would be spread over hours, look like a leak, and exhaust a small machine late.
+    """
+    singles = tuple(server.name for server in context.plan.of_kind("mysql"))
+    restarts = [Rolling(singles, context.control.ready, deadline_s=deadline_s)]
+    if context.plan.of_kind(ROUTER_KIND):
+        cluster = cluster_of(context)
+        primary = cluster.primary()
+        # With the primary last there is one election only.
+        members = tuple(sorted(cluster.members, key=lambda member: member == primary))
+        restarts.append(Rolling(members, cluster.is_online, lambda _: cluster.is_complete(), deadline_s=deadline_s))
+    for restart in restarts:
+        with restart.inject(context):
+            """They are restarted when the block begins."""
+
+
+def release_freed_memory() -> None:
+    """What a round's threads have freed stays in glibc's arenas, eight per core, until it is told to return it."""
+    gc.collect()
+    # Other C libraries have no such function, and Windows has no such handle.
+    with suppress(AttributeError, OSError, TypeError):
+        ctypes.CDLL(None).malloc_trim(0)
 
 
 def footprint(context: ScenarioContext) -> dict[str, Any]:

@@ -23,7 +23,7 @@ from ..recovery.backups import own_backups
 from ..recovery.mysql_ledger import cluster_of
 from .checks.game_day_rounds import judge_round, summary_of
 from .game_day_clusters import cluster_ledgers, cluster_writes, restart_lost_members
-from .game_day_footprint import footprint
+from .game_day_footprint import footprint, release_freed_memory, restart_databases
 from .game_day_round import Pace, Targets, play_round
 
 _ROUND_MINUTES = 5.0
@@ -55,6 +55,8 @@ _CALM = Pace(
 
 def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: float = _ROUND_MINUTES) -> None:
     """The last round is played to its end, so the game takes a little longer than ``minutes``."""
+    if context.reset is not None:
+        restart_databases(context, _RESTART_DEADLINE_S)
     began_s = context.clock.now_s()
     verdicts: Counter[Status] = Counter()
 
@@ -76,6 +78,8 @@ def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: floa
         is_last = minutes_left() <= 0
         if is_last or (verdict.status is not Status.PASS and verdicts[verdict.status] <= _MOST_KEPT):
             context.history.archive(scratch)
+        del scratch, targets
+        release_freed_memory()
         summary = {**summary_of(verdict), **footprint(context)}
         context.record(ops.ROUND_SUMMARY, "", Outcome.OK, number=number, untidy=untidy, **summary)
         context.history.flush()

@@ -64,7 +64,10 @@ def test_rounds_restore_their_backups_and_leave_only_summaries_and_the_last_roun
     assert result.verdict is Status.PASS, result.evidence
     assert result.numbers["backups_restored"] == len(played) > 1
     assert _rounds(seen, ops.ROUND_START) == played[-1:]
-    assert {o.op for o in history.of(_GAME.name)} == {ops.ROUND_SUMMARY, ops.GAME_END}
+    in_memory = history.of(_GAME.name)
+    assert {o.op for o in in_memory} == {ops.FAULT, ops.ROLLED, ops.ROUND_SUMMARY, ops.GAME_END}
+    assert [o.target for o in only(in_memory, ops.ROLLED)] == [s.name for s in platform.plan.of_kind("mysql")]
+    assert {o.detail["name"] for o in only(in_memory, ops.FAULT)} == {"rolling restart"}
     assert not has_orders(platform)
 
 
@@ -83,6 +86,7 @@ def test_loss_in_a_cluster_and_a_bad_backup_fail_and_a_users_stack_keeps_its_dat
     assert any(line.startswith("round 1: backup: ") and "and lost" in line for line in result.evidence)
     assert {o.target.partition("-")[0] for o in only(seen, ops.FAULT)} == {"mysql", "redis", "minio", "rabbitmq"}
     assert has_orders(platform)
+    assert not only(seen, ops.ROLLED)
 
 
 def _breaking_rounds(interrupted: int = 0) -> Callable[..., None]:
