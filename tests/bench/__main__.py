@@ -7,6 +7,7 @@ from pathlib import Path
 
 from sim.runtime.engine import connect
 from tests.bench import (
+    backing_up,
     compare,
     drivers,
     gateway,
@@ -35,6 +36,7 @@ _ON_A_STACK = (
     "network",
     "compare",
     "reset",
+    "backup",
     "restore",
     "tracing",
     "ingress",
@@ -70,6 +72,7 @@ def main() -> None:
         ("network", network.measure),
         ("compare", compare.measure),
         ("reset", resets.measure),
+        ("backup", backing_up.measure),
         ("restore", restoring.measure),
         ("tracing", tracing.measure),
         ("ingress", ingress.measure),

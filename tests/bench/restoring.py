@@ -26,7 +26,10 @@ INSERT INTO orders_db.big (a, b, c, pad)
   SELECT LEFT(SHA2(n, 256), 40), LEFT(SHA2(n + 0.5, 256), 40), n * 7919 % 100003, REPEAT(LEFT(SHA2(n, 256), 40), 8)
   FROM (WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < {_ROWS}) SELECT n FROM s) AS numbers;
 """  # noqa: S608 - a constant
-_DUMP = "mysqldump -uroot --single-transaction --add-drop-database --databases orders_db > /tmp/dump.sql"
+_DUMP = (
+    "mysqldump -uroot --single-transaction --set-gtid-purged=OFF --add-drop-database --databases orders_db"
+    " > /tmp/dump.sql"
+)
 
 
 def measure(client: docker.DockerClient, pairs: int, reports: Path) -> None:
