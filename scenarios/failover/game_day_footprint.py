@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import gc
+import platform
 from collections import Counter
 from contextlib import suppress
 from typing import Any
@@ -16,6 +17,9 @@ from sim.scenario import ScenarioContext
 from sim.servers.mysql_cluster.plan import ROUTER_KIND
 
 from ..recovery.mysql_ledger import cluster_of
+
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+_THRESHOLD_BYTES = 128 * 1024
 
 
 def restart_databases(context: ScenarioContext, deadline_s: float) -> None:
@@ -36,12 +40,24 @@ def restart_databases(context: ScenarioContext, deadline_s: float) -> None:
             """They are restarted when the block begins."""
 
 
+def return_large_blocks_at_once() -> None:
+    """Left alone, glibc raises its thresholds to the largest block yet, and each thread's arena keeps that much.
+
+    ``malloc_trim`` does not reach that memory. Setting a threshold, here to its first value, stops the raising.
+    """
+    _call_glibc("mallopt", _M_TRIM_THRESHOLD, _THRESHOLD_BYTES)
+    _call_glibc("mallopt", _M_MMAP_THRESHOLD, _THRESHOLD_BYTES)
+
+
 def release_freed_memory() -> None:
-    """What a round's threads have freed stays in glibc's arenas, eight per core, until it is told to return it."""
     gc.collect()
-    # Other C libraries have no such function, and Windows has no such handle.
-    with suppress(AttributeError, OSError, TypeError):
-        ctypes.CDLL(None).malloc_trim(0)
+    _call_glibc("malloc_trim", 0)
+
+
+def _call_glibc(function: str, *arguments: int) -> None:
+    """Does nothing with another C library."""
+    if platform.libc_ver()[0] == "glibc":
+        getattr(ctypes.CDLL(None), function)(*arguments)
 
 
 def footprint(context: ScenarioContext) -> dict[str, Any]:

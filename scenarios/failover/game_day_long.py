@@ -23,7 +23,7 @@ from ..recovery.backups import own_backups
 from ..recovery.mysql_ledger import cluster_of
 from .checks.game_day_rounds import judge_round, summary_of
 from .game_day_clusters import cluster_ledgers, cluster_writes, restart_lost_members
-from .game_day_footprint import footprint, release_freed_memory, restart_databases
+from .game_day_footprint import footprint, release_freed_memory, restart_databases, return_large_blocks_at_once
 from .game_day_round import Pace, Targets, play_round
 
 _ROUND_MINUTES = 5.0
@@ -55,6 +55,7 @@ _CALM = Pace(
 
 def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: float = _ROUND_MINUTES) -> None:
     """The last round is played to its end, so the game takes a little longer than ``minutes``."""
+    return_large_blocks_at_once()
     if context.reset is not None:
         restart_databases(context, _RESTART_DEADLINE_S)
     began_s = context.clock.now_s()
