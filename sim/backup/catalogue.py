@@ -48,6 +48,10 @@ class Catalogue:
         """The newest binary log that was saved of this server; empty when there is none."""
         return max((log for one in self._of(identity) for log in one.logs), key=log_number, default="")
 
+    def last_dump_s(self, identity: str) -> float:
+        """When this server's newest full backup was taken, as Unix time; 0 when there is none."""
+        return max((one.dumped_s for one in self._of(identity) if one.dump), default=0.0)
+
     def latest_s(self, servers: Sequence[ServerBackup]) -> int:
         """The last second to which all of them can be restored."""
         return int(min(max(found.logged_until_s for found in self._of(one.identity)) for one in servers))

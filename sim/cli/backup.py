@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -12,14 +13,22 @@ import click
 
 from sim.cli import backup_places as places
 from sim.cli import options
+from sim.cli.spinner import say
 from sim.clock import SystemClock
-from sim.errors import BadInput
+from sim.errors import BadInput, SimError
+from sim.topology.quantities import format_duration, parse_duration_s
 
 if TYPE_CHECKING:
+    from sim.backup.keys import BackupKey
     from sim.backup.manifest import Manifest
     from sim.backup.places import Place
+    from sim.backup.schedule import Find
+    from sim.runtime.stack import LiveStack
+    from sim.servers.dump_protocol import DumpClient
 
 _MIB = 2**20
+_LOGS_EVERY = "5m"
+_LONGEST_INTERVAL_S = 366 * 86_400
 
 
 @click.command()
@@ -27,6 +36,13 @@ _MIB = 2**20
 @options.stack_option
 @click.option("--to", "folder", type=click.Path(path_type=Path), metavar="DIR", help="Keep it in DIR, not in a bucket.")
 @click.option("--logs", "logs_only", is_flag=True, help="Save only the binary logs since the last backup: quick.")
+@click.option(
+    "--schedule", "scheduled", is_flag=True, help="Go on until Ctrl-C: full backups, and the logs in between."
+)
+@click.option("--every", metavar="TIME", help="A schedule's time between full backups.  [default: the topology's]")
+@click.option(
+    "--logs-every", metavar="TIME", help=f"A schedule's time between savings of logs.  [default: {_LOGS_EVERY}]"
+)
 @click.option("--list", "listing", is_flag=True, help="List the backups instead.")
 @places.key_option
 @options.json_option
@@ -36,6 +52,9 @@ def backup(
     stack: str | None,
     folder: Path | None,
     logs_only: bool,
+    scheduled: bool,
+    every: str | None,
+    logs_every: str | None,
     listing: bool,
     key_file: Path | None,
     as_json: bool,
@@ -48,8 +67,13 @@ def backup(
     from sim.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backup.catalogue import read_catalogue  # noqa: PLC0415
 
-    if listing and (names or logs_only):
+    scheduled = scheduled or every is not None or logs_every is not None
+    if listing and (names or logs_only or scheduled):
         raise BadInput("--list shows every backup.", next_step="leave out the rest")
+    if scheduled and (logs_only or as_json):
+        raise BadInput("A schedule goes with neither --logs nor --json.", next_step="leave them out")
+    full_every_s = None if every is None else _interval_s("--every", every)
+    logs_every_s = _interval_s("--logs-every", _LOGS_EVERY if logs_every is None else logs_every)
     key = places.backup_key(key_file)
     if listing:
         place: Place = (
@@ -60,8 +84,10 @@ def backup(
         _print_list(read_catalogue(place, key).backups, as_json=as_json)
         return
     began_s, found = time.monotonic(), places.running_stack(stack)
-    place = places.folder_place(folder, create=True) if folder else places.bucket_place(found, create=True)
-    servers = tuple(places.databases(found, names).values())
+    if scheduled:
+        _follow_schedule(found, partial(_find, found.id, names, folder), key, full_every_s, logs_every_s)
+        return
+    servers, place = _find(found.id, names, folder)
     manifest = back_up(servers, place, key, SystemClock(), stack=found.id, logs_only=logs_only)
     if as_json:
         click.echo(json.dumps(_row(manifest), indent=2))
@@ -75,14 +101,54 @@ def backup(
         click.echo(f"Restore it   sim restore {folder.resolve() / manifest.id if folder else manifest.id}")
 
 
+def _find(stack: str, names: Sequence[str], folder: Path | None) -> tuple[Sequence[DumpClient], Place]:
+    found = places.running_stack(stack)
+    place = places.folder_place(folder, create=True) if folder else places.bucket_place(found, create=True)
+    return tuple(places.databases(found, names).values()), place
+
+
+def _interval_s(option: str, text: str) -> float:
+    try:
+        interval_s = parse_duration_s(text)
+    except ValueError as error:
+        raise BadInput(f"{option} {text}: {error}.", next_step=f"{option} 30s, 5m or 1d") from error
+    if not 1 <= interval_s <= _LONGEST_INTERVAL_S:
+        raise BadInput(f"{option} {text} is not between a second and a year.", next_step=f"{option} 30s, 5m or 1d")
+    return interval_s
+
+
+def _follow_schedule(
+    stack: LiveStack, find: Find, key: BackupKey, full_every_s: float | None, logs_every_s: float
+) -> None:
+    from sim.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
+
+    if full_every_s is None:
+        documented = places.documented_backups(stack)
+        if documented is None:
+            raise BadInput(f"The topology of stack {stack.id} has no section backups.", next_step="--every 1d")
+        full_every_s = documented.interval_s
+    schedule = Schedule(full_every_s, logs_every_s)
+    tick = format_duration(schedule.tick_s)
+    say(f"Stack {stack.id}: a full backup every {format_duration(full_every_s)}, logs every {tick}. Ctrl-C ends it.")
+    for made in scheduled_backups(find, key, SystemClock(), schedule, stack=stack.id):
+        if isinstance(made, SimError):
+            say(f"No backup at {time.strftime('%H:%M:%S', time.gmtime())} UTC; the next try is within {tick}. {made}")
+        else:
+            click.echo(_line(made))
+
+
 def _print_list(backups: Sequence[Manifest], *, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps({"schema": 1, "backups": [_row(one) for one in backups]}, indent=2))
         return
     for one in backups:
-        click.echo(f"{one.id}  {one.stack:<10} {_contents(one)}, {one.size_bytes / _MIB:.1f} MiB; {_coverage(one)}")
+        click.echo(_line(one))
     if not backups:
         click.echo("No backups yet: sim backup")
+
+
+def _line(one: Manifest) -> str:
+    return f"{one.id}  {one.stack:<10} {_contents(one)}, {one.size_bytes / _MIB:.1f} MiB; {_coverage(one)}"
 
 
 def _contents(manifest: Manifest) -> str:

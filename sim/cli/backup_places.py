@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from sim.backup.places import BucketPlace, FolderPlace
     from sim.runtime.stack import LiveStack
     from sim.servers.dump_protocol import DumpClient
+    from sim.topology.cluster import Backups
+    from sim.topology.model import Topology
 
 _KEY_FILE = "backup.key"
 
@@ -58,9 +60,8 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
 def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
     """The stack's bucket for backups; with ``create``, created private and with its retention rule."""
     from sim.backup.places import BucketPlace  # noqa: PLC0415
-    from sim.topology.load import parse_topology  # noqa: PLC0415
 
-    documented = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}").backups
+    documented = documented_backups(stack)
     if documented is None or not stack.plan.of_kind("object-store"):
         lacks = "no object store" if documented else "no section backups in its topology"
         raise BadInput(f"Stack {stack.id} has {lacks}.", next_step="sim backup --to DIR keeps them in a folder")
@@ -70,26 +71,40 @@ def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
     return BucketPlace(store, documented.bucket)
 
 
+def documented_backups(stack: LiveStack) -> Backups | None:
+    return _topology(stack).backups
+
+
 def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
-    """Server name → dump client. ``names`` are of servers, services or schemas; without any, all databases."""
+    """Server name → dump client. ``names`` are of servers, services or schemas; without any, all databases.
+
+    The MySQL cluster counts as one server. Where the services use it, the single servers hold none of their data.
+    """
+    from sim.servers.mysql_cluster import connect, plan  # noqa: PLC0415
+
+    on_cluster = plan.APP in _topology(stack).environments[stack.plan.environment].clusters
+    singles = () if on_cluster else stack.plan.of_kind("mysql")
+    called = {name: s.name for s in singles for name in (s.name, s.facts["service"], s.facts["schema"])}
+    offered = [s.facts["service"] for s in singles]
+    if stack.plan.of_kind(plan.ROUTER_KIND):
+        called[plan.APP] = plan.APP
+        offered.append(plan.APP)
+    if not called:
+        raise BadInput(f"Stack {stack.id} has no database.", next_step="sim status")
+    wanted = tuple(names) or tuple(called.values())
+    if unknown := [name for name in wanted if name not in called]:
+        raise BadInput(
+            f"Stack {stack.id} has no database {unknown[0]!r}.",
+            evidence=f"its services share {plan.APP}, which is backed up and restored as a whole" if on_cluster else "",
+            next_step=f"one of {', '.join(offered)}",
+        )
+    return {
+        name: connect.dump_client(stack.servers.connector) if name == plan.APP else stack.servers.dump_client(name)
+        for name in dict.fromkeys(called[name] for name in wanted)
+    }
+
+
+def _topology(stack: LiveStack) -> Topology:
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
-    topology = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")
-    if "mysql-cluster" in topology.environments[stack.plan.environment].clusters:
-        raise BadInput(
-            f"The services of stack {stack.id} keep their data in mysql-cluster, which sim's backups do not cover.",
-            next_step="an environment without mysql-cluster in its `clusters`",
-        )
-    servers = stack.plan.of_kind("mysql")
-    if not servers:
-        raise BadInput(f"Stack {stack.id} has no database.", next_step="sim status")
-    chosen = [server.name for server in servers]
-    if wanted := tuple(names):
-        called = {name: s.name for s in servers for name in (s.name, s.facts["service"], s.facts["schema"])}
-        if unknown := [name for name in wanted if name not in called]:
-            raise BadInput(
-                f"Stack {stack.id} has no database {unknown[0]!r}.",
-                next_step=f"one of {', '.join(s.facts['service'] for s in servers)}",
-            )
-        chosen = [called[name] for name in wanted]
-    return {name: stack.servers.dump_client(name) for name in chosen}
+    return parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")

@@ -1,25 +1,28 @@
-"""The InnoDB cluster on real servers loses its primary: under the drill's writers, and under a service's own client."""
+"""The InnoDB cluster on real servers loses its primary: under writers, a service's own client, and a backup."""
 
 from __future__ import annotations
 
 import asyncio
 import json
+import math
 import subprocess
-import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 
 from sim.clock import SystemClock
+from sim.errors import SimError
 from sim.runtime.stack import LiveStack
 from sim.services.contract.problem import Problem
 from sim.services.framework.database import Database
 from sim.services.framework.settings import DatabaseSettings
 from sim.services.framework.workers import Workers
 from sim.waiting import poll
-from tests.docker.kept import kept_stack
+from tests.docker.kept import SIM, kept_stack
 
 _STACK = "mysql-cluster-test"
 _ROUTER = "mysql-cluster-router"
@@ -69,16 +72,19 @@ def _transact(database: Database, sql: str) -> list[int]:
     return found
 
 
+def _sim(*arguments: str) -> str:
+    done = subprocess.run([*SIM, *arguments], capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
 def test_no_commit_is_lost_with_the_primary_and_a_services_client_goes_on(tmp_path: Path) -> None:
     with kept_stack(tmp_path / "state", _STACK, "--only", "mysql-cluster") as stack, _service_database(stack) as pool:
         _transact(pool, "CREATE TABLE IF NOT EXISTS orders (id INT PRIMARY KEY)")
         _transact(pool, "INSERT IGNORE INTO orders VALUES (1)")
+        backup = json.loads(_sim("backup", "--stack", _STACK, "--to", str(tmp_path / "backups"), "--json"))["id"]
 
-        run = ("run", "recovery/mysql-primary-killed", "--reuse", "--stack", _STACK, "--report", str(tmp_path / "runs"))
-        done = subprocess.run(
-            [sys.executable, "-m", "sim", *run], capture_output=True, text=True, timeout=600, check=False
-        )
-        assert done.returncode == 0, done.stdout + done.stderr
+        _sim("run", "recovery/mysql-primary-killed", "--reuse", "--stack", _STACK, "--report", str(tmp_path / "runs"))
         (result,) = json.loads((tmp_path / "runs" / "latest" / "record.json").read_text())["scenarios"]
         assert (result["verdict"], result["numbers"]["lost"]) == ("PASS", 0)
         assert result["numbers"]["control_lost"] > 0
@@ -86,3 +92,13 @@ def test_no_commit_is_lost_with_the_primary_and_a_services_client_goes_on(tmp_pa
         # The pool still holds its connection to the old primary.
         _transact(pool, "INSERT IGNORE INTO orders VALUES (2)")
         assert _transact(pool, "SELECT id FROM orders ORDER BY id") == [1, 2]
+
+        # The second row is in no dump, and was committed by another primary than the one that was backed up.
+        second_s = math.ceil(time.time())
+        assert poll(lambda: time.time() > second_s, SystemClock(), deadline_s=_DEADLINE_S)
+        _transact(pool, "DROP TABLE IF EXISTS orders")
+        at = datetime.fromtimestamp(second_s, UTC).isoformat()
+        _sim("restore", str(tmp_path / "backups" / backup), "--stack", _STACK, "--at", at)
+        assert _transact(pool, "SELECT id FROM orders ORDER BY id") == [1, 2]
+        cluster = stack.servers.client(_ROUTER)
+        assert poll(cluster.is_complete, SystemClock(), deadline_s=_DEADLINE_S, retry=SimError)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Iterator
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 
 from sim.backup.backing_up import back_up
 from sim.backup.catalogue import LogsEndError, read_catalogue
@@ -18,14 +19,16 @@ from sim.backup.manifest import Manifest, read_manifest
 from sim.backup.parallel import at_once
 from sim.backup.places import FolderPlace
 from sim.backup.restoring import RestoreFailedError, restore, verify
+from sim.backup.schedule import Find, Schedule, scheduled_backups
+from sim.cli.backup import backup as backup_command
 from sim.clock import SteppedClock
-from sim.errors import EXIT_INTERRUPTED, BadInput, RigError
+from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
 from sim.plan.pods import build_plan
 from sim.runtime.fake.images import fake_images
 from sim.runtime.fake.platform import FakePlatform
 from sim.servers.dump_protocol import DumpClient
 from sim.servers.mysql.fake import EPOCH_S
-from sim.servers.mysql.replaying import without_accounts
+from sim.servers.mysql.replaying import without_servers_own
 from tests.unit.plan_sample import packaged
 
 _NAMES = ("orders-service-mysql", "deliveries-service-mysql")
@@ -229,6 +232,66 @@ def test_first_error_stops_the_parallel_work() -> None:
     assert stop.is_set()
 
 
+def _scheduled(platform: FakePlatform, find: Find) -> Iterator[Manifest | SimError]:
+    schedule = Schedule(full_every_s=1000, logs_every_s=300)
+    return scheduled_backups(find, _KEY, platform.processes.clock, schedule, stack="dev")
+
+
+def _kinds(backups: Iterator[Manifest | SimError], count: int) -> str:
+    """One letter each: full, logs, or an error."""
+    return "".join("E" if isinstance(b, SimError) else "F" if b.is_full else "L" for b in islice(backups, count))
+
+
+def test_schedule_takes_a_full_backup_before_it_is_overdue_and_continues_after_a_restart(
+    platform: FakePlatform, place: FolderPlace
+) -> None:
+    def find() -> tuple[list[DumpClient], FolderPlace]:
+        return list(_clients(platform).values()), place
+
+    _write(platform, "first")
+    assert _kinds(_scheduled(platform, find), 7) == "FLLFLLF"
+    _write(platform, "second")
+    again = _scheduled(platform, find)
+    assert _kinds(again, 2) == "LL"
+
+    catalogue = read_catalogue(place, _KEY)
+    oldest = catalogue.backups[0]
+    _restore(platform, place, oldest, catalogue.latest_s(oldest.servers))
+    assert all(_rows(client) == {"first", "second"} for client in _clients(platform).values())
+
+    place.remove("")
+    assert _kinds(again, 2) == "FL"
+
+
+def test_schedule_outlasts_a_failure_and_ends_with_its_stack(platform: FakePlatform, place: FolderPlace) -> None:
+    errors = iter((RigError("The store is down."), None, None, BadInput("No stack 'dev'.")))
+
+    def find() -> tuple[list[DumpClient], FolderPlace]:
+        if error := next(errors):
+            raise error
+        return list(_clients(platform).values()), place
+
+    backups = _scheduled(platform, find)
+    assert _kinds(backups, 3) == "EFL"
+    with pytest.raises(BadInput, match="No stack"):
+        next(backups)
+
+
+@pytest.mark.parametrize(
+    ("options", "told"),
+    [
+        (("--every", "5"), "with its unit"),
+        (("--logs-every", "0s"), "between a second and a year"),
+        (("--schedule", "--logs"), "neither --logs nor --json"),
+        (("--every", "1h", "--list"), "--list shows every backup"),
+    ],
+)
+def test_bad_schedule_is_refused_before_a_stack_is_looked_for(options: tuple[str, ...], told: str) -> None:
+    refused = CliRunner().invoke(backup_command, options).exception
+    assert isinstance(refused, BadInput)
+    assert told in refused.what
+
+
 def test_unusable_backup_folder_is_reported(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(RigError, match="cannot be used"):
@@ -240,10 +303,15 @@ def _in_chunks(text: bytes, size: int) -> Iterator[bytes]:
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
-def test_account_statements_are_removed_from_replayed_binary_logs(size: int) -> None:
+def test_accounts_and_a_clusters_metadata_are_removed_from_replayed_binary_logs(size: int) -> None:
     """Chunks can end anywhere. A value that looks like such a statement is kept."""
     end = b"/*!*/;\n"
     kept = [b"BEGIN\n", b"INSERT INTO t VALUES ('x\nGRANT ALL')\n", b"BINLOG '\nabc=\n'", b"# at 4\nDROP TABLE users\n"]
     removed = [b"CREATE USER 'a'@'%'\n", b"# at 9\n/* note */ alter user 'root'\n", b"GRANT ALL ON *.* TO a\n"]
+    rows = (
+        b"# at 7\n#261226 18:34:24 server id 2  end_log_pos 90 \tTable_map: `%s`.`t` mapped to number 8\n\nBINLOG 'a='"
+    )
+    kept.append(rows % b"orders_db")
+    removed.append(rows % b"mysql_innodb_cluster_metadata")
     text = b"".join(one + end for one in chain(kept[:2], removed, kept[2:])) + b"# End"
-    assert b"".join(without_accounts(_in_chunks(text, size))) == b"".join(one + end for one in kept) + b"# End"
+    assert b"".join(without_servers_own(_in_chunks(text, size))) == b"".join(one + end for one in kept) + b"# End"

@@ -15,7 +15,8 @@ from sim.servers.endpoint import Exec, ExecStream
 from sim.servers.mysql.admin import LocalAdmin, expire_logs_before, quoted_identifier
 from sim.servers.mysql.ledger_store import HALVES
 from sim.servers.mysql.loading import indexes_last
-from sim.servers.mysql.replaying import without_accounts
+from sim.servers.mysql.plan import METADATA_SCHEMA
+from sim.servers.mysql.replaying import without_servers_own
 
 _PACKET = "--max-allowed-packet=1G"
 _AS_ROOT = ("--protocol=socket", "--user=root", "--default-character-set=utf8mb4", _PACKET)
@@ -38,7 +39,7 @@ _POSITION = re.compile(rb"(?:SOURCE|MASTER)_LOG_FILE='([^']+)', (?:SOURCE|MASTER
 _HEADER_BYTES = 8192
 _NO_BINARY_LOG = "1381"
 _INVALID_VIEW = "(1356)"
-_SYSTEM = "('information_schema', 'mysql', 'performance_schema', 'sys')"
+_SYSTEM = f"('information_schema', 'mysql', 'performance_schema', 'sys', '{METADATA_SCHEMA}')"
 _DATABASES = f"SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN {_SYSTEM} ORDER BY 1"  # noqa: S608 - constants
 _TABLES = f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN {_SYSTEM}"  # noqa: S608 - constants
 
@@ -48,6 +49,7 @@ class MySqlDumpClient:
 
     def __init__(self, name: str, root_password: str, execute: Exec, stream: ExecStream) -> None:
         self.name = name
+        self._server = name
         self._environment = {"MYSQL_PWD": root_password}
         self._execute = execute
         self._stream = stream
@@ -116,7 +118,7 @@ class MySqlDumpClient:
         return self._run("cat", f"{self._facts[1].rpartition('/')[0]}/{log}")
 
     def require_replay(self) -> None:
-        code, output = self._execute(self.name, ("sh", "-c", "command -v mysqlbinlog"), {})
+        code, output = self._execute(self._server, ("sh", "-c", "command -v mysqlbinlog"), {})
         if code != 0:
             raise BadInput(
                 f"The image of {self.name} has no mysqlbinlog, which replays binary logs.",
@@ -156,9 +158,9 @@ class MySqlDumpClient:
                 f"--stop-datetime={datetime.fromtimestamp(before_s, UTC):%Y-%m-%d %H:%M:%S}",
                 *(f"{folder}/{name}" for name in logs),
             )
-            self._finish(_MYSQL, through(without_accounts(statements)))
+            self._finish(_MYSQL, through(without_servers_own(statements)))
         finally:
-            self._execute(self.name, ("rm", "-rf", folder), {})
+            self._execute(self._server, ("rm", "-rf", folder), {})
 
     def read_ledger(self, schema: str, table: str) -> Mapping[str, bool]:
         where = f"{quoted_identifier(schema)}.{quoted_identifier(table)}"
@@ -166,8 +168,8 @@ class MySqlDumpClient:
         return {entry: int(count) == len(HALVES) for entry, count in rows}
 
     def _run(self, *argv: str) -> Iterator[bytes]:
-        return self._stream(self.name, argv, self._environment)
+        return self._stream(self._server, argv, self._environment)
 
     def _finish(self, argv: tuple[str, ...], stdin: Iterable[bytes] = ()) -> None:
-        for _ in self._stream(self.name, argv, self._environment, stdin):
+        for _ in self._stream(self._server, argv, self._environment, stdin):
             """The output of replayed statements is discarded."""

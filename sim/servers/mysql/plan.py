@@ -12,6 +12,8 @@ from sim.topology.names import keeps_binary_log
 DATA_PATH = "/var/lib/mysql"
 """The data directory of the MySQL images, also of the locally built one with an initialised database."""
 INIT_FILE = "/run/sim/init.sql"
+METADATA_SCHEMA = "mysql_innodb_cluster_metadata"
+"""Where an InnoDB cluster lists its members and routers."""
 EXPORTER_USER = "exporter"
 EXPORTER_SECRET = secret_name("mysql-exporter", "password")
 

@@ -48,6 +48,12 @@ class MySqlCluster:
     def is_online(self, member: str) -> bool:
         return self._nodes[member].state() == ONLINE
 
+    def transactions(self, member: str) -> str:
+        return self._nodes[member].transactions()
+
+    def has(self, member: str, transactions: str) -> bool:
+        return self._nodes[member].has(transactions)
+
     def source_of(self, replica: str) -> str:
         return self._names.get(self._nodes[replica].source_address(), "")
 

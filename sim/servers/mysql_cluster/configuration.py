@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from sim.plan.draft import secret_name
+from sim.servers.mysql.plan import METADATA_SCHEMA
 
 MEMBER, REPLICA = "member", "read-replica"
 GROUP_NAME: Final = "5c1d0b5e-7a31-4c0e-9d52-6f1b8a3e2c47"
@@ -13,7 +14,6 @@ GROUP_NAME: Final = "5c1d0b5e-7a31-4c0e-9d52-6f1b8a3e2c47"
 ACCOUNT: Final = "cluster"
 """With which the nodes replicate, and the router and sim read their state."""
 ACCOUNT_SECRET: Final = secret_name("mysql-cluster", "password")
-METADATA_SCHEMA: Final = "mysql_innodb_cluster_metadata"
 EXPEL_TIMEOUT: Final = "group_replication_member_expel_timeout"
 
 _GROUP_PORT: Final = 33061

@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from sim.plan.model import FileSpec
-from sim.servers.mysql_cluster.configuration import ACCOUNT, ACCOUNT_SECRET, GROUP_NAME, METADATA_SCHEMA
+from sim.servers.mysql.plan import METADATA_SCHEMA
+from sim.servers.mysql_cluster.configuration import ACCOUNT, ACCOUNT_SECRET, GROUP_NAME
 
 WRITE_PORT, READ_PORT = 6446, 6447
 

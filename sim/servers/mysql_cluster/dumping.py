@@ -1,0 +1,82 @@
+"""Backs up and restores the InnoDB cluster as one server: read from one member, loaded through the primary."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+
+from sim.errors import RigError, Unreachable
+from sim.servers.connector import Connector
+from sim.servers.dump_protocol import LogPosition
+from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql_cluster.client import MySqlCluster
+from sim.servers.mysql_cluster.plan import APP
+from sim.waiting import poll
+
+_CATCH_UP_DEADLINE_S = 60.0
+
+
+class ClusterDumpClient(MySqlDumpClient):
+    """Reads from the first member that is online, whatever its role.
+
+    Each member's binary logs hold all transactions, but at positions of their own. Staying with one member lets the
+    saved logs continue across a change of the primary.
+    """
+
+    def __init__(self, cluster: MySqlCluster, stack: Connector) -> None:
+        self._cluster, self._stack = cluster, stack
+        reader = next(self._online(), self._require_primary())
+        super().__init__(reader, self._root_password(reader), stack.execute, stack.stream)
+        self.name = APP
+
+    def rotate_log(self) -> None:
+        """A secondary may lag behind, and the closed log must hold everything that was committed before."""
+        committed = self._cluster.transactions(self._require_primary())
+        if not poll(
+            lambda: self._cluster.has(self._server, committed), self._stack.clock, deadline_s=_CATCH_UP_DEADLINE_S
+        ):
+            raise RigError(
+                f"{self._server} did not catch up with its primary within {_CATCH_UP_DEADLINE_S:.0f} s.",
+                next_step=f"sim logs {self._server}",
+            )
+        super().rotate_log()
+
+    def close_to_clients(self) -> None:
+        """Every member: any of them may become the primary meanwhile."""
+        for member in self._online():
+            self._on(member).close_to_clients()
+
+    def open_to_clients(self) -> None:
+        """Also a member that has left the group since it was closed. One that is down opens when it starts."""
+        for member in self._cluster.members:
+            with suppress(Unreachable):
+                self._on(member).open_to_clients()
+
+    def load(self, dump: Iterable[bytes]) -> None:
+        self._on(self._require_primary()).load(dump)
+
+    def replay(
+        self,
+        logs: Mapping[str, Iterable[bytes]],
+        start: LogPosition,
+        before_s: int,
+        through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
+    ) -> None:
+        self._on(self._require_primary()).replay(logs, start, before_s, through)
+
+    def _require_primary(self) -> str:
+        if primary := self._cluster.primary():
+            return primary
+        raise Unreachable(f"{APP} has no primary that a majority of its members can reach.", next_step="sim status")
+
+    def _online(self) -> Iterator[str]:
+        for member in self._cluster.members:
+            with suppress(Unreachable):
+                if self._cluster.is_online(member):
+                    yield member
+
+    def _on(self, member: str) -> MySqlDumpClient:
+        return MySqlDumpClient(member, self._root_password(member), self._stack.execute, self._stack.stream)
+
+    def _root_password(self, member: str) -> str:
+        return self._stack.secret(self._stack.plan.server(member), "root_password_secret")
