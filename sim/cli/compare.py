@@ -62,7 +62,7 @@ _METRIC_COLUMNS = 20
     metavar="N",
     help="For builds: how often each is run.",
 )
-@click.option("--only", default="", metavar="NAME,…", help="For builds: a stack of just what these services need.")
+@click.option("--only", multiple=True, metavar="NAME,…", help="For builds: a stack of just what these services need.")
 @options.topology_option
 @options.environment_option
 @options.limits_option
@@ -89,7 +89,7 @@ def compare_runs(
     html: Path | None,
     as_json: bool,
     repeats: int,
-    only: str,
+    only: tuple[str, ...],
     topology_path: Path | None,
     environment: EnvironmentName,
     limits: str,
@@ -116,7 +116,7 @@ def compare_runs(
         wanted = StackOptions(
             topology_path,
             environment,
-            options.split_names(only),
+            options.split_names(*only),
             environment_limits=limits == "environment",
             enforce_limits=limits != "none",
         )

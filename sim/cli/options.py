@@ -123,8 +123,12 @@ def json_option(command: Command) -> Command:
     return click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")(command)
 
 
-def split_names(text: str) -> tuple[str, ...]:
-    """``auth,orders`` → ``("auth", "orders")``. Raises BadInput for commas alone, which would select everything."""
+def split_names(*given: str) -> tuple[str, ...]:
+    """``auth,orders`` → ``("auth", "orders")``; the values of a repeated option add up.
+
+    Raises BadInput for commas alone, which would select everything.
+    """
+    text = ",".join(filter(None, given))
     names = tuple(name.strip() for name in text.split(",") if name.strip())
     if text.strip() and not names:
         raise BadInput(f"{text!r} names nothing.", next_step="names with commas between them, such as auth,orders")

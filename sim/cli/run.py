@@ -62,7 +62,7 @@ _WORKER = "sim.cli.worker"
 @options.limits_option
 @options.image_option
 @options.policies_option
-@click.option("--only", default="", metavar="NAME,…", help="On a stack of just what these services or servers need.")
+@click.option("--only", multiple=True, metavar="NAME,…", help="On a stack of just what these services or servers need.")
 @click.option("--essential", is_flag=True, help="Of the matching scenarios, only the essential ones.")
 @click.option("--reuse", is_flag=True, help="Run on a stack that is up (sim up) instead of starting one.")
 @options.stack_option
@@ -122,7 +122,7 @@ def run(
     images: tuple[str, ...],
     policies: Path | None,
     no_policies: bool,
-    only: str,
+    only: tuple[str, ...],
     essential: bool,
     reuse: bool,
     stack: str | None,
@@ -155,7 +155,7 @@ def run(
         options=StackOptions(
             topology_path,
             environment,
-            options.split_names(only),
+            options.split_names(*only),
             environment_limits=limits == "environment",
             enforce_limits=limits != "none",
             images=options.named_images(images),

@@ -42,11 +42,11 @@ _READY_AGAIN_S = 10.0
 @click.option(
     "--audit", is_flag=True, help="Close nothing, and count what the policies would deny: see 'sim policy denied'."
 )
-@click.option("--only", default="", metavar="NAME,…", help="Just what these services or servers need.")
+@click.option("--only", multiple=True, metavar="NAME,…", help="Just what these services or servers need.")
 @click.option(
     "--with",
     "also",
-    default="",
+    multiple=True,
     metavar="NAME,…",
     help="Also servers on request: vault, acme-server, certificate-monitor, kube-state-metrics, redis-cluster, "
     "mysql-cluster, object-store-cluster.",
@@ -67,8 +67,8 @@ def up(
     policies: Path | None,
     no_policies: bool,
     audit: bool,
-    only: str,
-    also: str,
+    only: tuple[str, ...],
+    also: tuple[str, ...],
     name: str,
     ports: tuple[str, ...],
     keep_on_failure: bool,
@@ -89,7 +89,7 @@ def up(
     wanted = StackOptions(
         topology_path,
         environment,
-        options.split_names(only),
+        options.split_names(*only),
         environment_limits=limits == "environment",
         enforce_limits=limits != "none",
         name=name,
@@ -97,7 +97,7 @@ def up(
         enforce_policies=not no_policies,
         policies=given_policies(policies, say, none=no_policies),
         audit_policies=audit,
-        also=options.split_names(also),
+        also=options.split_names(*also),
     )
     if on == "kubernetes":
         from sim.cli.up_on_kubernetes import up_on_kubernetes  # noqa: PLC0415

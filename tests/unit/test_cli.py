@@ -63,6 +63,8 @@ def sim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureF
         ("up", "--stack", "-"),
         ("up", "--only", "nonsense"),
         ("up", "--only", ","),
+        ("up", "--only", "nonsense", "--only", "redis"),
+        ("up", "--with", "nonsense", "--with", "vault"),
         ("up", "--topology", "missing.yaml"),
         ("up", "--topology", "broken.yaml"),
         ("up", "--topology", "."),
