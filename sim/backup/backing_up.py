@@ -23,6 +23,8 @@ from sim.servers.dump_protocol import DumpClient
 from sim.waiting import poll
 
 _CLOCK_DEADLINE_S = 10.0
+_AT_ONCE = 2
+"""On two cores, four servers at once are no faster, and more than double the p99 of the platform's users."""
 
 
 def back_up(
@@ -36,10 +38,10 @@ def back_up(
     work = _Backup(new_backup_id(servers[0].now_s()), place, key, read_catalogue(place, key), clock, Event())
     by_name = {server.name: server for server in servers}
     try:
-        done = at_once(work.follow if logs_only else work.dump, servers, work.stop)
+        done = at_once(work.follow if logs_only else work.dump, servers, work.stop, _AT_ONCE)
         # Dumps taken one after another show different instants. Replaying the binary logs brings all to this one.
         instant_s = math.ceil(max(one.dumped_s for one in done))
-        done = at_once(lambda one: work.save_logs(by_name[one.server], one, instant_s), done, work.stop)
+        done = at_once(lambda one: work.save_logs(by_name[one.server], one, instant_s), done, work.stop, _AT_ONCE)
         manifest = Manifest(work.id, stack, __version__, key.name, instant_s, done)
         write_manifest(place, key, manifest)
     except BaseException:

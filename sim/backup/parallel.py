@@ -16,9 +16,11 @@ class StoppedError(Exception):
     """Ends the work on one server because that on another failed, or the user interrupted."""
 
 
-def at_once(work: Callable[[_Item], _Result], items: Sequence[_Item], stop: Event) -> tuple[_Result, ...]:
+def at_once(
+    work: Callable[[_Item], _Result], items: Sequence[_Item], stop: Event, most: int = _AT_ONCE
+) -> tuple[_Result, ...]:
     """The results in order. Raises the first error after all work has ended."""
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
+    with ThreadPoolExecutor(most) as pool:
         under_way = [pool.submit(work, item) for item in items]
         try:
             ended, _ = wait(under_way, return_when=FIRST_EXCEPTION)
