@@ -35,25 +35,25 @@ def scheduled_backups(
 ) -> Iterator[Manifest | SimError]:
     """Without end: each backup, or why it failed. A failed one is tried again at the next tick.
 
-    Raises BadInput when waiting would not help, as when the stack is gone.
+    Raises the BadInput of ``find``: waiting would not help, as when the stack is gone.
     """
     while True:
-        next_s = clock.now_s() + schedule.tick_s
+        next_s, found = clock.now_s() + schedule.tick_s, None
         try:
-            made = _back_up_what_is_due(find, key, clock, schedule, stack)
-        except BadInput:
-            raise
-        except SimError as error:
-            yield error
-        else:
-            if made is not None:
+            found = find()
+            if made := _back_up_what_is_due(*found, key, clock, schedule=schedule, stack=stack):
                 yield made
+        except SimError as error:
+            if found is None and isinstance(error, BadInput):
+                raise
+            yield error
         clock.sleep_s(max(0.0, next_s - clock.now_s()))
 
 
-def _back_up_what_is_due(find: Find, key: BackupKey, clock: Clock, schedule: Schedule, stack: str) -> Manifest | None:
+def _back_up_what_is_due(
+    servers: Sequence[DumpClient], place: Place, key: BackupKey, clock: Clock, *, schedule: Schedule, stack: str
+) -> Manifest | None:
     """What is due follows from the backups that exist, so a schedule that is started again just continues."""
-    servers, place = find()
     catalogue = read_catalogue(place, key)
     oldest_s = min(catalogue.last_dump_s(server.identity()) for server in servers)
     if servers[0].now_s() + schedule.tick_s > oldest_s + schedule.full_every_s:
