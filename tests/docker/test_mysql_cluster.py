@@ -93,12 +93,18 @@ def test_no_commit_is_lost_with_the_primary_and_a_services_client_goes_on(tmp_pa
         _transact(pool, "INSERT IGNORE INTO orders VALUES (2)")
         assert _transact(pool, "SELECT id FROM orders ORDER BY id") == [1, 2]
 
-        # The second row is in no dump, and was committed by another primary than the one that was backed up.
+        # The member that was backed up misses a row and the second to restore. It logs them when it is back.
+        cluster = stack.servers.client(_ROUTER)
+        assert poll(cluster.is_complete, SystemClock(), deadline_s=_DEADLINE_S, retry=SimError)
+        stack.control.kill(cluster.members[0])
+        _transact(pool, "INSERT IGNORE INTO orders VALUES (3)")
         second_s = math.ceil(time.time())
         assert poll(lambda: time.time() > second_s, SystemClock(), deadline_s=_DEADLINE_S)
-        _transact(pool, "DROP TABLE IF EXISTS orders")
+        _transact(pool, "DELETE FROM orders")
+        stack.control.start(cluster.members[0])
+        assert poll(cluster.is_complete, SystemClock(), deadline_s=_DEADLINE_S, retry=SimError)
+
         at = datetime.fromtimestamp(second_s, UTC).isoformat()
         _sim("restore", str(tmp_path / "backups" / backup), "--stack", _STACK, "--at", at)
-        assert _transact(pool, "SELECT id FROM orders ORDER BY id") == [1, 2]
-        cluster = stack.servers.client(_ROUTER)
+        assert _transact(pool, "SELECT id FROM orders ORDER BY id") == [1, 2, 3]
         assert poll(cluster.is_complete, SystemClock(), deadline_s=_DEADLINE_S, retry=SimError)

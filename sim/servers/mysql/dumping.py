@@ -143,6 +143,17 @@ class MySqlDumpClient:
         before_s: int,
         through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
     ) -> None:
+        stop = f"--stop-datetime={datetime.fromtimestamp(before_s, UTC):%Y-%m-%d %H:%M:%S}"
+        self.replay_printed(logs, start, through, stop)
+
+    def replay_printed(
+        self,
+        logs: Mapping[str, Iterable[bytes]],
+        start: LogPosition,
+        through: Callable[[Iterator[bytes]], Iterator[bytes]],
+        *options: str,
+    ) -> None:
+        """Replay what mysqlbinlog prints with these options, and ``through`` lets pass."""
         folder = f"/tmp/sim-replay-{token_hex(4)}"  # noqa: S108 - in the server's own container
         try:
             self._finish(("mkdir", "-m", "700", folder))
@@ -150,12 +161,12 @@ class MySqlDumpClient:
                 self._finish(("sh", "-c", 'cat > "$0"', f"{folder}/{name}"), content)
             statements = self._run(
                 "env",
-                "TZ=UTC",  # the time zone in which mysqlbinlog parses the date
+                "TZ=UTC",  # the time zone in which mysqlbinlog reads and prints times
                 "mysqlbinlog",
                 "--verify-binlog-checksum",
                 "--skip-gtids",
                 f"--start-position={start.offset}",
-                f"--stop-datetime={datetime.fromtimestamp(before_s, UTC):%Y-%m-%d %H:%M:%S}",
+                *options,
                 *(f"{folder}/{name}" for name in logs),
             )
             self._finish(_MYSQL, through(without_servers_own(statements)))

@@ -9,6 +9,7 @@ from sim.errors import RigError, Unreachable
 from sim.servers.connector import Connector
 from sim.servers.dump_protocol import LogPosition
 from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql.replaying import before
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.plan import APP
 from sim.waiting import poll
@@ -62,7 +63,8 @@ class ClusterDumpClient(MySqlDumpClient):
         before_s: int,
         through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
     ) -> None:
-        self._on(self._require_primary()).replay(logs, start, before_s, through)
+        primary = self._on(self._require_primary())
+        primary.replay_printed(logs, start, lambda statements: before(through(statements), before_s))
 
     def _require_primary(self) -> str:
         if primary := self._cluster.primary():
