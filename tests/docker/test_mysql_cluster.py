@@ -96,6 +96,8 @@ def test_no_commit_is_lost_with_the_primary_and_a_services_client_goes_on(tmp_pa
         # The member that was backed up misses a row and the second to restore. It logs them when it is back.
         cluster = stack.servers.client(_ROUTER)
         assert poll(cluster.is_complete, SystemClock(), deadline_s=_DEADLINE_S, retry=SimError)
+        # As the primary it is expelled before the next write. Started again any earlier, it can fail to rejoin.
+        cluster.switch_primary(cluster.members[0])
         stack.control.kill(cluster.members[0])
         _transact(pool, "INSERT IGNORE INTO orders VALUES (3)")
         second_s = math.ceil(time.time())
