@@ -103,14 +103,17 @@ def recover(stage: ScenarioContext, progress: Progress) -> None:
 
 def take_inventory(
     stage: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
-) -> None:
-    """Record all stored entries. ``without`` removes some from the result, which is then marked as simulated."""
+) -> bool:
+    """Record all stored entries; False if they could not be read.
+
+    ``without`` removes some from the result, which is then marked as simulated.
+    """
     began_s, ledger_store = stage.clock.now_s(), storage.ledger_store()
     try:
         found = ledger_store.inventory()
     except SimError as error:
         stage.record(op, storage.server, Outcome.INDETERMINATE, message=str(error))
-        return
+        return False
     finally:
         ledger_store.close()
     stage.record(
@@ -122,6 +125,7 @@ def take_inventory(
         simulated=bool(without),
         took_s=round(stage.clock.now_s() - began_s, 6),
     )
+    return True
 
 
 def clear(storage: StorageServer) -> None:

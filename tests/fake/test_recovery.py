@@ -8,10 +8,12 @@ from typing import Any
 
 import pytest
 
+from scenarios.failover.durability import StorageServer, take_inventory
+from scenarios.recovery import cluster_drill
 from scenarios.recovery.table import SCENARIOS
-from sim.history import only
+from sim.history import Outcome, only
 from sim.load import writing
-from sim.operations import BACKUP, INTENT, MIGRATION
+from sim.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
 from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
@@ -60,6 +62,24 @@ def test_history_without_one_kind_of_observation_does_not_pass(name: str) -> Non
     for kind in {o.op for o in drill.observations} - implied:
         rest = [o for o in drill.observations if o.op != kind]
         assert judged(drill.scenario, rest, "production").verdict is not Status.PASS, kind
+
+
+@pytest.mark.parametrize(("stalls", "status"), [(2, Status.PASS), (3, Status.FAIL)])
+def test_read_after_a_failover_is_repeated_twice_and_the_result_says_so(
+    stalls: int, status: Status, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    left = iter(range(stalls))
+
+    def stalling(context: ScenarioContext, storage: StorageServer, op: str) -> bool:
+        if op == SURVIVORS_INVENTORY and next(left, None) is not None:
+            context.record(op, storage.server, Outcome.INDETERMINATE, message="timed out")
+            return False
+        return take_inventory(context, storage, op)
+
+    monkeypatch.setattr(cluster_drill, "take_inventory", stalling)
+    result = run(_BY_NAME["recovery/mysql-primary-killed"], environment="production").result
+    assert result.verdict is status
+    assert any("was repeated: timed out" in line for line in result.evidence), result.evidence
 
 
 def test_migration_that_damaged_nothing_proves_nothing() -> None:

@@ -120,10 +120,16 @@ def _check_none_failed(promise: ClusterPromise, writes: Sequence[Observation], f
 
 
 def _check_survivors(promise: ClusterPromise, seen: Sequence[Observation], findings: Findings) -> None:
-    listed = next(reversed(only(seen, ops.SURVIVORS_INVENTORY)), None)
-    if listed is None:
+    reads = only(seen, ops.SURVIVORS_INVENTORY)
+    if not reads:
         findings.inconclusive.append("nothing was read while the fault was active")
         return
+    *repeated, listed = reads
+    findings.notes += [
+        f"a read of the remaining nodes failed and was repeated: {o.detail.get('message', '')}"
+        for o in repeated
+        if o.outcome is not Outcome.OK
+    ]
     if listed.outcome is not Outcome.OK:
         findings.failures.append(f"the remaining nodes cannot be read: {listed.detail.get('message', '')}")
         return
