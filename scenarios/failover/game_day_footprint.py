@@ -23,7 +23,7 @@ _THRESHOLD_BYTES = 128 * 1024
 
 
 def restart_databases(context: ScenarioContext, deadline_s: float) -> None:
-    """From its second start on, a MySQL server takes 48 MiB more.
+    """Restart the single MySQL servers and the cluster's members: from its second start on, each takes 48 MiB more.
 
     Left to the faults, these steps would be spread over hours, look like a leak, and exhaust a small machine late.
     """

@@ -20,8 +20,6 @@ _COMPLETE_DEADLINE_S = 120.0
 _SILENT_WAIT_S = 20.0
 """Most nodes are back by then. The user is told of a longer wait."""
 _SHORTEST_FAULT_S = 2.0
-_READS_AFTER_A_FAILOVER = 3
-"""MySQL Router stalls some new connections for seconds after writes have resumed: it still tries the old primary."""
 
 
 def disrupt_under_load(
@@ -48,7 +46,7 @@ def disrupt_under_load(
             if effective:
                 _write_during_fault(context, progress, promise.writes, load.writers)
                 if promise.readable:
-                    _read_survivors(context, cluster, promise.writes)
+                    _read_survivors(context, cluster, promise.read_attempts)
                 meanwhile()
         wait_until_complete(context, cluster, AFTER)
         recover(context, progress)
@@ -69,8 +67,8 @@ def _write_during_fault(context: ScenarioContext, progress: Progress, expected: 
     wait(context, lambda: bool(progress.failure) or has_evidence(), RECOVERY_DEADLINE_S + 2.0)
 
 
-def _read_survivors(context: ScenarioContext, cluster: StorageServer, expected: Writes) -> None:
-    for _ in range(_READS_AFTER_A_FAILOVER if expected is Writes.RESUME else 1):
+def _read_survivors(context: ScenarioContext, cluster: StorageServer, attempts: int) -> None:
+    for _ in range(attempts):
         if take_inventory(context, cluster, ops.SURVIVORS_INVENTORY):
             return
 

@@ -58,5 +58,5 @@ def _back_up_what_is_due(
     oldest_s = min(catalogue.last_dump_s(server.identity()) for server in servers)
     if servers[0].now_s() + schedule.tick_s > oldest_s + schedule.full_every_s:
         return back_up(servers, place, key, clock, stack=stack)
-    logging = [server for server in servers if server.binary_logs()]
-    return back_up(logging, place, key, clock, stack=stack, logs_only=True) if logging else None
+    with_logs = [server for server in servers if server.binary_logs()]
+    return back_up(with_logs, place, key, clock, stack=stack, logs_only=True) if with_logs else None

@@ -126,10 +126,11 @@ def _follow_schedule(
         documented = places.documented_backups(stack)
         if documented is None:
             raise BadInput(f"The topology of stack {stack.id} has no section backups.", next_step="--every 1d")
-        full_every_s = documented.interval_s
+        full_every_s = _interval_s("backups.interval", format_duration(documented.interval_s))
     schedule = Schedule(full_every_s, logs_every_s)
     tick = format_duration(schedule.tick_s)
-    say(f"Stack {stack.id}: a full backup every {format_duration(full_every_s)}, logs every {tick}. Ctrl-C ends it.")
+    say(f"Stack {stack.id}: a full backup every {format_duration(full_every_s)}, until Ctrl-C.")
+    say(f"Of databases that keep a binary log, it is saved every {tick}.")
     for made in scheduled_backups(find, key, SystemClock(), schedule, stack=stack.id):
         if isinstance(made, SimError):
             say(f"No backup at {time.strftime('%H:%M:%S', time.gmtime())} UTC; the next try is within {tick}. {made}")

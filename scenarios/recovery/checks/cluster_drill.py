@@ -40,6 +40,7 @@ class ClusterPromise:
 
     ``control`` says what was done to lose entries on purpose. ``readable``: the remaining nodes serve every entry.
     ``injections``: how many the history must show. One injection can take several nodes away.
+    ``read_attempts``: how often the remaining nodes are asked before they count as unreadable.
     """
 
     what: str
@@ -47,6 +48,7 @@ class ClusterPromise:
     writes: Writes
     readable: bool = True
     injections: int = 1
+    read_attempts: int = 1
 
 
 def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evidence], Verdict]:

@@ -22,7 +22,8 @@ from .cluster_drill import BEFORE, ClusterPromise, Writes
 DURING = "during"
 
 _CONTROL = "the asynchronous replica was cut off before the last commits, and read as if it had been promoted"
-FAILS_OVER = ClusterPromise("commits", _CONTROL, Writes.RESUME)
+FAILS_OVER = ClusterPromise("commits", _CONTROL, Writes.RESUME, read_attempts=3)
+"""MySQL Router stalls some new connections for seconds after writes have resumed: it still tries the old primary."""
 REFUSES = ClusterPromise("commits", _CONTROL, Writes.REFUSED, readable=False, injections=2)
 
 _DETECTION_S = 5.0

@@ -16,7 +16,7 @@ from sim.servers.mysql.admin import LocalAdmin, expire_logs_before, quoted_ident
 from sim.servers.mysql.ledger_store import HALVES
 from sim.servers.mysql.loading import indexes_last
 from sim.servers.mysql.plan import METADATA_SCHEMA
-from sim.servers.mysql.replaying import without_servers_own
+from sim.servers.mysql.replaying import without_accounts_and_metadata
 
 _PACKET = "--max-allowed-packet=1G"
 _AS_ROOT = ("--protocol=socket", "--user=root", "--default-character-set=utf8mb4", _PACKET)
@@ -169,7 +169,7 @@ class MySqlDumpClient:
                 *options,
                 *(f"{folder}/{name}" for name in logs),
             )
-            self._finish(_MYSQL, through(without_servers_own(statements)))
+            self._finish(_MYSQL, through(without_accounts_and_metadata(statements)))
         finally:
             self._execute(self._server, ("rm", "-rf", folder), {})
 

@@ -25,13 +25,13 @@ _EVENT = re.compile(rb"^#(\d{6} [ \d]\d:\d\d:\d\d) server id [^\t\n]*\t([\w-]+)"
 _EVENTS_OF_THE_FILE = frozenset({b"Start", b"Previous-GTIDs", b"Rotate", b"Stop"})
 
 
-def without_servers_own(statements: Iterable[bytes]) -> Iterator[bytes]:
+def without_accounts_and_metadata(statements: Iterable[bytes]) -> Iterator[bytes]:
     """A server keeps its own users and passwords, a cluster its members. ``statements`` come in chunks of any size."""
     for some in _split(statements):
         yield b"".join(one for one in some if not (_ACCOUNT.match(one) or _METADATA_ROWS.match(one)))
 
 
-def before(statements: Iterable[bytes], before_s: int) -> Iterator[bytes]:
+def statements_before(statements: Iterable[bytes], before_s: int) -> Iterator[bytes]:
     """Up to the first event of a transaction at or after that Unix time. ``statements`` were printed in UTC.
 
     ``--stop-datetime`` also stops at the beginning of a later file. But a member of a group that was down writes the

@@ -9,7 +9,7 @@ from sim.errors import RigError, Unreachable
 from sim.servers.connector import Connector
 from sim.servers.dump_protocol import LogPosition
 from sim.servers.mysql.dumping import MySqlDumpClient
-from sim.servers.mysql.replaying import before
+from sim.servers.mysql.replaying import statements_before
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.plan import APP
 from sim.waiting import poll
@@ -64,7 +64,7 @@ class ClusterDumpClient(MySqlDumpClient):
         through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
     ) -> None:
         primary = self._on(self._require_primary())
-        primary.replay_printed(logs, start, lambda statements: before(through(statements), before_s))
+        primary.replay_printed(logs, start, lambda statements: statements_before(through(statements), before_s))
 
     def _require_primary(self) -> str:
         if primary := self._cluster.primary():
