@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
+from sim.support.waiting import poll
 from sim.topology.model import Topology
-from sim.waiting import poll
 
 _NOTIFICATION_DEADLINE_S = 30.0
 _POLL_S = 1.0

@@ -10,8 +10,12 @@ import fnmatch
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from sim.plan.model import ServerKind
-from sim.requirements import (
+from sim.scenario import Scenario
+from sim.services.alert_sink.memory import USED
+from sim.services.alert_sink.restarts import METRIC as RESTARTS
+from sim.topology.model import Topology
+from sim.topology.plan.model import ServerKind
+from sim.topology.requirements import (
     Requirement,
     alert,
     binary_log,
@@ -25,10 +29,6 @@ from sim.requirements import (
     services,
     uses_cache,
 )
-from sim.scenario import Scenario
-from sim.services.alert_sink.memory import USED
-from sim.services.alert_sink.restarts import METRIC as RESTARTS
-from sim.topology.model import Topology
 
 _CHECKOUT = ("auth", "products", "baskets", "addresses", "orders", "deliveries")
 """The services involved from a customer's registration to a confirmed order."""

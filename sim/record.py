@@ -17,9 +17,9 @@ from typing import Any, NoReturn, Self
 from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import BadInput
-from sim.plan.model import Departure
-from sim.resolved_image import ResolvedImage
 from sim.topology.model import Contradiction
+from sim.topology.plan.model import Departure
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status
 
 SCHEMA = 1

@@ -26,7 +26,7 @@ CONTROL = {
     "reserve": "reserve_pods",
     "dismiss": "release_pods",
 }
-"""The same for the methods of :class:`sim.control.Control`."""
+"""The same for the methods of :class:`sim.backends.control.Control`."""
 
 SERVERS = {
     "sql_wall": "sql_access",

@@ -12,20 +12,20 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim import released_names
+from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.clock import Clock
-from sim.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.errors import RigError, Unreachable
 from sim.history import History, Observation, Outcome
-from sim.plan.model import Plan, ServerKind
 from sim.released_names import also_called
-from sim.requirements import Requirement
-from sim.resolved_image import ResolvedImage
 from sim.servers.protocol import Servers
 from sim.topology.model import Topology
+from sim.topology.plan.model import Plan, ServerKind
+from sim.topology.requirements import Requirement
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Verdict
 
 if TYPE_CHECKING:
-    from sim.kubernetes.protocol import ClusterUnderTest
+    from sim.backends.kubernetes.protocol import ClusterUnderTest
 
 # A scenario's author imports from this module alone, so it offers the types of ``context.control`` as well.
 __all__ = [

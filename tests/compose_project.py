@@ -12,11 +12,11 @@ import docker
 import yaml
 from docker.models.containers import Container
 
-from sim.images.ensure import ensure_images
-from sim.plan.model import Plan
-from sim.render.compose import render_compose, render_secrets
-from sim.runtime.secrets import generate
+from sim.backends.containers.secrets import generate
+from sim.backends.images.ensure import ensure_images
+from sim.manifests.render.compose import render_compose, render_secrets
 from sim.topology.model import Topology
+from sim.topology.plan.model import Plan
 
 _SOCKET = "/var/run/docker.sock"
 

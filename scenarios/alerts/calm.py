@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.alerted import FIRING
 from sim.checks.facts import ask
 from sim.scenario import ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..alerting import about_platform
 from .coverage import untested

@@ -7,8 +7,8 @@ same time (``alerts/at-once``). ``failover/database-alert`` tries the alert for 
 from __future__ import annotations
 
 from sim.checks.alerted import Shown, judge_alerted, slow_answers
-from sim.plan.model import ServerKind
 from sim.scenario import Scenario, ScenarioContext
+from sim.topology.plan.model import ServerKind
 
 from ..alerting import Cause, see_alerts
 from ..failover.alerted import DEAD_DATABASE

@@ -6,16 +6,16 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import Judge, ask, until
 from sim.checks.findings import Findings
 from sim.checks.tables import prometheuses
 from sim.history import Outcome, only
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
 from sim.topology.metrics import nobody_gives, spelled, target_of
 from sim.topology.model import AlertRule, Topology
+from sim.topology.plan.model import ServerSpec
 from sim.topology.promql import Series, Way, alternatives
 from sim.verdict import Status, Verdict, worst
 

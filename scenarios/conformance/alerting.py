@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, ask, equals, every, observe_state, running, until
-from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import AlertServer, Delivery
+from sim.topology.plan.model import ServerKind, ServerSpec
 
 _SECTION = "9"
 _PEERING_S = 20.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
     Fact,
@@ -18,10 +18,10 @@ from sim.checks.facts import (
     observe_state,
     running,
 )
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.exposition import samples
 from sim.servers.messaging_protocol import BrokerCluster
+from sim.topology.plan.model import ServerSpec
 
 _SECTION = "6"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
     Fact,
@@ -14,9 +14,9 @@ from sim.checks.facts import (
     every,
     refused,
 )
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
+from sim.topology.plan.model import ServerSpec
 
 from .broker import broker_scenario, each_node
 

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
     Fact,
@@ -17,9 +17,9 @@ from sim.checks.facts import (
     setting,
 )
 from sim.errors import Unreachable
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
+from sim.topology.plan.model import ServerSpec
 
 from .broker import broker_scenario, each_node, not_documented
 

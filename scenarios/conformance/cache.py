@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, accepted, ask, equals, every, observe_state, refused, running, setting, until
 from sim.scenario import Scenario, ScenarioContext

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, ask, at_least, equals
 from sim.scenario import Scenario, ScenarioContext

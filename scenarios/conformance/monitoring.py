@@ -6,13 +6,13 @@ import functools
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
-from sim.plan.model import ServerKind, ServerSpec
 from sim.record import KUBERNETES
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer, ScrapeTarget
+from sim.topology.plan.model import ServerKind, ServerSpec
 
 from .alert_series import and_can_fire, observe_series
 

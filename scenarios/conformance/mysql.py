@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
     Fact,
@@ -17,10 +17,10 @@ from sim.checks.facts import (
     running,
     setting,
 )
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.mysql.plan import NO_BINARY_LOG, arguments_in
 from sim.servers.protocol import SqlServer
+from sim.topology.plan.model import ServerSpec
 from sim.verdict import Verdict
 
 _SECTION = "5"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import (
     Fact,
@@ -15,9 +15,9 @@ from sim.checks.facts import (
     exactly,
     refused,
 )
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.protocol import SqlServer
+from sim.topology.plan.model import ServerSpec
 
 from .mysql import LOGGED_IN, database_scenario, each_database, own_login
 

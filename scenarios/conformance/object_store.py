@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
 from sim.errors import Refused

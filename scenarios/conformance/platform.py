@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
-from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.model import ResourceList, Topology
 from sim.topology.names import cache_names, deployment_names
+from sim.topology.plan.model import ServerKind, ServerSpec
 
 _EVERY_KIND: tuple[ServerKind, ...] = (
     "mysql",

@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
+from sim.actions.faults.terminate import Terminate
+from sim.checks import operations as ops
 from sim.checks.facts import ask, observe_state, until
 from sim.errors import Refused, RigError, Unreachable
-from sim.faults.terminate import Terminate
-from sim.plan.model import ServerKind, ServerSpec
-from sim.requirements import services
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.services.contract.message import METHOD, PATH, REQUEST
 from sim.services.contract.queues import dead_letter_queue
+from sim.topology.plan.model import ServerKind, ServerSpec
+from sim.topology.requirements import services
 
 from ..broker_cleanup import PROBE_HEADER
 from .checks import claims as checks

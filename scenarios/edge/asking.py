@@ -6,14 +6,14 @@ import json
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.servers.ingress_protocol import Handshake, IngressServer, Visitor
 from sim.servers.traefik.answers import NOBODY, answered_by
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..platform.shoppers import new_trace
 

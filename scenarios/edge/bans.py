@@ -13,18 +13,18 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
-from sim.faults.terminate import Terminate
+from sim.actions.faults.terminate import Terminate
+from sim.backends.probing.calls import Called, Series, Target
+from sim.backends.probing.network import PodNetwork
+from sim.backends.undo import ActiveFault, UndoStep
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.policy.objects import Pod
-from sim.probing.calls import Called, Series, Target
-from sim.probing.network import PodNetwork
 from sim.scenario import ScenarioContext
 from sim.servers.ban_protocol import BanServer
 from sim.servers.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
 from sim.topology.cluster import Ban
-from sim.undo import ActiveFault, UndoStep
+from sim.topology.policy.objects import Pod
 
 from ..failover.serving import serves
 from .asking import health

@@ -8,15 +8,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import closing
 
-from sim import operations as ops
-from sim.faults.pause import Pause
+from sim.actions.faults.pause import Pause
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.acme_server.plan import VALID_S
 from sim.servers.ingress_protocol import Handshake, IngressServer
 from sim.servers.traefik.answers import GATEWAY, answered_by
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import ServerSpec
 
 from ..alerting import Cause, see_alerts
 from .asking import health, shake_hands

@@ -8,15 +8,15 @@ from contextlib import ExitStack, closing
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
-from sim.faults.kill import Kill
-from sim.faults.pause import Pause
-from sim.faults.together import Together
+from sim.actions.faults.kill import Kill
+from sim.actions.faults.pause import Pause
+from sim.actions.faults.together import Together
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNHEALTHY, answered_by
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import ServerSpec
 
 from ..failover.serving import ready, serves
 from ..platform.shoppers import address

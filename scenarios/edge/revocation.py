@@ -7,15 +7,15 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
-from sim.faults.pause import Pause
+from sim.actions.faults.pause import Pause
+from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
 from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.exposition import samples
 from sim.servers.ingress_protocol import IngressServer
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..alerting import Cause, see_alerts
 from .asking import shake_hands

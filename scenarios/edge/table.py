@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from sim.checks.alerted import judge_alerted
-from sim.plan.model import ServerKind
-from sim.requirements import Requirement, alert
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.topology.model import Ingress
+from sim.topology.plan.model import ServerKind
+from sim.topology.requirements import Requirement, alert
 from sim.verdict import Verdict
 
 from . import bans, certificates, outages, revocation, routing

@@ -10,17 +10,17 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from sim import operations as ops
+from sim.actions.load.consuming import ConsumerSpec, ConsumerState, consuming
+from sim.actions.load.new_connections import PATIENCE_S, new_connections
+from sim.actions.load.pacing import Progress
+from sim.actions.load.publishing import PublishSpec, pipelining, publish_one
+from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
-from sim.load.consuming import ConsumerSpec, ConsumerState, consuming
-from sim.load.new_connections import PATIENCE_S, new_connections
-from sim.load.pacing import Progress
-from sim.load.publishing import PublishSpec, pipelining, publish_one
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, ConsumerMode, Pipeline
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL
 from .checks.broker_drills import AFTER, BEFORE, Promise, judge_broker_drill

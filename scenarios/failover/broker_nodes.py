@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.faults.kill import Kill
+from sim.actions.faults.kill import Kill
 from sim.scenario import Scenario
 
 from .broker_drills import ASYNC, MIXED, OUTAGE_S, POLLING, Drill, broker_drill, no_trouble

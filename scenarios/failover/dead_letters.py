@@ -9,13 +9,13 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from sim import operations as ops
+from sim.actions.faults.partition import Partition
+from sim.actions.faults.partition_shapes import halves
+from sim.actions.load.new_connections import new_connections
+from sim.actions.load.publishing import PublishSpec, pipelining
+from sim.checks import operations as ops
 from sim.errors import SimError
-from sim.faults.partition import Partition
-from sim.faults.partition_shapes import halves
 from sim.history import Outcome
-from sim.load.new_connections import new_connections
-from sim.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.policies import AT_LEAST_ONCE, AT_MOST_ONCE, dead_letter_strategy, policy_in_force

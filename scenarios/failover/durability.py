@@ -6,13 +6,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.actions.faults.kill import Kill
+from sim.actions.load.pacing import Progress
+from sim.actions.load.writing import Entries, writing
+from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import SimError
-from sim.faults.kill import Kill
 from sim.history import Outcome
-from sim.load.pacing import Progress
-from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 from sim.topology.model import Database

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.scenario import LongForm, Scenario, ScenarioContext
 
 from .checks.game_day_rounds import judge_any_game

@@ -11,8 +11,8 @@ from typing import Any
 
 import psutil
 
+from sim.actions.faults.rolling import Rolling
 from sim.errors import SimError
-from sim.faults.rolling import Rolling
 from sim.scenario import ScenarioContext
 from sim.servers.mysql_cluster.plan import ROUTER_KIND
 

@@ -12,8 +12,8 @@ from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 
-from sim import operations as ops
-from sim.backup.manifest import Manifest
+from sim.actions.backup.manifest import Manifest
+from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.mysql_cluster.plan import ROUTER_KIND

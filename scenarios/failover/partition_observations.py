@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from sim import operations as ops
+from sim.actions.load.publishing import PublishSpec, id_of, publish_one
+from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.load.publishing import PublishSpec, id_of, publish_one
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import Consumer, ReceivedMessage
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from sim.errors import SimError
-from sim.plan.model import ServerKind
 from sim.scenario import ScenarioContext
+from sim.topology.plan.model import ServerKind
 
 
 def serves(stage: ScenarioContext, server: str) -> bool:

@@ -7,13 +7,13 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.history import Outcome
-from sim.plan.access import BrokerUser, broker_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
+from sim.topology.plan.access import BrokerUser, broker_users
 from sim.verdict import Verdict
 
 from .attempts import control, new_name, new_password, one, record_attempts, with_expected_table

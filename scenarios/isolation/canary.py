@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.backends.probing.model import Edge, Listener, Question, Reach
+from sim.backends.probing.network import PodNetwork
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.policy.objects import LabelSelector, NetworkPolicy
-from sim.probing.model import Edge, Listener, Question, Reach
-from sim.probing.network import PodNetwork
 from sim.scenario import ScenarioContext
+from sim.topology.policy.objects import LabelSelector, NetworkPolicy
 
 from .checks.edge_observations import CLOSED, OPEN
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.scenario import Scenario, ScenarioContext
+from sim.topology.plan.model import ServerSpec
 
 from .checks.access import Access
 from .checks.databases import ANONYMOUS, ROOT, Edge, expected_access, judge_access

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import History, Observation, Outcome
 from sim.scenario import ScenarioContext

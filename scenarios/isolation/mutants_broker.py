@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
-from sim.plan.access import COORDINATOR, BrokerUser, broker_users
 from sim.scenario import ScenarioContext
 from sim.servers.rabbitmq.permission_probes import Patterns
+from sim.topology.plan.access import COORDINATOR, BrokerUser, broker_users
 
 from . import broker
 from .attempts import new_name, new_password

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from sim.plan.model import ServerSpec
 from sim.scenario import ScenarioContext
 from sim.servers.mysql.permission_probes import ALL, GRANT_OPTION
 from sim.servers.mysql.plan import EXPORTER_USER
+from sim.topology.plan.model import ServerSpec
 
 from . import databases, mysql
 from .attempts import new_password

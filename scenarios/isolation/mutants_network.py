@@ -12,15 +12,15 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
-from sim import operations as ops
+from sim.backends.probing.model import Edge, Question
+from sim.backends.probing.network import PodNetwork
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.policies import one_way
-from sim.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
-from sim.policy.policy_mutations import PolicyMutation, mutations_of
-from sim.policy.verdict import oracle_of
-from sim.probing.model import Edge, Question
-from sim.probing.network import PodNetwork
 from sim.scenario import Scenario, ScenarioContext
+from sim.topology.plan.policies import one_way
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.topology.policy.policy_mutations import PolicyMutation, mutations_of
+from sim.topology.policy.verdict import oracle_of
 
 from .checks.edge_observations import pods_detail
 from .checks.edge_selections import every_edge, node_edges

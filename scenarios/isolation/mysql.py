@@ -7,13 +7,13 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Protocol
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask
-from sim.plan.model import ServerSpec
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.mysql.permission_probes import PERMISSION_PROBES
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
+from sim.topology.plan.model import ServerSpec
 from sim.verdict import Verdict
 
 from .attempts import control, new_password, one, record_attempts, with_expected_table

@@ -7,10 +7,9 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask
 from sim.errors import Refused
-from sim.plan.access import BucketUser, bucket_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.access_protocol import StoreAccess
 from sim.servers.object_store.permission_probes import (
@@ -24,6 +23,7 @@ from sim.servers.object_store.permission_probes import (
 )
 from sim.servers.object_store.policies import allowing
 from sim.topology.model import Bucket
+from sim.topology.plan.access import BucketUser, bucket_users
 from sim.verdict import Verdict
 
 from .attempts import control, new_name, one, record_attempts, with_expected_table

@@ -5,14 +5,14 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from sim import operations as ops
+from sim.backends.probing.model import Edge, Question, Reach
+from sim.backends.probing.network import PodNetwork
+from sim.checks import operations as ops
 from sim.errors import BadInput
 from sim.history import Outcome
-from sim.policy.loading import load_manifests
-from sim.policy.objects import Cluster, Protocol
-from sim.probing.model import Edge, Question, Reach
-from sim.probing.network import PodNetwork
 from sim.scenario import Scenario, ScenarioContext
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.objects import Cluster, Protocol
 
 from .canary import close_and_open
 from .checks.edge_observations import pods_detail

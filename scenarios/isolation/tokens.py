@@ -9,12 +9,12 @@ from functools import partial
 from sim.checks.facts import until
 from sim.checks.journey import judge_journey
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerKind
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.http_protocol import HttpReply
 from sim.services.contract.access import ADMINISTRATOR, CUSTOMER, ROLES
 from sim.services.contract.route import Route
+from sim.topology.plan.model import ServerKind
 from sim.verdict import Verdict
 
 from ..forged_tokens import forgeries

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from sim import operations as ops
-from sim.faults.kill import Kill
+from sim.actions.faults.kill import Kill
+from sim.backends.probing.model import NODE, Edge, Reach
+from sim.backends.probing.network import PodNetwork
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.policy.objects import Protocol
-from sim.probing.model import NODE, Edge, Reach
-from sim.probing.network import PodNetwork
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.names import cache_of, service_fqdn
+from sim.topology.policy.objects import Protocol
 
 from .checks.edge_observations import pods_detail
 from .checks.edge_selections import node_edges, places, service_edges

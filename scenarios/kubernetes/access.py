@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.scenario import ScenarioContext
-from sim.waiting import poll, wait_until
+from sim.support.waiting import poll, wait_until
 
 from .checks.access import BOUND_ACCOUNT, MISSING_BINDING, WIDE_BINDING
 from .pods import WORKLOADS, largest_environment

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import Object, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import Object, namespace_of
 from sim.scenario import ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from .checks.admission import NO_LABELS, NO_POLICY, RENDERED, forbidden_by_rules, ruled_namespaces
 from .pods import WORKLOADS, largest_environment, pod_of, refusal_of

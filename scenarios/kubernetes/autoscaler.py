@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import math
 
-from sim import operations as ops
-from sim.autoscaling.model import CPU, MEMORY
+from sim.backends.kubernetes.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S
+from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S
-from sim.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
-from sim.manifests.values import amount
+from sim.manifests.read.values import amount
 from sim.scenario import ScenarioContext
-from sim.waiting import poll, wait_until
+from sim.support.waiting import poll, wait_until
+from sim.topology.autoscaling.model import CPU, MEMORY
 
 from .checks.autoscaler import IDLE, LOADED, NO_AUTOSCALER
 from .pods import container_of, largest_environment, ready_pods, selector_of, small, start, twin

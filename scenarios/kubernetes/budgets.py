@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
 
 from .checks.availability import AT_ONCE, IN_TURN, NO_BUDGET

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from sim.kubernetes.resources import Object
-from sim.requirements import Requirement
+from sim.backends.kubernetes.resources import Object
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.cluster import Sync
 from sim.topology.model import Topology
+from sim.topology.requirements import Requirement
 
 from .checks import gitops as checks
 from .checks.controls import Judge

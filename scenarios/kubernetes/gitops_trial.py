@@ -14,12 +14,12 @@ from pathlib import Path
 
 import yaml
 
-from sim import operations as ops
+from sim.backends.kubernetes.gitops import asking
+from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
+from sim.backends.kubernetes.resources import CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, Object
+from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.kubernetes.gitops import asking
-from sim.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
-from sim.kubernetes.resources import CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, Object
 from sim.scenario import ScenarioContext
 from sim.topology.model import EnvironmentName
 

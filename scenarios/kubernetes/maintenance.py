@@ -5,10 +5,10 @@ from __future__ import annotations
 import copy
 from dataclasses import replace
 
+from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.history import History
-from sim.kubernetes.resources import DEPLOYMENTS, PODS, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from .budgets import cordoned, drain
 from .checks.shopping import DRAIN, EMPTY_DIR

@@ -6,11 +6,11 @@ import copy
 from collections.abc import Callable
 from functools import cache, partial
 
-from sim import operations as ops
+from sim.backends.kubernetes.manifests import Manifests, identity, read_manifests
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.kubernetes.manifests import Manifests, identity, read_manifests
-from sim.kubernetes.resources import Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
 
 from .checks.manifests import MISSPELT, SHADOWED

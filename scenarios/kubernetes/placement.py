@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import NODES, Object, name_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import NODES, Object, name_of
 from sim.scenario import ScenarioContext
-from sim.waiting import poll, wait_until
+from sim.support.waiting import poll, wait_until
 
 from .budgets import cordoned
 from .checks.availability import CREATED, DEFAULT_TOLERATION, DEFAULT_TOLERATION_S, ONE_ZONE, UPDATED

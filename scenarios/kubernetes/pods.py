@@ -5,11 +5,11 @@ from __future__ import annotations
 import copy
 from collections.abc import Sequence
 
+from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError
-from sim.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
+from sim.support.waiting import wait_until
 from sim.topology.model import EnvironmentName, Topology
-from sim.waiting import wait_until
 
 from .scratch import DEADLINE_S, POLL_S, Scratch
 

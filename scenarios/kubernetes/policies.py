@@ -6,16 +6,16 @@ import json
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import Object, name_of, namespace_of
-from sim.plan.pod_labels import APP, CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
-from sim.policy.loading import load_manifests
-from sim.policy.matching import resolve
-from sim.policy.objects import Protocol
-from sim.policy.verdict import Oracle
 from sim.scenario import ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.pod_labels import APP, CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.objects import Protocol
+from sim.topology.policy.verdict import Oracle
 
 from .checks.policies import AT_START, NO_POLICIES, OPEN, PUT_BACK
 from .pods import container_of, largest_environment, python_in, ready_pods, small, start

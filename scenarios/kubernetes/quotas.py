@@ -8,10 +8,10 @@ from __future__ import annotations
 import copy
 from collections.abc import Sequence
 
-from sim.kubernetes.resources import Object, Resource, name_of, namespace_of
-from sim.manifests.values import amount
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
+from sim.manifests.read.values import amount
 from sim.scenario import ScenarioContext
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
 
 from .admission import offer
 from .checks.admission import BEYOND, NO_QUOTA, NO_RESOURCES, RENDERED

@@ -6,11 +6,11 @@ import copy
 from collections.abc import Mapping
 from http import HTTPStatus
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import only
-from sim.kubernetes.resources import Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..platform.selling import until
 from .checks.shopping import ALL_AT_ONCE, FAILED_ROLLOUT, RECREATE, UPDATE

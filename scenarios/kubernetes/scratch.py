@@ -8,12 +8,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
+from sim.backends.kubernetes.applying import Applier
+from sim.backends.kubernetes.resources import DEPLOYMENTS, NAMESPACES, PODS, Object, Resource, name_of, namespace_of
 from sim.errors import RigError
-from sim.kubernetes.applying import Applier
-from sim.kubernetes.resources import DEPLOYMENTS, NAMESPACES, PODS, Object, Resource, name_of, namespace_of
 from sim.scenario import ScenarioContext
+from sim.support.waiting import wait_until
 from sim.topology.model import EnvironmentName
-from sim.waiting import wait_until
 
 SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
 DEADLINE_S = 180.0

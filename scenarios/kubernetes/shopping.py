@@ -7,17 +7,17 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim import operations as ops
+from sim.backends.kubernetes.local_ports import local_port
+from sim.backends.kubernetes.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.kubernetes.local_ports import local_port
-from sim.kubernetes.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
-from sim.plan.model import LOOPBACK
-from sim.plan.pod_labels import APP
 from sim.scenario import ScenarioContext
 from sim.servers.gateway.client import UrlGateway
 from sim.servers.http_protocol import HttpGateway
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import LOOPBACK
+from sim.topology.plan.pod_labels import APP
 
 from ..platform.buying import Crowd, buying
 from ..platform.selling import Sale, until

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from sim.requirements import Requirement, services
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 from sim.topology.references import OTHERS
+from sim.topology.requirements import Requirement, services
 
 from . import (
     access,

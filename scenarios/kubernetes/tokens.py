@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.scenario import ScenarioContext
 
 from .checks.access import ADMITTED, AUTOMOUNT, RUNNING

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.mysql.plan import RIG_FLAGS
+from sim.topology.plan.model import ServerKind, ServerSpec
 
 from .checks.trials import Known, judge_limits
 from .trials import Trial, try_all, try_alone

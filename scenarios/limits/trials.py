@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from sim import operations as ops
+from sim.actions.faults.limited import Limited
+from sim.checks import operations as ops
 from sim.errors import SimError
-from sim.faults.limited import Limited
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.scenario import Limits, ScenarioContext, ServerState, Usage
 from sim.topology.model import EnvironmentName
+from sim.topology.plan.model import ServerSpec
 
 READY_DEADLINE_S = 90.0
 """The time the documented liveness probe gives MySQL to start (section 5): 60 s, then three failures, 10 s apart."""

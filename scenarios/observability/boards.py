@@ -8,15 +8,15 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from sim import operations as ops
-from sim.boards.asking import choice, questions, values_of
-from sim.boards.grafana import board_documents
+from sim.checks import operations as ops
 from sim.checks.facts import ask
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.monitoring_protocol import MetricsServer
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.boards.asking import choice, questions, values_of
+from sim.topology.boards.grafana import board_documents
 
 from .checks.boards import CONTROL, judge_boards
 

@@ -7,10 +7,10 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from sim import operations as ops
-from sim.plan.model import ServerSpec
+from sim.checks import operations as ops
 from sim.scenario import ScenarioContext
 from sim.servers.log_protocol import LogEntry, LogStore
+from sim.topology.plan.model import ServerSpec
 
 from ..platform.shoppers import address, new_trace
 from .host_load import measure_host_load

@@ -10,7 +10,7 @@ from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.log_protocol import LogEntry, LogStore
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _T = TypeVar("_T")
 

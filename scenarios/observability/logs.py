@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.model import ServerKind
 from sim.scenario import Scenario
+from sim.topology.plan.model import ServerKind
 
 from . import log_contents, log_faults
 from .checks.delay import FOUND_WITHIN_S

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.plan.model import ServerSpec
-from sim.plan.workloads import owned_pods
 from sim.scenario import ServerState
 from sim.servers.exposition import samples
+from sim.servers.planning.workloads import owned_pods
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.services.state_metrics import LIMITS, READY, READY_REPLICAS, REPLICAS
+from sim.topology.plan.model import ServerSpec
 
 Series = Mapping[str, float]
 Containers = Sequence[tuple[ServerSpec, ServerState]]

@@ -6,18 +6,18 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from sim import operations as ops
+from sim.actions.faults.kill import Kill
+from sim.actions.faults.memory_squeeze import MemorySqueeze
+from sim.actions.faults.pause import Pause
+from sim.checks import operations as ops
 from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING
 from sim.checks.facts import ask
 from sim.errors import SimError
-from sim.faults.kill import Kill
-from sim.faults.memory_squeeze import MemorySqueeze
-from sim.faults.pause import Pause
 from sim.history import Outcome
-from sim.plan.model import ServerKind, ServerSpec
-from sim.plan.replicas import pods_of, with_replicas
 from sim.scenario import Scenario, ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import ServerKind, ServerSpec
+from sim.topology.plan.replicas import pods_of, with_replicas
 
 from ..alerts.causes import CRASH_LOOP, crash_at_start
 from ..failover.serving import serves

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from sim import operations as ops
+from sim.actions.faults.kill import Kill
+from sim.actions.faults.pause import Pause
+from sim.checks import operations as ops
 from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
-from sim.faults.kill import Kill
-from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.servers.trace_protocol import Trace, TraceServer, orphans
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..platform.selling import Sale, done, until
 from ..platform.shoppers import address, enrol, new_trace

@@ -13,15 +13,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome, only
 from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.events import EVENT_BY_NAME, EVENTS
 from sim.services.contract.message import DEADLINE, IDENTITY, METHOD, PATH, QUERY, REQUEST
 from sim.services.contract.queues import QueueSpec, dead_letter_queue, requests_queue, service_queues
+from sim.support.waiting import poll
 from sim.topology.model import Topology
-from sim.waiting import poll
 
 from ..broker_cleanup import PROBE_HEADER
 from .checks.bad_messages import AFTER, ANSWERED, BEFORE, DEAD, IGNORED, judge_flood

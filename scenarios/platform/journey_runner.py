@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.journey import ANONYMOUS, Step, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from sim.checks.journey import Step, judge_journey
-from sim.plan.model import ServerKind
-from sim.requirements import services
 from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.queues import dead_letter_queue
+from sim.topology.plan.model import ServerKind
+from sim.topology.requirements import services
 
 from ..broker_cleanup import PROBE_HEADER
 from . import (

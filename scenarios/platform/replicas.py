@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

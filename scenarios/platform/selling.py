@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.sales import AFTER, BEFORE
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from .shoppers import Shopper, administrator, sign_in
 

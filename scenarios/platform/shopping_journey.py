@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.journey import ANY, Contains, Step, judge_journey
 from sim.errors import SimError
 from sim.history import Outcome

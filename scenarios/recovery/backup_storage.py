@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim import operations as ops
-from sim.backup.catalogue import read_catalogue
-from sim.backup.keys import BackupKey, new_key
-from sim.backup.manifest import read_manifest
-from sim.backup.restoring import restore, verify
+from sim.actions.backup.catalogue import read_catalogue
+from sim.actions.backup.keys import BackupKey, new_key
+from sim.actions.backup.manifest import read_manifest
+from sim.actions.backup.restoring import restore, verify
+from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, ask, equals, every, refused, setting
 from sim.errors import BadInput

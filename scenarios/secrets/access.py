@@ -6,16 +6,16 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from sim import operations as ops
+from sim.backends.undo import UndoStep
+from sim.checks import operations as ops
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.secrets_protocol import SecretsSession
 from sim.servers.vault.client import ENTRIES, LOGIN
 from sim.servers.vault.entries import Entry, all_entries, entries
+from sim.support.waiting import poll
 from sim.topology.names import deployment_names
-from sim.undo import UndoStep
-from sim.waiting import poll
 
 from .checks.access import OPERATOR
 from .sessions import as_operator, as_service, undone, vault

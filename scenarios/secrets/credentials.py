@@ -7,17 +7,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.backends.undo import UndoStep
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.model import ServerKind
-from sim.plan.replicas import pods_of
 from sim.scenario import ScenarioContext
 from sim.servers.credentials import Credential, Rotator
 from sim.servers.restoring import ROTATORS
 from sim.servers.vault.entries import entries
 from sim.servers.vault.sync import external_secret
-from sim.undo import UndoStep
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import ServerKind
+from sim.topology.plan.replicas import pods_of
 
 from .checks.rotation import expected_codes
 from .rollout import pod_names, wait_ready

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.actions.faults.terminate import Terminate
+from sim.backends.undo import UndoStep
+from sim.checks import operations as ops
 from sim.errors import Refused, Unreachable
-from sim.faults.terminate import Terminate
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.vault.entries import entries
 from sim.servers.vault.plan import unseal_script
 from sim.servers.vault.sync import SecretSync
-from sim.undo import UndoStep
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from .checks.outage import AWAY, SEALED, UNANSWERED
 from .checks.purchases import AFTER, BEFORE

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.replicas import pods_of
 from sim.scenario import ScenarioContext
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.replicas import pods_of
 
 READY_S = 60.0
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from .checks.purchases import AFTER, BEFORE, BOTH
 from .checks.rotation import ALL_SERVERS, RESTORED, SHARED_SERVERS, refused_kinds

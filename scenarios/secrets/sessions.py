@@ -6,14 +6,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 
-from sim.plan.model import ServerSpec
-from sim.plan.replicas import pods_of
+from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.scenario import ScenarioContext
 from sim.servers.restoring import operator_session
 from sim.servers.secrets_protocol import SecretsSession, SecretsStore
 from sim.servers.vault.entries import login_secret
 from sim.servers.vault.sync import SecretSync, external_secret
-from sim.undo import ActiveFault, UndoStep, apply_all
+from sim.topology.plan.model import ServerSpec
+from sim.topology.plan.replicas import pods_of
 
 
 def vault(stage: ScenarioContext) -> ServerSpec:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.actions.faults.pause import Pause
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.publishing import PublishSpec, pipelining
+from sim.checks import operations as ops
 from sim.errors import RigError, SimError
-from sim.faults.pause import Pause
 from sim.history import Outcome
-from sim.load.open_loop import Segment
-from sim.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL
 from .checks.broker import CONTROL, MEASURED, WARM_UP, judge_throughput

@@ -10,15 +10,15 @@ from __future__ import annotations
 from contextlib import ExitStack
 from dataclasses import replace
 
+from sim.actions.faults.kill import Kill
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.shop_engine import ShopEngine
+from sim.actions.load.timed_actions import TimedAction
+from sim.checks.statistics.load_history import WARM_UP
 from sim.errors import SimError, Unreachable
-from sim.faults.kill import Kill
-from sim.load.open_loop import Segment
-from sim.load.shop_engine import ShopEngine
-from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.services.contract.queues import requests_queue
-from sim.statistics.load_history import WARM_UP
 
 from .checks.broker_loss import KNEE_SHARE, LOADED, RECOVERY_BOUND_S, STEADY, judge_broker_loss
 from .knee import WARM_UP_S, Ladder

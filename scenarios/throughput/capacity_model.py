@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
-from sim.capacity.stack_model import LOW_SHARE
-from sim.capacity.stations import MANY_THREADS, ONE_THREAD
+from sim.actions.load.journeys import JOURNEYS, MIX, supported
+from sim.checks import operations as ops
+from sim.checks.capacity.stack_model import LOW_SHARE
+from sim.checks.capacity.stations import MANY_THREADS, ONE_THREAD
 from sim.history import Outcome
-from sim.load.journeys import JOURNEYS, MIX, supported
 from sim.scenario import Scenario, ScenarioContext
 
 from .checks.capacity_model import TOLERANCE, judge_capacity_model

@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from typing import Generic, Protocol, TypeVar
 
+from sim.actions.faults.pause import Pause
+from sim.actions.load.direct import DirectLoad, Worker
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.timed_actions import TimedAction
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.errors import SimError
-from sim.faults.pause import Pause
-from sim.load.direct import DirectLoad, Worker
-from sim.load.open_loop import Segment
-from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
 
 from .recording import record
 from .shop_load import inject_until_closed

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.load.open_loop import Segment
+from sim.actions.load.open_loop import Segment
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.scenario import Scenario, ScenarioContext
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
 
 from .checks.gateway import judge_gateway
 from .direct import CONTROL_S, STALL_S, stall_actions

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from sim.load.open_loop import Segment
-from sim.load.samples import LoadReport
-from sim.load.shop_engine import ShopEngine
-from sim.load.timed_actions import TimedAction
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.samples import LoadReport
+from sim.actions.load.shop_engine import ShopEngine
+from sim.actions.load.timed_actions import TimedAction
+from sim.checks.statistics.load_history import WARM_UP, Load, loads
+from sim.checks.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
 from sim.scenario import Scenario, ScenarioContext
-from sim.statistics.load_history import WARM_UP, Load, loads
-from sim.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
 
 from . import scraping
 from .checks.knee import judge_knee

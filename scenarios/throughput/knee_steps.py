@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim import operations as ops
+from sim.checks import operations as ops
+from sim.checks.statistics.load_history import loads
+from sim.checks.statistics.load_steps import STEP, Climb, Promise, climb
 from sim.history import Observation
 from sim.scenario import ScenarioContext
-from sim.statistics.load_history import loads
-from sim.statistics.load_steps import STEP, Climb, Promise, climb
 
 KNEE = "throughput/knee"
 

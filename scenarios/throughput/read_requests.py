@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from urllib.parse import quote
 
+from sim.actions.load.people import client_address
+from sim.actions.seeding.client import ShopClient
+from sim.actions.seeding.fill import fill, password_of
+from sim.actions.seeding.gateway_adapter import GatewayAdapter
+from sim.actions.seeding.generate import generate
 from sim.errors import Unreachable
-from sim.load.people import client_address
 from sim.scenario import ScenarioContext
-from sim.seeding.client import ShopClient
-from sim.seeding.fill import fill, password_of
-from sim.seeding.gateway_adapter import GatewayAdapter
-from sim.seeding.generate import generate
 from sim.servers.http_protocol import HttpReply
 from sim.services.contract.route import PUBLIC, SIGNED_IN, Route
 from sim.services.gateway.published import own_routes

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.model import ServerKind
 from sim.scenario import HostLoad, ScenarioContext, Usage
+from sim.topology.plan.model import ServerKind
 
 REST_S = 8.0
 METERED: tuple[ServerKind, ...] = ("gateway", "service", "mysql", "rabbitmq", "redis", "object-store")

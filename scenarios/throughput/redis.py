@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from sim.load.open_loop import Segment
+from sim.actions.load.open_loop import Segment
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import CacheServer, CacheSession
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
 
 from .checks.direct import PIPELINED, judge_redis
 from .direct import CONTROL_S, MEASURED_S, STALL_S, WARM_UP_S, ReconnectingSession, load_server

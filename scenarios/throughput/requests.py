@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.plan.model import ServerKind, ServerSpec
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
+from sim.topology.plan.model import ServerKind, ServerSpec
 
 from .checks.requests import ALONE, TOGETHER, judge_requests
 from .read_requests import ProbeRequest, RequestSender, ping_of, read_requests_for

@@ -11,15 +11,15 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim import operations as ops
+from sim.actions.load.samples import LoadReport
+from sim.actions.load.timed_actions import TimedAction
+from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.load.samples import LoadReport
-from sim.load.timed_actions import TimedAction
-from sim.plan.model import ServerSpec
 from sim.scenario import HostLoad, ScenarioContext, Usage
 from sim.servers.exposition import total
 from sim.services.contract.queues import requests_queue
+from sim.topology.plan.model import ServerSpec
 
 _PARALLEL_READS = 8
 _FEWEST_READINGS = 2

@@ -7,19 +7,19 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
+from sim.actions.faults.fault import Fault
+from sim.actions.load.arrivals import customers_needed
+from sim.actions.load.enrolment import enrol
+from sim.actions.load.in_memory_shop import InMemoryShop
+from sim.actions.load.journeys import MIX, supported
+from sim.actions.load.people import People
+from sim.actions.load.shop_engine import LoadSpec, ShopEngine, locust_shop, spare_cores
+from sim.actions.seeding.fill import fill
+from sim.actions.seeding.gateway_adapter import GatewayAdapter
+from sim.actions.seeding.generate import generate
+from sim.actions.seeding.shop import part_for
 from sim.errors import Unreachable
-from sim.faults.fault import Fault
-from sim.load.arrivals import customers_needed
-from sim.load.enrolment import enrol
-from sim.load.in_memory_shop import InMemoryShop
-from sim.load.journeys import MIX, supported
-from sim.load.people import People
-from sim.load.shop_engine import LoadSpec, ShopEngine, locust_shop, spare_cores
 from sim.scenario import ScenarioContext
-from sim.seeding.fill import fill
-from sim.seeding.gateway_adapter import GatewayAdapter
-from sim.seeding.generate import generate
-from sim.seeding.shop import part_for
 
 _PRODUCTS = 12
 _SHOP_SEED = 1

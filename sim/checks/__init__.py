@@ -1,0 +1,1 @@
+"""Judgement from files alone: a history goes in, verdicts and figures come out."""

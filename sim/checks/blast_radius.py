@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import Outage, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, STEADY_SHARE, lasted, recovery, share_confirmed, to_ms

@@ -12,7 +12,7 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.ledger import Ledger, balance, named, outcomes_by_id, rpo_s
 from sim.checks.outages import Outage, outages

@@ -17,8 +17,8 @@ from sim.checks.findings import first_and_count
 from sim.errors import Refused, SimError
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence, ScenarioContext
+from sim.support.waiting import poll
 from sim.verdict import Status, Verdict, worst
-from sim.waiting import poll
 
 _POLL_S = 0.05
 _LINE_LENGTH = 160

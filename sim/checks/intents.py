@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Observation, only
 
 

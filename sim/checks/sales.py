@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import first_and_count
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence

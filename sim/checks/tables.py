@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TypeVar
 
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.topology.model import Database, Resources
 from sim.topology.names import (
@@ -20,6 +19,7 @@ from sim.topology.names import (
     pod_names,
     prometheus_names,
 )
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
 _T = TypeVar("_T")

@@ -30,10 +30,10 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
 
     Alertmanager's receivers are a mail server, a Slack and a webhook inside the stack: nothing is sent outside.
     """
-    from sim.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not (found.plan.of_kind("prometheus") and found.plan.of_kind("alert-sink")):

@@ -9,15 +9,15 @@ from pathlib import Path
 
 import click
 
+from sim.backends.preparing import read_topology_file
 from sim.cli import options
 from sim.cli.output_file import write_output
 from sim.cli.render import kustomize_files
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
-from sim.manifest_audit.audit import Audit, audit_manifests
-from sim.manifest_audit.model import Severity
-from sim.manifest_audit.text import audit_text
-from sim.preparing import read_topology_file
-from sim.render.kustomize.layout import Layout
+from sim.manifests.audit.audit import Audit, audit_manifests
+from sim.manifests.audit.model import Severity
+from sim.manifests.audit.text import audit_text
+from sim.manifests.render.kustomize.layout import Layout
 from sim.report.audit_junit import render_audit_junit
 from sim.report.audit_sarif import render_audit_sarif
 from sim.report.printable import printable

@@ -19,11 +19,11 @@ from sim.errors import BadInput, SimError
 from sim.topology.quantities import format_duration, parse_duration_s
 
 if TYPE_CHECKING:
-    from sim.backup.keys import BackupKey
-    from sim.backup.manifest import Manifest
-    from sim.backup.places import Place
-    from sim.backup.schedule import Find
-    from sim.runtime.stack import LiveStack
+    from sim.actions.backup.keys import BackupKey
+    from sim.actions.backup.manifest import Manifest
+    from sim.actions.backup.places import Place
+    from sim.actions.backup.schedule import Find
+    from sim.backends.containers.stack import LiveStack
     from sim.servers.dump_protocol import DumpClient
 
 _MIB = 2**20
@@ -64,8 +64,8 @@ def backup(
     They are kept, encrypted, in a private bucket of the stack's object store, and expire there as the topology says.
     Where the databases keep a binary log, any later second that the saved logs cover can be restored.
     """
-    from sim.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backup.catalogue import read_catalogue  # noqa: PLC0415
+    from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.actions.backup.catalogue import read_catalogue  # noqa: PLC0415
 
     scheduled = scheduled or every is not None or logs_every is not None
     if listing and (names or logs_only or scheduled):
@@ -120,7 +120,7 @@ def _interval_s(option: str, text: str) -> float:
 def _follow_schedule(
     stack: LiveStack, find: Find, key: BackupKey, full_every_s: float | None, logs_every_s: float
 ) -> None:
-    from sim.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
+    from sim.actions.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
 
     if full_every_s is None:
         documented = places.documented_backups(stack)
@@ -159,7 +159,7 @@ def _contents(manifest: Manifest) -> str:
 
 def _coverage(manifest: Manifest) -> str:
     """The last point in time that its binary logs cover."""
-    from sim.backup.catalogue import shown  # noqa: PLC0415
+    from sim.actions.backup.catalogue import shown  # noqa: PLC0415
 
     logged = [one.logged_until_s for one in manifest.servers if one.logs]
     return f"logs reach to {shown(min(logged))}" if logged else "without binary logs: its own instant only"

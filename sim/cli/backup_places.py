@@ -11,9 +11,9 @@ import click
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.backup.keys import BackupKey
-    from sim.backup.places import BucketPlace, FolderPlace
-    from sim.runtime.stack import LiveStack
+    from sim.actions.backup.keys import BackupKey
+    from sim.actions.backup.places import BucketPlace, FolderPlace
+    from sim.backends.containers.stack import LiveStack
     from sim.servers.dump_protocol import DumpClient
     from sim.topology.cluster import Backups
     from sim.topology.model import Topology
@@ -30,22 +30,22 @@ key_option = click.option(
 
 
 def backup_key(given: Path | None) -> BackupKey:
-    from sim.backup.keys import own_key, read_key  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.state import state_root  # noqa: PLC0415
+    from sim.actions.backup.keys import own_key, read_key  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.state import state_root  # noqa: PLC0415
 
     return read_key(given) if given else own_key(state_root().parent / _KEY_FILE)
 
 
 def running_stack(stack: str | None) -> LiveStack:
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     return open_stack(connect(), resolve_stack_id(stack))
 
 
 def folder_place(folder: Path, *, create: bool) -> FolderPlace:
-    from sim.backup.places import FolderPlace  # noqa: PLC0415
+    from sim.actions.backup.places import FolderPlace  # noqa: PLC0415
 
     try:
         if create:
@@ -59,7 +59,7 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
 
 def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
     """The stack's bucket for backups; with ``create``, created private and with its retention rule."""
-    from sim.backup.places import BucketPlace  # noqa: PLC0415
+    from sim.actions.backup.places import BucketPlace  # noqa: PLC0415
 
     documented = documented_backups(stack)
     if documented is None or not stack.plan.of_kind("object-store"):

@@ -6,28 +6,28 @@ import secrets
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from sim.capacity.calibration import Calibration
-from sim.capacity.run_calibration import host_words, model_error
-from sim.capacity.stack_model import calibration_from_history
+from sim.checks.capacity.calibration import Calibration
+from sim.checks.capacity.run_calibration import host_words, model_error
+from sim.checks.capacity.stack_model import calibration_from_history
+from sim.checks.operations import RIG_FAULT
 from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.history import History, Observation
-from sim.operations import RIG_FAULT
 from sim.record import Host
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
-from sim.scenario_runner import ScenarioRunner
 from sim.scenarios import capacity_model, judge_capacity_model
 from sim.topology.load import parse_topology
 
 
 def calibrate_on(stack: str | None) -> Calibration:
     """Runs one or two minutes of load up to the knee. Raises RigError when the costs could not be measured."""
-    from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.calibrations import save_calibration  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.calibrations import save_calibration  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     clock, history = SystemClock(), History()

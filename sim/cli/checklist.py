@@ -9,24 +9,24 @@ from pathlib import Path
 
 import click
 
-from sim.checklist.boxes import BOXES, Phase
-from sim.checklist.evidence import Evidence, State, tick
-from sim.checklist.text import checklist_text
+from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.checks.comparison.runs import Repeat, run_folders
 from sim.cli import options
 from sim.cli.audit import audit_rendered
 from sim.cli.known_scenarios import known_scenarios
 from sim.cli.output_file import write_output
 from sim.cli.spinner import say
-from sim.comparison.runs import Repeat, run_folders
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.manifest_audit.audit import audit_manifests
-from sim.preparing import StackOptions, planner, read_topology_file
+from sim.manifests.audit.audit import audit_manifests
+from sim.manifests.render.documented import documented_images
 from sim.record import RECORD_FILE, TOPOLOGY_FILE, read_record
-from sim.render.documented import documented_images
+from sim.report.checklist.boxes import BOXES, Phase
+from sim.report.checklist.evidence import Evidence, State, tick
+from sim.report.checklist.text import checklist_text
 from sim.report.checklist_page import render_checklist_html
 from sim.report.printable import printable
+from sim.run.selection import applicable, select
 from sim.scenario import Scenario
-from sim.selection import applicable, select
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.quantities import parse_duration_s

@@ -18,7 +18,7 @@ from sim.cli.stacks import remove_stack
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
-    from sim.kubernetes.status import ClusterStatus
+    from sim.backends.kubernetes.status import ClusterStatus
 
 _MOST_NODES = 20
 _ZONE = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")  # a label's value
@@ -46,12 +46,12 @@ cluster.add_command(power)
 def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name: str, as_json: bool) -> int:
     """Start a cluster and leave it running; of one that is up, start again whatever has stopped."""
     with spinner("loading"):
-        from sim.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
-        from sim.kubernetes.status import cluster_status  # noqa: PLC0415
-        from sim.preparing import read_topology_file  # noqa: PLC0415
-        from sim.runtime import cluster_state  # noqa: PLC0415
-        from sim.runtime.engine import connect  # noqa: PLC0415
+        from sim.backends.containers import cluster_state  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
+        from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
+        from sim.backends.preparing import read_topology_file  # noqa: PLC0415
 
     options.check_stack_name(name)
     default = ClusterSpec(name or DEFAULT_ID, read_topology_file(topology_path, say).text)
@@ -79,7 +79,7 @@ def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name
 @_cluster_option
 def kubeconfig(*, stack: str | None) -> None:
     """Print the path of the cluster's own kubeconfig, for KUBECONFIG or --kubeconfig."""
-    from sim.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
+    from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
 
     click.echo(load_cluster(resolve_cluster_id(stack)).kubeconfig)
 
@@ -90,10 +90,10 @@ def kubeconfig(*, stack: str | None) -> None:
 def status(*, stack: str | None, as_json: bool) -> int:
     """Show the state of the control plane, the agent and the nodes; exit code 3 unless all are ready."""
     with spinner("loading"):
-        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
-        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
-        from sim.kubernetes.status import cluster_status  # noqa: PLC0415
-        from sim.runtime.engine import connect  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
 
     running = open_cluster(resolve_cluster_id(stack))
     return _print_status(cluster_status(connect(), running), as_json=as_json)
@@ -104,8 +104,8 @@ def status(*, stack: str | None, as_json: bool) -> int:
 def down(*, stack: str | None) -> None:
     """Remove a cluster: its control plane, agent, pods, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
-        from sim.runtime.engine import connect  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
 
         cluster_id = resolve_cluster_id(stack)
         client = connect()
@@ -119,10 +119,10 @@ def down(*, stack: str | None) -> None:
 def sync(*, application: str, prune: bool, stack: str | None) -> int:
     """Sync an Application from Git now, by the stand-in for Argo CD; exit code 1 when that fails."""
     with spinner(f"syncing {application}"):
+        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415
+        from sim.backends.kubernetes.gitops import asking  # noqa: PLC0415
+        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
         from sim.clock import SystemClock  # noqa: PLC0415 - as above
-        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415
-        from sim.kubernetes.gitops import asking  # noqa: PLC0415
-        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
 
         found = asking.sync(open_cluster(resolve_cluster_id(stack)).api, SystemClock(), application, prune=prune)
     click.echo("\n".join(asking.result_lines(application, found)))

@@ -15,9 +15,9 @@ from sim.cli.spinner import spinner
 def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
     """Cut or restore the power of nodes: their containers are killed, and Kubernetes has to notice by itself."""
     with spinner("loading"):
-        from sim.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
-        from sim.kubernetes.power import chosen_nodes, set_power  # noqa: PLC0415
+        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.backends.kubernetes.power import chosen_nodes, set_power  # noqa: PLC0415
 
     running = open_cluster(resolve_cluster_id(stack))
     nodes = chosen_nodes(running.cluster.nodes, names, zone)

@@ -10,15 +10,15 @@ import click
 from rich.console import Console
 from rich.text import Text
 
+from sim.backends.preparing import StackOptions
+from sim.checks.comparison.judgement import FEWEST_REPEATS, USUAL_REPEATS, compare
+from sim.checks.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, Question
+from sim.checks.comparison.runs import read_build
+from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.compare_builds import BuildComparison, is_build, try_builds
 from sim.cli.output_file import write_output
-from sim.comparison.judgement import FEWEST_REPEATS, USUAL_REPEATS, compare
-from sim.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, Question
-from sim.comparison.runs import read_build
 from sim.errors import BadInput
-from sim.judging import exit_code
-from sim.preparing import StackOptions
 from sim.report.comparison import Row, document, heads, rows
 from sim.report.comparison_junit import render_comparison_junit
 from sim.report.comparison_page import render_comparison_html

@@ -9,18 +9,18 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from sim.backends.preparing import StackOptions, TopologyFile, check_names, prepare, read_topology_file
+from sim.checks.comparison.runs import Build, read_build
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say
 from sim.clock import SystemClock
-from sim.comparison.runs import Build, read_build
 from sim.errors import BadInput
-from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
-from sim.preparing import StackOptions, TopologyFile, check_names, prepare, read_topology_file
 from sim.report.write import new_run_directory
-from sim.run import Run
+from sim.run.execution import Run
+from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
+from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, requests_of
-from sim.selection import select
 from sim.servers.service.environment import AUTH
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
@@ -72,9 +72,9 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
 
     Raises SimError for wrong input before anything is started.
     """
-    from sim.runtime.builds import renew, with_plan  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
+    from sim.backends.containers.builds import renew, with_plan  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
 
     given = (parse_build(before), parse_build(after))
     deployments = frozenset({*given[0], *given[1]})

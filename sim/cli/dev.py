@@ -41,12 +41,12 @@ def dev(
     \b
     sim dev orders --command 'uvicorn orders:app --port $PORT' --watch src
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.plan.connections import pods_called, service_variables  # noqa: PLC0415 - drivers only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.local_program import LocalProgram  # noqa: PLC0415
-    from sim.runtime.local_service import in_place_of  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.local_program import LocalProgram  # noqa: PLC0415
+    from sim.backends.containers.local_service import in_place_of  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.servers.planning.connections import pods_called, service_variables  # noqa: PLC0415 - drivers only when needed
 
     found = open_stack(connect(), resolve_stack_id(stack))
     pods = pods_called([service], found.plan)

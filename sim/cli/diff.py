@@ -10,8 +10,8 @@ import click
 
 from sim.cli import options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED
-from sim.manifest_diff.changes import compare_manifests
-from sim.manifest_diff.text import changes_text
+from sim.manifests.diff.changes import compare_manifests
+from sim.manifests.diff.text import changes_text
 from sim.report.printable import printable
 
 

@@ -22,9 +22,9 @@ _COLOURS = {"ok": "green", "warning": "yellow", "problem": "red"}
 @click.pass_context
 def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
     """Check the engine, its free resources, and leftovers of earlier runs. Exit 3 when a stack could not run here."""
-    from sim.runtime.doctor import examine  # noqa: PLC0415
-    from sim.runtime.doctor_checks import Check, Level, healthy  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.provision import provision  # noqa: PLC0415
+    from sim.backends.containers.doctor import examine  # noqa: PLC0415
+    from sim.backends.containers.doctor_checks import Check, Level, healthy  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.provision import provision  # noqa: PLC0415
 
     checks: tuple[Check, ...] = ()
     if install:

@@ -10,26 +10,26 @@ from pathlib import Path
 import click
 from rich.console import Console
 
+from sim.backends.preparing import StackOptions
+from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.run_view import DRILLS, run_output
 from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.history import read_history
-from sim.judging import exit_code
-from sim.pipeline import RunRequest, run_scenarios
-from sim.preparing import StackOptions
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, read_record, read_text
 from sim.report.printable import shortened
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
 from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
+from sim.run.pipeline import RunRequest, run_scenarios
+from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
-from sim.selection import select
+from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
 from sim.verdict import Status
-from sim.wrapping import wrapped
 
 _RUNS_READ = 20
 _HEADINGS = {

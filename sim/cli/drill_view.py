@@ -13,9 +13,9 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
-from sim import leadership
+from sim.checks import leadership
+from sim.checks.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED, ROUND_SUMMARY
 from sim.history import Observation, Outcome
-from sim.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED, ROUND_SUMMARY
 from sim.report.printable import shortened
 from sim.report.runbook import braced
 

@@ -53,15 +53,15 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     sim env                       everything, as its operator
     eval "$(sim env orders --format shell)"
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.plan.connections import (  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
+    from sim.servers.planning.connections import (  # noqa: PLC0415 - drivers are imported only when needed
         server_called,
         server_variables,
         service_variables,
         stack_variables,
     )
-    from sim.runtime import state  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
 
     client = connect()
     found = state.load(resolve_stack_id(stack))

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.actions.faults.stage import stage_on
+from sim.actions.faults.table import FAULTS, FaultRequest, kind_of, make_fault
+from sim.checks.operations import FAULT
 from sim.cli import options
 from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
-from sim.faults.stage import stage_on
-from sim.faults.table import FAULTS, FaultRequest, kind_of, make_fault
-from sim.operations import FAULT
 from sim.topology.load import parse_topology
 from sim.topology.quantities import parse_duration_s, parse_memory_bytes
 
 if TYPE_CHECKING:
-    from sim.runtime.stack import LiveStack
-    from sim.undo import ActiveFault
+    from sim.backends.containers.stack import LiveStack
+    from sim.backends.undo import ActiveFault
 
 
 @click.group()
@@ -41,8 +41,8 @@ def fault() -> None:
 @options.json_option
 def list_faults(*, stack: str | None, as_json: bool) -> None:
     """List the kinds of fault, and the active faults of one stack or of all."""
-    from sim.runtime import active_faults, state  # noqa: PLC0415 - imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers import active_faults, state  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
 
     stacks = (resolve_stack_id(stack),) if stack else state.remembered()
     active = [(name, one) for name in stacks for one in active_faults.load(name)]
@@ -134,11 +134,11 @@ def inject(
     **measures: float | None,
 ) -> None:
     """Inject a fault into servers (or all pods of an application, or a zone), and print its observed effect."""
-    from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_and_heal_stack  # noqa: PLC0415
-    from sim.runtime.watchdog import start_watchdog  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
+    from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
 
     given = {_key(key): value for key, value in measures.items() if value is not None}
     if one_way:
@@ -195,10 +195,10 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 @options.stack_option
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
     """Heal the active faults of the named servers, or all of them, and wait until the servers are ready."""
-    from sim.runtime import active_faults, state  # noqa: PLC0415 - imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers import active_faults, state  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     if bool(targets) == everything:
         raise BadInput("Which faults?", next_step="sim fault heal TARGET, or --all; sim fault list shows them")

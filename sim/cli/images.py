@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, with_digests
 from sim.cli import options
 from sim.errors import BadInput, RigError
-from sim.images.lock import LOCK_FILE, Lock, load_lock, with_digests
 
 if TYPE_CHECKING:
-    from sim.resolved_image import ResolvedImage
+    from sim.topology.resolved_image import ResolvedImage
 
 _MIB = 1 << 20
 
@@ -49,7 +49,7 @@ def images(context: click.Context) -> None:
 @options.json_option
 def list_images(*, lock_path: Path = LOCK_FILE, as_json: bool = False) -> None:
     """Show what is present for each component, and its fidelity to the document."""
-    from sim.images.ensure import resolve_present  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.images.ensure import resolve_present  # noqa: PLC0415 - drivers are imported only when needed
 
     lock = load_lock(lock_path)
     present = resolve_present(lock=lock)
@@ -97,9 +97,9 @@ def ensure(
     *, components: tuple[str, ...], lock_path: Path, offline: bool, from_source: tuple[str, ...], as_json: bool
 ) -> None:
     """Get the images: present, documented, from a mirror, or built here; all of a stack's by default."""
-    from sim.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.images.store import tag_latest  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.images.store import tag_latest  # noqa: PLC0415
 
     lock = load_lock(lock_path)
     wanted = components or lock.servers
@@ -116,9 +116,9 @@ def ensure(
 @lock_option
 def lock_digests(*, components: tuple[str, ...], lock_path: Path) -> None:
     """Ask the registries for each image's digest and write it into the lock."""
-    from sim.images.registry import Registries  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.images.resolution import ImageUnavailableError  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.images.registry import Registries  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.images.resolution import ImageUnavailableError  # noqa: PLC0415
 
     lock = load_lock(lock_path)
     for name in components:
@@ -156,9 +156,9 @@ def _write(path: Path, text: str) -> None:
 @lock_option
 def export(*, file: Path, lock_path: Path) -> None:
     """Write all images a stack runs from into FILE, for an offline machine."""
-    from sim.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
-    from sim.images.ensure import resolve_present  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
+    from sim.backends.images.ensure import resolve_present  # noqa: PLC0415
 
     lock, client = load_lock(lock_path), connect()
     listed = exportable_images(client, lock, resolve_present(client=client, lock=lock))
@@ -170,8 +170,8 @@ def export(*, file: Path, lock_path: Path) -> None:
 @click.argument("file", type=click.Path(path_type=Path))
 def import_file(*, file: Path) -> None:
     """Load what ``sim images export`` wrote, after checking its integrity."""
-    from sim.images.archive import import_images  # noqa: PLC0415 - as above
-    from sim.runtime.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.images.archive import import_images  # noqa: PLC0415 - as above
 
     loaded = import_images(connect(), file)
     click.echo(f"{file}: {len(loaded)} images loaded")

@@ -10,8 +10,8 @@ from pathlib import Path
 import click
 from rich.console import Console
 
+from sim.checks.judging import exit_code, judge_run, same_result
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.judging import exit_code, judge_run, same_result
 from sim.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE, find_run

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import click
 
+from sim.backends.preparing import read_topology_file
 from sim.cli import options
 from sim.cli.fitting import fitted
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.preparing import read_topology_file
-from sim.selection import select
+from sim.run.selection import select
 
 
 @click.command("list")

@@ -11,19 +11,19 @@ from pathlib import Path
 
 import click
 
+from sim.actions.load.arrivals import customers_needed
+from sim.actions.load.enrolment import enrol
+from sim.actions.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.people import People
+from sim.actions.load.samples import LoadReport
+from sim.actions.load.shop_engine import LoadSpec, locust_shop, spare_cores
+from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
 from sim.cli import options
 from sim.cli.load_summary import document, lines, saturated
 from sim.cli.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
-from sim.load.arrivals import customers_needed
-from sim.load.enrolment import enrol
-from sim.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
-from sim.load.open_loop import Segment
-from sim.load.people import People
-from sim.load.samples import LoadReport
-from sim.load.shop_engine import LoadSpec, locust_shop, spare_cores
-from sim.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
 from sim.servers.gateway.client import UrlGateway
 
 _MOST_REQUESTS = 2_000_000
@@ -207,9 +207,9 @@ def _duration_s(text: str) -> float:
 
 def _of_stack(stack: str | None) -> _Gateway:
     """The stack's gateway. Raises BadInput when none is running."""
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     states = found.engine.states()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sim.load.samples import Kind, LoadReport
-from sim.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
+from sim.actions.load.samples import Kind, LoadReport
+from sim.checks.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
 
 _SHARES = (0.5, 0.9, 0.95, 0.99, 0.999)
 _REASONS = 6

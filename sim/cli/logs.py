@@ -13,10 +13,10 @@ from sim.servers.kinds import TRACED_KINDS
 from sim.servers.log_protocol import LEVELS, at_least, in_order, level_of
 
 if TYPE_CHECKING:
-    from sim.plan.model import Plan
-    from sim.runtime.log_streams import LogLine
-    from sim.runtime.stack import LiveStack
+    from sim.backends.containers.log_streams import LogLine
+    from sim.backends.containers.stack import LiveStack
     from sim.servers.log_protocol import LogEntry, LogStore
+    from sim.topology.plan.model import Plan
 
 _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright_yellow", "bright_green")
 
@@ -48,10 +48,10 @@ def logs(
     A trace's ID stands in the header traceparent and in the body of every error; sim trace ID shows how long each part
     of that request took.
     """
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     if trace is not None and not trace.strip():
         raise BadInput("--trace was given an empty id.", next_step="sim trace, which lists the newest traces")
@@ -90,7 +90,7 @@ def _age_s(text: str) -> float:
 
 def _chosen(names: Sequence[str], plan: Plan, *, shop_only: bool) -> tuple[str, ...]:
     """All pods that the names match. Without a name every server; for a trace, those that requests pass."""
-    from sim.plan.connections import pods_called  # noqa: PLC0415
+    from sim.servers.planning.connections import pods_called  # noqa: PLC0415
 
     if names:
         return tuple(server.name for server in pods_called(names, plan))
@@ -101,7 +101,7 @@ def _collected(
     found: LiveStack, servers: Sequence[str], *, named: bool, since_s: float | None, tail: int | None
 ) -> tuple[Iterable[LogLine], Iterable[LogLine]]:
     """The lines that the log agent collected, and those that it will. Without a name also of pods that are gone."""
-    from sim.runtime.log_streams import LogLine  # noqa: PLC0415
+    from sim.backends.containers.log_streams import LogLine  # noqa: PLC0415
 
     agents = found.plan.of_kind("log-agent")
     if not agents:

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import click
 
+from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli import options
 from sim.errors import BadInput
-from sim.plan.cluster import cluster_of
-from sim.policy.implied_pods import with_implied_pods
-from sim.policy.loading import Manifests, load_manifests
-from sim.policy.matrix import matrix_text
-from sim.policy.name_resolution import notes_on_names
-from sim.policy.table import expected_table, table_document
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.documented import documented_images
+from sim.manifests.render.documented import documented_images
+from sim.support.wrapping import wrapped
 from sim.topology.model import EnvironmentName
-from sim.wrapping import wrapped
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.policy.implied_pods import with_implied_pods
+from sim.topology.policy.loading import Manifests, load_manifests
+from sim.topology.policy.matrix import matrix_text
+from sim.topology.policy.name_resolution import notes_on_names
+from sim.topology.policy.table import expected_table, table_document
 
 _ANY_SUBNET = "10.0.0.0/24"
 
@@ -67,9 +67,9 @@ def denied(*, stack: str | None, as_json: bool) -> None:
     The stack is one of 'sim up --audit', where they close nothing; '--policies DIR --audit' tries yours. It counts from
     the start of each pod, most frequent first.
     """
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.plan.audit_policies:

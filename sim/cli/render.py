@@ -8,18 +8,25 @@ from pathlib import Path
 
 import click
 
+from sim.backends.preparing import (
+    StackOptions,
+    TopologyFile,
+    images_for,
+    on_single_servers,
+    planner,
+    read_topology_file,
+)
 from sim.cli import options
 from sim.cli.spinner import say
 from sim.errors import BadInput
-from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile, images_for, on_single_servers, planner, read_topology_file
-from sim.render.compose import project_subnet, render_compose, render_secrets
-from sim.render.documented import documented_images
-from sim.render.policies import policy_files
-from sim.render.prometheus import render_prometheus
-from sim.render.scenario_table import render_scenarios
+from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.policies import policy_files
+from sim.manifests.render.prometheus import render_prometheus
+from sim.report.scenario_table import render_scenarios
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
+from sim.topology.plan.model import Plan
 
 _ANY_SUBNET = "10.0.0.0/24"
 _ANY_REPOSITORY = "https://git.example.com/platform.git"
@@ -77,7 +84,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
 
     They ask any Prometheus that scrapes the platform's servers: choose it above the board.
     """
-    from sim.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
+    from sim.topology.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
 
     for name, content in board_files(read_topology_file(topology_path).topology).items():
         _write(directory / name, content, 0o644)
@@ -116,8 +123,8 @@ def kustomize(*, directory: Path, topology_path: Path | None, repository: str, s
     Then, for example: kubectl diff -k DIR/k8s/overlays/production. No secret is written, only names in a vault.
     Files that are not rendered, or were edited since, are never overwritten.
     """
-    from sim.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
-    from sim.render.owned_files import write_owned  # noqa: PLC0415
+    from sim.manifests.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
+    from sim.manifests.render.owned_files import write_owned  # noqa: PLC0415
 
     files, plans = kustomize_files(topology_path, repository)
     if small:
@@ -137,7 +144,7 @@ def kustomize_files(
     topology_path: Path | None, repository: str = _ANY_REPOSITORY
 ) -> tuple[Mapping[str, str], Sequence[Plan]]:
     """The manifests by file name, and the plan of each environment."""
-    from sim.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
+    from sim.manifests.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
 
     document = on_single_servers(read_topology_file(topology_path), say)
     topology = document.topology
@@ -153,7 +160,7 @@ def kustomize_files(
 @options.topology_option
 def contract(*, directory: Path, topology_path: Path | None) -> None:
     """Write CONTRACT.md: the requirements for an image that replaces a service."""
-    from sim.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
+    from sim.manifests.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
 
     _write(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology), 0o644)
 
@@ -169,8 +176,8 @@ def scenarios(*, directory: Path) -> None:
 
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
-    from sim.runtime.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
-    from sim.runtime.secrets import stack_secrets  # noqa: PLC0415
+    from sim.backends.containers.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
+    from sim.backends.containers.secrets import stack_secrets  # noqa: PLC0415
 
     kept = read_env_text(path)
     present = env_values(kept)

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.backends.reset_report import LIMITS, POLICIES, SETTINGS
 from sim.cli import options
 from sim.cli.spinner import spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.record import plain
-from sim.reset_report import LIMITS, POLICIES, SETTINGS
-from sim.wrapping import wrapped
+from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
-    from sim.reset_report import Reset, Restored
+    from sim.backends.reset_report import Reset, Restored
 
 _SHOWN = 6
 _WORDS = {
@@ -48,10 +48,10 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
     Exit 3 when something is left.
     """
-    from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.saved.ready:

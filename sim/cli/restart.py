@@ -21,13 +21,13 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
     sim restart orders                 the service's pods, one after the other
     sim restart redis products-service-mysql
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.plan.connections import pods_called  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime import state  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.restarting import restart as restart_server  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.restarting import restart as restart_server  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.servers.planning.connections import pods_called  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = pods_called(names, found.plan)

@@ -18,10 +18,10 @@ from sim.errors import BadInput
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from sim.backup.catalogue import Recovery
-    from sim.backup.keys import BackupKey
-    from sim.backup.places import Place
-    from sim.runtime.stack import LiveStack
+    from sim.actions.backup.catalogue import Recovery
+    from sim.actions.backup.keys import BackupKey
+    from sim.actions.backup.places import Place
+    from sim.backends.containers.stack import LiveStack
     from sim.servers.dump_protocol import DumpClient
 
 _LATEST = "latest"
@@ -51,11 +51,11 @@ def restore(
     Meanwhile the databases are closed to their services.
     Without --at, every database is brought to the same instant, just after the backup was made.
     """
-    from sim.backup.catalogue import LogsEndError, read_catalogue, shown  # noqa: PLC0415 - drivers, when needed
-    from sim.backup.manifest import read_manifest  # noqa: PLC0415
-    from sim.backup.restoring import RestoreFailedError, closed_to_clients, verify  # noqa: PLC0415
-    from sim.backup.restoring import restore as restore_databases  # noqa: PLC0415
-    from sim.runtime import state  # noqa: PLC0415
+    from sim.actions.backup.catalogue import LogsEndError, read_catalogue, shown  # noqa: PLC0415 - drivers, when needed
+    from sim.actions.backup.manifest import read_manifest  # noqa: PLC0415
+    from sim.actions.backup.restoring import RestoreFailedError, closed_to_clients, verify  # noqa: PLC0415
+    from sim.actions.backup.restoring import restore as restore_databases  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415
 
     before_s = _unix_s(at) if at and at != _LATEST else None
     key, given = places.backup_key(key_file), Path(backup)
@@ -100,7 +100,7 @@ def restore(
 
 def _back_up_first(target: LiveStack, servers: Sequence[DumpClient], place: Place, key: BackupKey) -> str:
     """Back up what will be overwritten; returns the backup's id."""
-    from sim.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
 
     copy = back_up(servers, place, key, SystemClock(), stack=target.id).id
     say(f"What is there now is backed up as {copy}")

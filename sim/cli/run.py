@@ -8,22 +8,22 @@ from pathlib import Path
 import click
 from rich.console import Console
 
+from sim.backends.preparing import StackOptions
+from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.known_scenarios import given_folders, known_scenarios, scenarios_option
 from sim.cli.run_view import run_output
 from sim.cli.spinner import say
 from sim.errors import BadInput
-from sim.judging import exit_code
-from sim.pipeline import RunRequest, run_scenarios
-from sim.policy_options import given_policies
-from sim.preparing import StackOptions
 from sim.record import LeftOut
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
-from sim.run import Keep
+from sim.run.execution import Keep
+from sim.run.pipeline import RunRequest, run_scenarios
+from sim.run.policy_options import given_policies
+from sim.run.selection import lasting, select
 from sim.scenario import Scenario
 from sim.scenarios import coverage
-from sim.selection import lasting, select
 from sim.topology.model import EnvironmentName, Topology
 
 _OPTION_NAMES = {

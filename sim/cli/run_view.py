@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from sim.checks.operations import WAITING
 from sim.cli.drill_view import LiveView, PlainView
 from sim.cli.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
 from sim.cli.spinner import Spinner, say
 from sim.history import Observation
-from sim.operations import WAITING
-from sim.run import Output
+from sim.run.execution import Output
 from sim.scenario import Scenario
 
 DRILLS = "failover"

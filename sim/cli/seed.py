@@ -10,14 +10,14 @@ from dataclasses import dataclass
 
 import click
 
+from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.actions.seeding.fill import Outcome, Progress, fill
+from sim.actions.seeding.generate import MOST_PRODUCTS, generate
+from sim.actions.seeding.shop import SERVICES, part_for
 from sim.cli import options
 from sim.cli.progress import console, is_live
 from sim.clock import SystemClock
 from sim.errors import BadInput
-from sim.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
-from sim.seeding.fill import Outcome, Progress, fill
-from sim.seeding.generate import MOST_PRODUCTS, generate
-from sim.seeding.shop import SERVICES, part_for
 from sim.servers.service.environment import AUTH
 
 _LARGEST_SEED = 2**63 - 1
@@ -100,9 +100,9 @@ def _at_url(url: str, email: str | None, password: str | None) -> GatewayLogin:
 
 def _of_stack(stack: str | None, email: str | None, password: str | None) -> GatewayLogin:
     """The gateway and login of a stack; given values override the stack's own. Raises BadInput without a gateway."""
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     gateways = [server for server in found.plan.servers if server.kind == "gateway"]

@@ -11,7 +11,7 @@ from sim.cli import options
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.plan.model import ServerSpec
+    from sim.topology.plan.model import ServerSpec
 
 
 def client_command(
@@ -47,12 +47,12 @@ def shell(
 
     The exit code is the program's own.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.plan.connections import server_called  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.labels import container_name  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
-    from sim.runtime.terminal import attach_terminal  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.labels import container_name  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.terminal import attach_terminal  # noqa: PLC0415
+    from sim.servers.planning.connections import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
     client = connect()
     found = open_stack(client, resolve_stack_id(stack))

@@ -8,20 +8,20 @@ from typing import TYPE_CHECKING
 
 import click
 
+from sim.backends.preparing import StackOptions, check_budget, images_for
 from sim.cli import options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
 from sim.cli.up import print_started
 from sim.errors import RigError
-from sim.plan.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
-from sim.preparing import StackOptions, check_budget, images_for
+from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.topology.load import parse_topology
 
 if TYPE_CHECKING:
     import docker
 
-    from sim.plan.model import Plan
     from sim.topology.model import Topology
+    from sim.topology.plan.model import Plan
 
 _MIB = 2**20
 
@@ -39,12 +39,12 @@ def save(*, file: Path, stack: str | None) -> None:
 
     The stack is paused while it is copied, and goes on afterwards.
     """
-    from sim.runtime import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.runtime.snapshot import save as save_stack  # noqa: PLC0415
-    from sim.runtime.stack import open_stack  # noqa: PLC0415
-    from sim.runtime.watchdog import start_watchdog  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.snapshot import save as save_stack  # noqa: PLC0415
+    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     # The watchdog resumes the stack if this process is killed.
@@ -64,11 +64,11 @@ def save(*, file: Path, stack: str | None) -> None:
 @click.pass_context
 def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, ...], as_json: bool) -> None:
     """Start a new stack with the servers, data and passwords in FILE; the saved one may still be up."""
-    from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
-    from sim.runtime.snapshot import stack_spec  # noqa: PLC0415
-    from sim.runtime.snapshot_file import opened  # noqa: PLC0415
-    from sim.runtime.taken_ports import require_free  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
+    from sim.backends.containers.snapshot import stack_spec  # noqa: PLC0415
+    from sim.backends.containers.snapshot_file import opened  # noqa: PLC0415
+    from sim.backends.containers.taken_ports import require_free  # noqa: PLC0415
 
     options.check_stack_name(name)
     requested = requested_ports(ports)
@@ -94,7 +94,7 @@ def _with_local_images(client: docker.DockerClient, plan: Plan, topology: Topolo
 
     Raises RigError when one of them is other software or another version: it could not read the saved data.
     """
-    from sim.images.store import is_present  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.images.store import is_present  # noqa: PLC0415 - drivers are imported only when needed
 
     if all(is_present(client, server.image.reference) for server in plan.servers):
         return plan

@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 @options.json_option
 def list_stacks(*, as_json: bool) -> None:
     """List the stacks and clusters that are up on this machine."""
-    from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.inventory import server_states  # noqa: PLC0415
+    from sim.backends.containers import cluster_state, state  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.inventory import server_states  # noqa: PLC0415
 
     client = connect()
     rows: list[dict[str, Any]] = []
@@ -54,9 +54,9 @@ def list_stacks(*, as_json: bool) -> None:
 
 def _cluster_row(client: docker.DockerClient, cluster_id: str) -> dict[str, Any]:
     """Its servers are the control plane's programs and the agent."""
-    from sim.kubernetes.cluster import load_cluster  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.kubernetes.status import program_states  # noqa: PLC0415
-    from sim.runtime import cluster_state  # noqa: PLC0415
+    from sim.backends.containers import cluster_state  # noqa: PLC0415
+    from sim.backends.kubernetes.cluster import load_cluster  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.kubernetes.status import program_states  # noqa: PLC0415
 
     states = program_states(client, load_cluster(cluster_id))
     created_at = datetime.fromtimestamp(cluster_state.saved_file(cluster_id).stat().st_mtime, UTC)
@@ -76,9 +76,9 @@ def _cluster_row(client: docker.DockerClient, cluster_id: str) -> dict[str, Any]
 def down(*, stack: str | None, everything: bool) -> None:
     """Remove a stack or a cluster: its containers, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.runtime.engine import connect  # noqa: PLC0415
-        from sim.runtime.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
+        from sim.backends.containers import cluster_state, state  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
 
         client = connect()
     for stack_id in state.remembered() if everything else (meant_cluster(stack) or resolve_stack_id(stack),):
@@ -91,8 +91,8 @@ def down(*, stack: str | None, everything: bool) -> None:
 
 def remove_stack(client: docker.DockerClient, stack_id: str) -> None:
     """Removes a stack or a cluster, and prints how much that was."""
-    from sim.runtime import cluster_state, state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.sweeping import sweep as remove  # noqa: PLC0415
+    from sim.backends.containers import cluster_state, state  # noqa: PLC0415
+    from sim.backends.containers.sweeping import sweep as remove  # noqa: PLC0415
 
     what = f"{'cluster' if stack_id in cluster_state.remembered() else 'stack'} {stack_id}"
     with state.ownership(stack_id), spinner(f"removing {what}"):
@@ -104,11 +104,11 @@ def remove_stack(client: docker.DockerClient, stack_id: str) -> None:
 @click.option("--all", "everything", is_flag=True, help="Also stacks that were kept or are in use.")
 def sweep(*, everything: bool) -> None:
     """Remove what killed sim processes left behind: whatever has the label sim.stack and no owner."""
-    from sim.images.leftovers import remove_finished_tasks  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime import state  # noqa: PLC0415
-    from sim.runtime.engine import connect  # noqa: PLC0415
-    from sim.runtime.stack import heal_if_unowned  # noqa: PLC0415
-    from sim.runtime.sweeping import Swept, forget_vanished, orphans, stacks_present, sweep_all  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.containers.stack import heal_if_unowned  # noqa: PLC0415
+    from sim.backends.containers.sweeping import Swept, forget_vanished, orphans, stacks_present, sweep_all  # noqa: PLC0415
+    from sim.backends.images.leftovers import remove_finished_tasks  # noqa: PLC0415 - drivers are imported only when needed
 
     client = connect()
     with spinner("removing orphaned stacks"):

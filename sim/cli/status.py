@@ -12,10 +12,10 @@ from sim.cli.spinner import spinner
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.record import ServerRow, plain
-from sim.wrapping import wrapped
+from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
-    from sim.runtime.state import StackState
+    from sim.backends.containers.state import StackState
 
 _FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
 
@@ -80,23 +80,23 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
     Shows every stack that is up; --json and --secrets need --stack when there are several.
     """
-    from sim.runtime.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415 - only for this command
+    from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415 - only for this command
 
     if cluster := meant_cluster(stack):
         from sim.cli.up_on_kubernetes import status_on_kubernetes  # noqa: PLC0415
 
         context.exit(status_on_kubernetes(cluster, as_json=as_json, secrets=secrets))
     with spinner("probing the servers"):
-        from sim.runtime import active_faults, state  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.runtime.engine import connect  # noqa: PLC0415
-        from sim.runtime.probed_rows import probed_rows  # noqa: PLC0415
+        from sim.backends.containers import active_faults, state  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415
+        from sim.backends.containers.probed_rows import probed_rows  # noqa: PLC0415
 
         client = connect()
         every = () if stack or as_json or secrets else state.remembered()
         stacks = [state.load(name) for name in every or (resolve_stack_id(stack),)]
         for found in stacks:
             if active_faults.load(found.id):
-                from sim.runtime.stack import heal_if_unowned  # noqa: PLC0415 - a long import, and rarely needed
+                from sim.backends.containers.stack import heal_if_unowned  # noqa: PLC0415 - a long import, and rarely needed
 
                 heal_if_unowned(client, found.id)
         probed = [] if secrets else [(found, probed_rows(client, found)) for found in stacks]
@@ -115,8 +115,8 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
 def _warnings(stack_id: str) -> list[str]:
     """Active faults and an interrupted reset, each with the command that ends it."""
-    from sim.runtime import active_faults  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.runtime.freshness import is_half_reset  # noqa: PLC0415
+    from sim.backends.containers import active_faults  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.freshness import is_half_reset  # noqa: PLC0415
 
     heal = f"sim fault heal --all --stack {stack_id}"
     lines = [

@@ -9,25 +9,25 @@ from typing import TYPE_CHECKING
 
 import click
 
+from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare, read_topology_file
 from sim.cli import options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
 from sim.cli.status import print_status, status_document
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
-from sim.plan.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
-from sim.policy_options import check_policies, given_policies
-from sim.preparing import StackOptions, check_names, complete_plan, prepare, read_topology_file
+from sim.run.policy_options import check_policies, given_policies
+from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.support.waiting import poll
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
-from sim.waiting import poll
 
 if TYPE_CHECKING:
     import docker
 
-    from sim.runtime.lifecycle import StackSpec
-    from sim.runtime.stack import LiveStack
-    from sim.runtime.state import StackState
+    from sim.backends.containers.lifecycle import StackSpec
+    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.state import StackState
 
 _READY_AGAIN_S = 10.0
 
@@ -76,9 +76,9 @@ def up(
 ) -> None:
     """Start the documented servers and leave them running."""
     with spinner("loading"):
-        from sim.runtime.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.runtime.lifecycle import start_stack  # noqa: PLC0415
-        from sim.runtime.taken_ports import require_free  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
+        from sim.backends.containers.taken_ports import require_free  # noqa: PLC0415
 
     options.check_stack_name(name)
     if audit and no_policies:
@@ -160,8 +160,8 @@ def _matches(memory: StackState, order: StackSpec) -> bool:
 
 def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack | None:
     """A running stack with the requested configuration. Raises BadInput when its name belongs to a different one."""
-    from sim.runtime import state  # noqa: PLC0415
-    from sim.runtime.stack import find_or_reclaim_stack, open_stack  # noqa: PLC0415
+    from sim.backends.containers import state  # noqa: PLC0415
+    from sim.backends.containers.stack import find_or_reclaim_stack, open_stack  # noqa: PLC0415
 
     if not order.name:
         memories = (state.load(stack_id) for stack_id in state.remembered())

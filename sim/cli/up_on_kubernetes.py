@@ -10,24 +10,24 @@ from typing import TYPE_CHECKING
 
 import click
 
+from sim.backends.containers import cluster_state, state
+from sim.backends.containers.engine import connect
+from sim.backends.kubernetes.cluster import DEFAULT_ID
+from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster
+from sim.backends.kubernetes.local_ports import local_port
+from sim.backends.kubernetes.operators.traefik import traefik_location
+from sim.backends.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
+from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, raise_platform
+from sim.backends.kubernetes.platform.stack import ClusterStack, load_platform
+from sim.backends.kubernetes.resources import SERVICES
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.preparing import StackOptions, TopologyFile
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
 from sim.cli.status import server_lines, status_document
 from sim.cli.welcome import SecureAddress
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
-from sim.kubernetes.cluster import DEFAULT_ID
-from sim.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster
-from sim.kubernetes.local_ports import local_port
-from sim.kubernetes.operators.traefik import traefik_location
-from sim.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
-from sim.kubernetes.platform.raising import heal_platform, open_platform, raise_platform
-from sim.kubernetes.platform.stack import ClusterStack, load_platform
-from sim.kubernetes.resources import SERVICES
-from sim.kubernetes.running import RunningCluster
-from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile
-from sim.runtime import cluster_state, state
-from sim.runtime.engine import connect
+from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
     import docker

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.plan.model import LOOPBACK, Plan
+from sim.backends.containers.state import authority_file
 from sim.record import ServerRow
-from sim.runtime.state import authority_file
 from sim.servers.kinds import KINDS
+from sim.topology.plan.model import LOOPBACK, Plan
 
 _HOST = "http://127.0.0.1"
 _DOCS = "/docs"

@@ -1,0 +1,1 @@
+"""What people read: the terminal's summary, the page, JUnit and the checklist."""

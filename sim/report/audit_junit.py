@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from xml.etree import ElementTree as ET
 
-from sim.manifest_audit.audit import Audit
-from sim.manifest_audit.model import Severity
+from sim.manifests.audit.audit import Audit
+from sim.manifests.audit.model import Severity
 from sim.report.printable import one_line, printable
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import quote
 
 from sim import __version__
-from sim.manifest_audit.audit import Audit, Finding
+from sim.manifests.audit.audit import Audit, Finding
 
 
 def render_audit_sarif(audit: Audit) -> str:

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.capacity.calibration import Calibration
-from sim.capacity.findings import Finding
-from sim.capacity.forecast import Forecast, Row
+from sim.checks.capacity.calibration import Calibration
+from sim.checks.capacity.findings import Finding
+from sim.checks.capacity.forecast import Forecast, Row
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from markupsafe import Markup
 
-from sim.checklist.evidence import State, Ticked
-from sim.checklist.text import LEGEND, SYMBOLS, TITLES
+from sim.report.checklist.evidence import State, Ticked
+from sim.report.checklist.text import LEGEND, SYMBOLS, TITLES
 from sim.report.html import TEMPLATES, page_environment
 
 _KINDS = {State.SHOWN: "pass", State.BROKEN: "fail", State.OPEN: "unknown", State.BY_HAND: "unknown"}

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any
 
-from sim.comparison.model import Call, Change, Comparison
+from sim.checks.comparison.model import Call, Change, Comparison
+from sim.checks.statistics.ratios import Ratio
 from sim.record import plain
 from sim.report.summary import number_text
-from sim.statistics.ratios import Ratio
 
 KINDS = {Call.REGRESSION: "fail", Call.IMPROVEMENT: "pass", Call.SAME: "pass", Call.INCONCLUSIVE: "unknown"}
 SYMBOLS = {Call.REGRESSION: "✗", Call.IMPROVEMENT: "↑", Call.SAME: "=", Call.INCONCLUSIVE: "?"}

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from xml.etree import ElementTree as ET
 
-from sim.comparison.model import Call, Comparison
+from sim.checks.comparison.model import Call, Comparison
 from sim.report.comparison import Row, rows
 from sim.report.printable import one_line, printable
 

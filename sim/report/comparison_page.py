@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 from markupsafe import Markup
 
-from sim.comparison.model import Comparison
+from sim.checks.comparison.model import Comparison
 from sim.report.charts.svg import clipped, drawing, element, line, text
 from sim.report.comparison import Row, heads, rows
 from sim.report.html import TEMPLATES, page_environment

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.failed_requests.access_log import tells_of_failure
-from sim.failed_requests.evidence import (
+from sim.actions.failed_requests.access_log import tells_of_failure
+from sim.actions.failed_requests.evidence import (
     ActiveAlert,
     FailedRequest,
     FailedRequests,

@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from urllib.parse import quote
 
-from sim.histogram import Latencies
+from sim.checks.operations import INTERVAL, SEGMENT
+from sim.checks.statistics.histogram import Latencies
 from sim.history import Observation
-from sim.operations import INTERVAL, SEGMENT
 
 FOLDER = "latency"
 _HEADER = (

@@ -16,10 +16,11 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
-from sim import leadership
-from sim import operations as ops
+from sim.checks import leadership
+from sim.checks import operations as ops
+from sim.checks.judging import collector_paused
+from sim.checks.statistics.load_steps import Promise
 from sim.history import Observation
-from sim.judging import collector_paused
 from sim.record import Record
 from sim.report import run_details
 from sim.report.charts import isolation, operations, platform_diagram, thumbnails
@@ -46,7 +47,6 @@ from sim.report.summary import (
     sentence,
     word,
 )
-from sim.statistics.load_steps import Promise
 from sim.topology.model import Topology
 from sim.verdict import Fidelity, Status
 

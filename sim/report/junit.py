@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from xml.etree import ElementTree as ET
 
-from sim.judging import counts
+from sim.checks.judging import counts
 from sim.record import Record, ScenarioResult
 from sim.report.printable import one_line, printable
 from sim.report.summary import by_group

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
+from sim.checks.statistics import load_history
+from sim.checks.statistics.percentiles import percentile
 from sim.history import Observation
 from sim.record import Record, ScenarioResult
 from sim.report.charts import isolation, latency, load_data, operations, thumbnails
 from sim.report.summary import by_group, duration_text, number_text
-from sim.statistics import load_history
-from sim.statistics.percentiles import percentile
 from sim.verdict import Status
 
 _Observations = Mapping[str, Sequence[Observation]]

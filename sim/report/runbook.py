@@ -14,9 +14,9 @@ from itertools import pairwise
 
 from markupsafe import Markup, escape
 
+from sim.checks.leadership import leader_terms
+from sim.checks.operations import FAULT, QUEUE, REQUESTED
 from sim.history import Observation, Outcome, only
-from sim.leadership import leader_terms
-from sim.operations import FAULT, QUEUE, REQUESTED
 from sim.record import Record, ScenarioResult
 from sim.report.runbook_advice import advice
 from sim.topology.model import Topology

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from sim.checks.operations import FAULT
 from sim.history import Observation, only
-from sim.operations import FAULT
 from sim.record import ServerRow
 from sim.servers.kinds import KINDS
 from sim.topology.model import Broker

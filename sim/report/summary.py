@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from sim.judging import counts
+from sim.checks.judging import counts
 from sim.record import Record, ScenarioResult
 from sim.verdict import Fidelity, Status
 

@@ -17,10 +17,10 @@ from urllib.parse import quote
 from sim.errors import BadInput, RigError
 from sim.history import Observation, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record
-from sim.redaction import redact, redact_file, redact_value
 from sim.report.histograms import write_histograms
 from sim.report.html import render_html
 from sim.report.junit import render_junit
+from sim.support.redaction import redact, redact_file, redact_value
 from sim.topology.model import Topology
 
 PAGE_FILE = "index.html"

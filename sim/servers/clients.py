@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
 from sim.clock import Clock, SystemClock
-from sim.plan.model import Plan, ServerKind, ServerSpec
 from sim.released_names import SERVERS, also_called
 from sim.servers.connector import Connector
 from sim.servers.endpoint import EndpointLookup, Exec, ExecStream
@@ -16,6 +15,7 @@ from sim.servers.kinds import KINDS
 from sim.servers.mysql.dumping import MySqlDumpClient
 from sim.servers.service import connect as service
 from sim.servers.settings import ServerSettings
+from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 
 if TYPE_CHECKING:
     from sim.servers.alert_sink.client import SinkServer

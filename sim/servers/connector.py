@@ -8,8 +8,8 @@ from functools import partial
 from pathlib import Path
 
 from sim.clock import Clock
-from sim.plan.model import Plan, ServerSpec
 from sim.servers.endpoint import Endpoint, EndpointLookup, Exec, ExecStream
+from sim.topology.plan.model import Plan, ServerSpec
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,12 +12,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
 
 from sim.errors import RigError
-from sim.plan.model import ServerSpec
 from sim.servers.kinds import KINDS, components
 from sim.servers.mysql.contents import Tables
 from sim.servers.object_store.contents import Objects
 from sim.servers.rabbitmq.contents import Definitions
 from sim.servers.settings import Settings
+from sim.topology.plan.model import ServerSpec
 
 if TYPE_CHECKING:
     from sim.servers.clients import LiveServers

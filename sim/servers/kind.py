@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from importlib import import_module
 from typing import Any, NamedTuple
 
-from sim.plan.draft import Draft
-from sim.plan.model import ServerSpec
-from sim.policy.objects import NetworkPolicy
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import ServerSpec
+from sim.topology.policy.objects import NetworkPolicy
 
 
 class Part(NamedTuple):
@@ -42,15 +42,15 @@ class ExecReadiness(NamedTuple):
 class Kind:
     """One row of ``KINDS``.
 
-    ``image`` is its component in ``sim/images/lock.yaml``. ``memory_bytes`` is the resident memory measured on an idle
-    server, used instead of the pod's memory request, which may be higher or missing. ``readiness`` makes a
+    ``image`` is its component in ``sim/backends/images/lock.yaml``. ``memory_bytes`` is the resident memory measured on
+    an idle server, used instead of the pod's memory request, which may be higher or missing. ``readiness`` makes a
     :data:`sim.servers.readiness.Probe`.
 
     The other parts take a :class:`sim.servers.connector.Connector` and a server: ``client`` makes its client, which is
     kept for the whole stack with ``keeps_client`` because it caches answers or holds connections open; ``access`` makes
     the client for permission tests; ``settings`` makes the :class:`sim.servers.settings.ServerSettings` that a
     reset compares and restores. ``fake`` takes a server and the modelled processes and makes its client in memory;
-    kinds whose models act on each other have none, and are connected in ``sim/runtime/fake/platform.py``.
+    kinds whose models act on each other have none, and are connected in ``sim/backends/memory/platform.py``.
 
     ``set_up`` also takes the topology, and runs as soon as the server is ready. ``wait_for_cluster`` takes the first
     server's client, all servers of the kind and a clock, and returns when they have formed a cluster. ``hung_start``

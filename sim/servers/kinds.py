@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping
 
-from sim.plan.model import Plan, ServerKind, ServerSpec
-from sim.policy.objects import NetworkPolicy
 from sim.servers.acme_server.plan import plan_acme_server
 from sim.servers.alert_sink.plan import plan_alert_sink
 from sim.servers.alertmanager.plan import plan_alertmanagers
@@ -51,6 +49,8 @@ from sim.servers.vault.plan import plan_vault
 from sim.servers.vault.terminal import terminal as vault_terminal
 from sim.servers.vault.variables import variables as vault_variables
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.model import Plan, ServerKind, ServerSpec
+from sim.topology.policy.objects import NetworkPolicy
 
 _MIB = 2**20
 

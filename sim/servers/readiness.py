@@ -11,12 +11,12 @@ import socket
 from collections.abc import Callable, Mapping
 
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.answers import Answer
 from sim.servers.endpoint import Endpoint, Exec
 from sim.servers.kind import ExecReadiness, HttpReadiness
 from sim.servers.kinds import KINDS
 from sim.servers.web import http_get
+from sim.topology.plan.model import ServerSpec
 
 Probe = Callable[[], str | None]
 """None when ready, else the latest reason in a few words."""

@@ -1,6 +1,6 @@
 """Restores a credential, an entry of the secrets store or one of its policies to what the stack started with.
 
-The arguments come from a stored undo step (:mod:`sim.undo`), so they name secrets and never contain one.
+The arguments come from a stored undo step (:mod:`sim.backends.undo`), so they name secrets and never contain one.
 """
 
 from __future__ import annotations
@@ -9,11 +9,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from sim.errors import RigError
-from sim.plan.model import ServerSpec
 from sim.servers.credentials import Credential, Rotator
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
 from sim.servers.secrets_protocol import SecretsSession, SecretsStore
+from sim.topology.plan.model import ServerSpec
 
 ROTATORS: Final[Mapping[str, Callable[[Servers, str, str], Rotator]]] = {
     kind: row.rotator.load() for kind, row in KINDS.items() if row.rotator

@@ -5,13 +5,13 @@ from __future__ import annotations
 from types import TracebackType
 from typing import Self
 
+from sim.actions.faults.fault import Handle
+from sim.actions.faults.stage import stage_on
+from sim.actions.faults.table import FaultRequest, kind_of, make_fault
+from sim.backends.containers.stack import LiveStack
+from sim.checks.operations import FAULT
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
-from sim.faults.fault import Handle
-from sim.faults.stage import stage_on
-from sim.faults.table import FaultRequest, kind_of, make_fault
-from sim.operations import FAULT
-from sim.runtime.stack import LiveStack
 from sim.topology.model import Topology
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TextIO
 
 from sim.clock import SystemClock
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _POLL_S = 0.05
 

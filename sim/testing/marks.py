@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Protocol
 
+from sim.backends.preparing import StackOptions, check_names, read_topology_file
 from sim.errors import BadInput
-from sim.preparing import StackOptions, check_names, read_topology_file
 from sim.testing.keeper import Request
 from sim.topology.quantities import parse_duration_s
 

@@ -8,19 +8,19 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.startup import Phase
+from sim.backends.preparing import Say, StackOptions, TopologyFile, check_names, planner, prepare, read_topology_file
 from sim.errors import BadInput
-from sim.plan.connections import server_called, server_variables, service_variables
-from sim.plan.model import Plan, ServerKind
-from sim.preparing import Say, StackOptions, TopologyFile, check_names, planner, prepare, read_topology_file
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.stack import LiveStack
-from sim.runtime.startup import Phase
+from sim.servers.planning.connections import server_called, server_variables, service_variables
 from sim.services.contract.queues import events_queue, requests_queue
 from sim.testing import accounts
 from sim.testing.faults import Faults
 from sim.testing.resetting import reset_contents
 from sim.topology.load import parse_topology
+from sim.topology.plan.model import Plan, ServerKind
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
+from sim.backends.containers import active_faults, freshness
+from sim.backends.containers.stack import LiveStack
 from sim.errors import RigError, Unreachable
-from sim.runtime import active_faults, freshness
-from sim.runtime.stack import LiveStack
 from sim.servers.data_parts import Part, parts_of
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _THREADS = 6
 _DEADLINE_S = 30.0

@@ -17,12 +17,12 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
+from sim.backends.containers.state import state_root
 from sim.clock import SystemClock
 from sim.errors import RigError
-from sim.runtime.state import state_root
+from sim.support.waiting import poll
 from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save
 from sim.testing.locks import lock, try_lock
-from sim.waiting import poll
 
 if TYPE_CHECKING:
     from sim.testing.platform import Platform
@@ -39,8 +39,8 @@ class SharedStack:
     """This process's use of a shared stack, from :func:`join` until ``leave``."""
 
     def __init__(self, folder: Path, users_lock: TextIO, stack_id: str) -> None:
-        from sim.runtime.engine import connect  # noqa: PLC0415 - see above
-        from sim.runtime.stack import open_stack  # noqa: PLC0415
+        from sim.backends.containers.engine import connect  # noqa: PLC0415 - see above
+        from sim.backends.containers.stack import open_stack  # noqa: PLC0415
         from sim.testing.platform import Platform  # noqa: PLC0415
 
         self._folder = folder

@@ -1,0 +1,1 @@
+"""The platform as data: the topology file, the plan's types, network policies, boards and autoscaling."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from importlib import resources
 from pathlib import Path
 
-from sim.decoding import UndecodableError, decode_text
 from sim.errors import BadInput
+from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.marked_yaml import MarkedDocument, read_marked
 from sim.topology.model import Topology
 from sim.topology.problems import Mark, Problem, refuse, spell_path

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from sim.runtime.engine import connect
+from sim.backends.containers.engine import connect
 from tests.bench import (
     backing_up,
     compare,

@@ -18,16 +18,16 @@ from pathlib import Path
 import docker
 
 from scenarios.throughput.requests import requests_of
+from sim.backends.containers import labels
+from sim.backends.containers.builds import renew, with_plan
+from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.preparing import TopologyFile
+from sim.checks.comparison.judgement import USUAL_REPEATS, compare
+from sim.checks.comparison.model import Call, Comparison, Question
+from sim.checks.comparison.runs import read_build
 from sim.clock import SystemClock
-from sim.comparison.judgement import USUAL_REPEATS, compare
-from sim.comparison.model import Call, Comparison, Question
-from sim.comparison.runs import read_build
-from sim.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
-from sim.preparing import TopologyFile
-from sim.run import Run
-from sim.runtime import labels
-from sim.runtime.builds import renew, with_plan
-from sim.runtime.stack import LiveStack, open_stack
+from sim.run.execution import Run
+from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
 from sim.topology.load import parse_topology
 from tests.bench.measuring import STACK, Figure, keep, sim
 

@@ -17,7 +17,7 @@ import aio_pika
 import docker
 import uvloop
 
-from sim.runtime.stack import open_stack
+from sim.backends.containers.stack import open_stack
 from sim.services.framework.amqp import Channel, Properties, connect
 from sim.services.framework.settings import BrokerSettings
 from tests.bench.bare_amqp import EXCHANGE, QUEUE, Broker, declare_echo, open_channel

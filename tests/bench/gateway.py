@@ -23,7 +23,7 @@ from pathlib import Path
 
 import docker
 
-from sim.runtime.stack import LiveStack, open_stack
+from sim.backends.containers.stack import LiveStack, open_stack
 from sim.servers.rabbitmq.management import Management
 from sim.servers.rabbitmq.names import server_name
 from tests.bench.bare_amqp import Broker, declare_echo, echoing

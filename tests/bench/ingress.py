@@ -14,10 +14,10 @@ from typing import Final
 
 import docker
 
-from sim.preparing import complete_plan, read_topology_file
-from sim.runtime.stack import LiveStack, open_stack
+from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.preparing import complete_plan, read_topology_file
+from sim.checks.statistics.percentiles import percentile
 from sim.servers.traefik.certificate import authority_of
-from sim.statistics.percentiles import percentile
 from tests.bench.http_load import Ingress, Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, timed, usages
 

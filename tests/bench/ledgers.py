@@ -10,10 +10,10 @@ from pathlib import Path
 
 import docker
 
+from sim.actions.load.publishing import PublishSpec, pipelining
+from sim.backends.containers.stack import LiveStack, open_stack
 from sim.clock import SystemClock
 from sim.history import History, Outcome
-from sim.load.publishing import PublishSpec, pipelining
-from sim.runtime.stack import LiveStack, open_stack
 from sim.scenario import ScenarioContext
 from sim.topology.load import parse_topology
 from tests.bench.measuring import STACK, Figure, keep, sim

@@ -17,7 +17,7 @@ from typing import Any
 
 import docker
 
-from sim.runtime import labels
+from sim.backends.containers import labels
 
 STACK = "bench"
 

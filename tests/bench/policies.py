@@ -10,14 +10,14 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from sim.plan.cluster import cluster_of
-from sim.policy.matching import resolve
-from sim.policy.nftables import render_ruleset
-from sim.policy.objects import Cluster, Protocol
-from sim.policy.table import asked_ports, expected_table
-from sim.policy.verdict import oracle_of
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.documented import documented_images
+from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.manifests.render.documented import documented_images
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.nftables import render_ruleset
+from sim.topology.policy.objects import Cluster, Protocol
+from sim.topology.policy.table import asked_ports, expected_table
+from sim.topology.policy.verdict import oracle_of
 from tests.bench.measuring import Figure, keep
 from tests.unit.policy_naive import Connection, NaiveCluster
 from tests.unit.policy_random import ASKED, NODE, OUTSIDE, RandomCluster, random_cluster

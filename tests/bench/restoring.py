@@ -7,13 +7,13 @@ from pathlib import Path
 
 import docker
 
-from sim.backup.backing_up import back_up
-from sim.backup.catalogue import read_catalogue
-from sim.backup.keys import new_key
-from sim.backup.places import FolderPlace
-from sim.backup.restoring import restore, verify
+from sim.actions.backup.backing_up import back_up
+from sim.actions.backup.catalogue import read_catalogue
+from sim.actions.backup.keys import new_key
+from sim.actions.backup.places import FolderPlace
+from sim.actions.backup.restoring import restore, verify
+from sim.backends.containers.stack import open_stack
 from sim.clock import SystemClock
-from sim.runtime.stack import open_stack
 from tests.bench.measuring import STACK, Figure, keep, sim, timed
 
 SERVER = "orders-service-mysql"

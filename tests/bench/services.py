@@ -11,8 +11,8 @@ from typing import Any
 
 import docker
 
-from sim.runtime.labels import container_name
-from sim.runtime.stack import LiveStack, open_stack
+from sim.backends.containers.labels import container_name
+from sim.backends.containers.stack import LiveStack, open_stack
 from tests.bench.bare_amqp import Broker, bare_rate, declare_echo, echoing
 from tests.bench.http_load import Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, usages

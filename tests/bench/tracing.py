@@ -16,9 +16,9 @@ from typing import Final
 
 import docker
 
-from sim.runtime.stack import LiveStack, open_stack
+from sim.backends.containers.stack import LiveStack, open_stack
 from sim.servers.kinds import KINDS
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
 from tests.bench.http_load import Target, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim
 

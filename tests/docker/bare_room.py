@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from sim.images.ensure import ensure_images
-from sim.policy.objects import Pod
-from sim.runtime import state
-from sim.runtime.bare_pods import BarePodBuilder
-from sim.runtime.engine import connect
-from sim.runtime.pod_network import EnginePodNetwork
-from sim.runtime.sweeping import sweep
+from sim.backends.containers import state
+from sim.backends.containers.bare_pods import BarePodBuilder
+from sim.backends.containers.engine import connect
+from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.containers.sweeping import sweep
+from sim.backends.images.ensure import ensure_images
+from sim.topology.policy.objects import Pod
 
 
 @contextmanager

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.kubernetes.lifecycle import open_cluster
-from sim.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.lifecycle import open_cluster
+from sim.backends.kubernetes.running import RunningCluster
 from tests.docker.loose import owned
 from tests.docker.shared_cluster import NAME, kept_cluster
 

@@ -10,9 +10,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
-from sim.runtime.stack import LiveStack
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
 

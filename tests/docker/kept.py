@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
+from sim.backends.containers.engine import connect
+from sim.backends.containers.stack import LiveStack, open_stack
 
 SIM = (sys.executable, "-m", "sim")
 _UP_TIMEOUT_S = 600

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 
-from sim.runtime import labels, state
-from sim.runtime.engine import connect
-from sim.runtime.sweeping import sweep
-from sim.runtime.watchdog import start_watchdog
+from sim.backends.containers import labels, state
+from sim.backends.containers.engine import connect
+from sim.backends.containers.sweeping import sweep
+from sim.backends.containers.watchdog import start_watchdog
 
 _STACK = f"test-{secrets.token_hex(3)}"
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from sim.servers.readiness import NO_GREETING
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
 

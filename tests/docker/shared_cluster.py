@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.engine import connect
+from sim.backends.kubernetes.control_plane.prerequisites import cluster_images, require_local_engine
 from sim.errors import RigError
-from sim.kubernetes.control_plane.prerequisites import cluster_images, require_local_engine
-from sim.runtime.engine import connect
 from tests.docker.kept import SIM, removed_afterwards
 
 NAME = f"cluster-test-{secrets.token_hex(3)}"

@@ -15,9 +15,9 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers.engine import connect
+from sim.backends.containers.stack import open_stack
 from sim.history import Outcome
-from sim.runtime.engine import connect
-from sim.runtime.stack import open_stack
 from tests.docker.kept import kept_stack
 
 STACK = "backup-test"

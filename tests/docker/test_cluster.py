@@ -15,13 +15,13 @@ from pathlib import Path
 import pytest
 import requests
 
+from sim.backends.containers import cluster_state
+from sim.backends.containers.engine import connect
+from sim.backends.containers.sweeping import orphans, stacks_present
+from sim.backends.kubernetes.resources import NAMESPACES, NODES, PODS, Object, Resource
+from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.kubernetes.resources import NAMESPACES, NODES, PODS, Object, Resource
-from sim.kubernetes.running import RunningCluster
-from sim.runtime import cluster_state
-from sim.runtime.engine import connect
-from sim.runtime.sweeping import orphans, stacks_present
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM
 

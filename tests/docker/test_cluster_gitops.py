@@ -9,14 +9,14 @@ from click.testing import CliRunner
 
 from scenarios.kubernetes.checks import gitops as checks
 from scenarios.kubernetes.gitops_trial import trial
+from sim.backends.kubernetes.gitops import asking
+from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
+from sim.backends.preparing import read_topology_file
 from sim.cli.cluster import sync
 from sim.clock import SystemClock
 from sim.history import History
-from sim.kubernetes.gitops import asking
-from sim.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
-from sim.kubernetes.running import RunningCluster
-from sim.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.preparing import read_topology_file
 from sim.scenario import ScenarioContext
 
 _SHOWN = ("sync", "release", "extra", "replicas")

@@ -5,17 +5,17 @@ from __future__ import annotations
 import pytest
 import requests
 
+from sim.backends.containers.engine import connect
+from sim.backends.kubernetes import naming
+from sim.backends.kubernetes.local_ports import local_port
+from sim.backends.kubernetes.network.in_force import policies_in_force
+from sim.backends.kubernetes.network.nft_program import GONE
+from sim.backends.kubernetes.network.nft_writer import ContainerWriter
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, SERVICES, Object, Resource
+from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.kubernetes import naming
-from sim.kubernetes.local_ports import local_port
-from sim.kubernetes.network.in_force import policies_in_force
-from sim.kubernetes.network.nft_program import GONE
-from sim.kubernetes.network.nft_writer import ContainerWriter
-from sim.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, SERVICES, Object, Resource
-from sim.kubernetes.running import RunningCluster
-from sim.plan.model import LOOPBACK
-from sim.runtime.engine import connect
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK
 from tests.docker.deadlines import DEADLINE_S
 
 _NAMESPACE = "network"

@@ -9,15 +9,15 @@ from collections.abc import Callable
 
 import pytest
 
+from sim.backends.containers import cluster_state
+from sim.backends.containers.engine import connect
+from sim.backends.kubernetes import naming
+from sim.backends.kubernetes.lifecycle import resume_cluster
+from sim.backends.kubernetes.node.storage import PERSISTENT_VOLUME
+from sim.backends.kubernetes.resources import CLAIMS, NAMESPACES, PODS, SECRETS, Object, Resource
+from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.kubernetes import naming
-from sim.kubernetes.lifecycle import resume_cluster
-from sim.kubernetes.node.storage import PERSISTENT_VOLUME
-from sim.kubernetes.resources import CLAIMS, NAMESPACES, PODS, SECRETS, Object, Resource
-from sim.kubernetes.running import RunningCluster
-from sim.runtime import cluster_state
-from sim.runtime.engine import connect
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
 _NAMESPACE, _POD = "pods", "keeper"

@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from sim.backends.containers.engine import connect
+from sim.backends.preparing import StackOptions, images_for, planner, read_topology_file
 from sim.cli.run import run
 from sim.clock import SystemClock
-from sim.preparing import StackOptions, images_for, planner, read_topology_file
+from sim.manifests.render.compose import project_subnet
 from sim.record import read_record
-from sim.render.compose import project_subnet
-from sim.runtime.engine import connect
+from sim.support.waiting import poll
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.compose_project import ComposeProject, compose_runner, write_project
 from tests.docker.deadlines import DEADLINE_S
 

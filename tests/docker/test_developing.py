@@ -21,7 +21,7 @@ import pytest
 import requests
 
 from sim.clock import SystemClock
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.ports import free_port
 

@@ -12,19 +12,19 @@ from scenarios import SCENARIOS
 from scenarios.failover import broker_drills, cache_and_store_crash, durability, mysql_crash
 from scenarios.failover.broker_drills import OUTAGE_S, Drill, broker_drill
 from scenarios.failover.checks.broker_drills import Promise
+from sim.actions.faults.kill import Kill
+from sim.actions.load.consuming import ConsumerSpec
+from sim.backends.containers.stack import LiveStack
+from sim.checks.judging import judge
+from sim.checks.operations import PUBLISH, WRITE
 from sim.clock import SystemClock
-from sim.faults.kill import Kill
 from sim.history import History, Observation, Outcome, only
-from sim.judging import judge
-from sim.load.consuming import ConsumerSpec
-from sim.operations import PUBLISH, WRITE
 from sim.record import ScenarioResult
-from sim.runtime.stack import LiveStack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
+from sim.support.waiting import poll
 from sim.topology.load import parse_topology
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.frozen import freeze_before_it_writes
 from tests.docker.kept import kept_stack

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers import active_faults
+from sim.backends.containers.stack import LiveStack
 from sim.errors import Unreachable
-from sim.runtime import active_faults
-from sim.runtime.stack import LiveStack
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 

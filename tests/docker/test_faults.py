@@ -10,29 +10,29 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from sim.actions.faults.bandwidth import Bandwidth
+from sim.actions.faults.cpu_squeeze import CpuSqueeze
+from sim.actions.faults.crash_loop import CrashLoop
+from sim.actions.faults.disk_full import DiskFull
+from sim.actions.faults.fault import Fault
+from sim.actions.faults.kill import Kill
+from sim.actions.faults.latency import Latency
+from sim.actions.faults.loss import Loss
+from sim.actions.faults.memory_squeeze import MemorySqueeze
+from sim.actions.faults.partition import Partition
+from sim.actions.faults.pause import Pause
+from sim.actions.faults.restart import Restart
+from sim.actions.faults.rolling import Rolling
+from sim.actions.faults.stage import stage_on
+from sim.actions.faults.terminate import Terminate
+from sim.actions.faults.zone_loss import ZoneLoss
+from sim.backends.containers import active_faults
+from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
-from sim.faults.bandwidth import Bandwidth
-from sim.faults.cpu_squeeze import CpuSqueeze
-from sim.faults.crash_loop import CrashLoop
-from sim.faults.disk_full import DiskFull
-from sim.faults.fault import Fault
-from sim.faults.kill import Kill
-from sim.faults.latency import Latency
-from sim.faults.loss import Loss
-from sim.faults.memory_squeeze import MemorySqueeze
-from sim.faults.partition import Partition
-from sim.faults.pause import Pause
-from sim.faults.restart import Restart
-from sim.faults.rolling import Rolling
-from sim.faults.stage import stage_on
-from sim.faults.terminate import Terminate
-from sim.faults.zone_loss import ZoneLoss
 from sim.history import Outcome
-from sim.runtime import active_faults
-from sim.runtime.stack import LiveStack
 from sim.scenario import ScenarioContext
+from sim.support.waiting import poll
 from sim.topology.load import parse_topology
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 from tests.docker.readiness import is_ready
@@ -217,10 +217,11 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveSta
     """Its watchdog heals the partition and the pause; the stack stays."""
     script = (
         "import os,signal,sys,random\n"
-        "from sim.runtime.engine import connect\nfrom sim.runtime import state\n"
-        "from sim.runtime.stack import open_stack\nfrom sim.runtime.watchdog import start_watchdog\n"
-        "from sim.faults.partition import Partition\nfrom sim.faults.pause import Pause\n"
-        "from sim.faults.stage import stage_on\nfrom sim.clock import SystemClock\n"
+        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers import state\n"
+        "from sim.backends.containers.stack import open_stack\n"
+        "from sim.backends.containers.watchdog import start_watchdog\n"
+        "from sim.actions.faults.partition import Partition\nfrom sim.actions.faults.pause import Pause\n"
+        "from sim.actions.faults.stage import stage_on\nfrom sim.clock import SystemClock\n"
         "from sim.topology.load import load_topology\n"
         f"with state.ownership('{STACK}'), start_watchdog('{STACK}'):\n"
         f" played=stage_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
@@ -242,8 +243,8 @@ def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: LiveStac
     """Both killed: what undoes the fault is on record, and whoever looks at the stack next applies it."""
     script = (
         "import os,signal\n"
-        "from sim.runtime.engine import connect\nfrom sim.runtime.stack import open_stack\n"
-        "from sim.faults.latency import Latency\nfrom sim.faults.stage import stage_on\n"
+        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers.stack import open_stack\n"
+        "from sim.actions.faults.latency import Latency\nfrom sim.actions.faults.stage import stage_on\n"
         "from sim.clock import SystemClock\nfrom sim.topology.load import load_topology\n"
         f"played=stage_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
         f"Latency(('{REDIS}',),0.3,peers=('{EXPORTER}',)).inject(played).__enter__()\n"

@@ -11,14 +11,14 @@ from pathlib import Path
 import docker
 import pytest
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.archive import ArchivedImage, export_images, exportable_images, import_images
+from sim.backends.images.ensure import ensure_images
+from sim.backends.images.lock import load_lock
+from sim.backends.images.recipe import context_tar
+from sim.backends.images.store import local_images
 from sim.errors import BadInput, RigError
-from sim.images.archive import ArchivedImage, export_images, exportable_images, import_images
-from sim.images.ensure import ensure_images
-from sim.images.lock import load_lock
-from sim.images.recipe import context_tar
-from sim.images.store import local_images
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
+from sim.topology.resolved_image import ResolvedImage
 
 
 @pytest.fixture(scope="module")

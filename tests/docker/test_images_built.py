@@ -9,13 +9,13 @@ import docker
 import pytest
 import requests
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.ensure import ensure_images
+from sim.backends.images.leftovers import task_labels
+from sim.backends.images.lock import load_lock
 from sim.clock import SystemClock
-from sim.images.ensure import ensure_images
-from sim.images.leftovers import task_labels
-from sim.images.lock import load_lock
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.resolved_image import ResolvedImage
 from tests.docker.deadlines import DEADLINE_S
 
 CONFIGURATION = """\

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 import docker
 import pytest
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.custom import resolve_custom
+from sim.backends.images.ensure import ensure_images
+from sim.backends.images.leftovers import task_labels
+from sim.backends.images.recipe import context_tar
 from sim.errors import RigError
-from sim.images.custom import resolve_custom
-from sim.images.ensure import ensure_images
-from sim.images.leftovers import task_labels
-from sim.images.recipe import context_tar
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
 NAME = "sim-custom-test/auth"

@@ -14,13 +14,13 @@ import pymysql
 import pytest
 from docker.models.containers import Container
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.ensure import ensure_images
+from sim.backends.images.golden import golden_mysql
+from sim.backends.images.leftovers import task_labels
+from sim.backends.images.recipe import context_tar
 from sim.errors import RigError
-from sim.images.ensure import ensure_images
-from sim.images.golden import golden_mysql
-from sim.images.leftovers import task_labels
-from sim.images.recipe import context_tar
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
+from sim.topology.resolved_image import ResolvedImage
 from tests.docker.deadlines import DEADLINE_S
 
 FLAGS = ("--performance-schema=OFF", "--mysqlx=OFF", "--innodb-buffer-pool-size=32M")

@@ -17,15 +17,15 @@ import requests
 from click.testing import CliRunner
 from docker.errors import ImageNotFound
 
+from sim.backends.containers.engine import connect
+from sim.backends.images.custom import resolve_custom
+from sim.backends.images.ensure import ensure_images, resolve_present
+from sim.backends.images.leftovers import task_labels
+from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
+from sim.backends.images.registry import ASK_TIMEOUT_S, Registries
 from sim.cli.images import images
 from sim.errors import RigError
-from sim.images.custom import resolve_custom
-from sim.images.ensure import ensure_images, resolve_present
-from sim.images.leftovers import task_labels
-from sim.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
-from sim.images.registry import ASK_TIMEOUT_S, Registries
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 from tests.docker.deadlines import DEADLINE_S
 
@@ -95,8 +95,8 @@ def registry() -> Iterator[Registry]:
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """A live registry is waited for, however busy the machine. Those of the base image may be silent: not asked."""
-    monkeypatch.setattr("sim.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
-    monkeypatch.setattr("sim.images.ensure.base_pulls", lambda _lock: ())
+    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
+    monkeypatch.setattr("sim.backends.images.ensure.base_pulls", lambda _lock: ())
 
 
 def _await_http(url: str, deadline_s: float = DEADLINE_S) -> None:
@@ -198,7 +198,7 @@ def test_rate_limit_leads_to_the_next_mirror_and_is_said(registry: Registry) -> 
 
 def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
     """It accepts and never answers: one question serves all components, and the local recipes go on."""
-    monkeypatch.setattr("sim.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
+    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
     with _silence() as (silent, connections):
         began_s = time.monotonic()
         registries = Registries(registry.client, lambda _line: None)

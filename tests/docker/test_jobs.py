@@ -16,9 +16,9 @@ from typing import Any
 import docker
 import pytest
 
+from sim.backends.containers import labels
+from sim.backends.containers.engine import connect
 from sim.history import read_history
-from sim.runtime import labels
-from sim.runtime.engine import connect
 from tests.docker.deadlines import DEADLINE_S
 
 _OWN = str(Path(__file__).with_name("own_scenarios"))

@@ -5,11 +5,11 @@ from __future__ import annotations
 import random
 
 from scenarios.kubernetes.table import ON_THE_API_SERVER
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
+from sim.backends.preparing import read_topology_file
 from sim.clock import SystemClock
 from sim.history import History
-from sim.kubernetes.running import RunningCluster
-from sim.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.preparing import read_topology_file
 from sim.scenario import Evidence, ScenarioContext
 from sim.verdict import Status
 

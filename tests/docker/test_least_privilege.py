@@ -15,12 +15,12 @@ from minio import Minio
 from minio.error import S3Error
 from pika.adapters.blocking_connection import BlockingChannel
 
-from sim.plan.access import broker_secret
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.stack import LiveStack
-from sim.runtime.startup import Phase
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.startup import Phase
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.topology.plan.access import broker_secret
 from tests.docker.deadlines import DEADLINE_S
 
 _DEAD_LETTERS = "ecommerce.dead-letter"

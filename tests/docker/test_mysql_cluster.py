@@ -14,14 +14,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 
+from sim.backends.containers.stack import LiveStack
 from sim.clock import SystemClock
 from sim.errors import SimError
-from sim.runtime.stack import LiveStack
 from sim.services.contract.problem import Problem
 from sim.services.framework.database import Database
 from sim.services.framework.settings import DatabaseSettings
 from sim.services.framework.workers import Workers
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.kept import SIM, kept_stack
 
 _STACK = "mysql-cluster-test"

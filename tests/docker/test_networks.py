@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.network_namespaces import NetworkNamespaces
+from sim.backends.containers.stack import LiveStack
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.errors import RigError
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.network_namespaces import NetworkNamespaces
-from sim.runtime.stack import LiveStack
 from sim.scenario import Control
 
 _TABLE = "table inet sim_test {\n  chain input { type filter hook input priority 0; }\n}\n"

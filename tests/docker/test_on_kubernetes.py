@@ -7,11 +7,11 @@ import subprocess
 from pathlib import Path
 
 from scenarios import SCENARIOS
-from sim.judging import judge_run
+from sim.backends.containers.engine import connect
+from sim.backends.containers.sweeping import stacks_present
+from sim.checks.judging import judge_run
 from sim.record import RECORD_FILE, read_record
 from sim.report.summary import rerun_command
-from sim.runtime.engine import connect
-from sim.runtime.sweeping import stacks_present
 from sim.verdict import Fidelity, Status
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 import pytest
 
 from scenarios.observability.pod_state import SCENARIOS
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.stack import LiveStack
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.servers.exposition import samples
+from sim.support.waiting import poll
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.docker.platform.test_order_controls import _played
 from tests.docker.test_restarts import _Silent
 

@@ -13,23 +13,23 @@ from typing import Any
 import pytest
 
 from scenarios.isolation.edges import SCENARIOS as EDGES
+from sim.backends.containers import active_faults, network_namespaces
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.pod_containers import PodContainers
+from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.policy_enforcement import MISSING
+from sim.backends.containers.stack import LiveStack
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.probing.model import NODE, Edge, Listener, Question, Reach
 from sim.history import History
-from sim.plan.model import ServerSpec
-from sim.policy.objects import Direction, NetworkPolicy, Pod, Protocol
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.probing.model import NODE, Edge, Listener, Question, Reach
-from sim.run import images_of
-from sim.runtime import active_faults, network_namespaces
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.pod_containers import PodContainers
-from sim.runtime.pod_network import EnginePodNetwork
-from sim.runtime.pods import PodEngine
-from sim.runtime.policy_enforcement import MISSING
-from sim.runtime.stack import LiveStack
+from sim.run.execution import images_of
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import load_topology
+from sim.topology.plan.model import ServerSpec
+from sim.topology.policy.objects import Direction, NetworkPolicy, Pod, Protocol
 from sim.verdict import Status, Verdict
 from tests.docker.bare_room import bare_room
 from tests.docker.readiness import is_ready

@@ -20,9 +20,9 @@ from typing import Any
 
 import pytest
 
-from sim.policy.matching import resolve
-from sim.policy.nftables import Established, render_removal, render_ruleset
-from sim.policy.objects import (
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.nftables import Established, render_removal, render_ruleset
+from sim.topology.policy.objects import (
     Cluster,
     Direction,
     IPBlock,
@@ -35,7 +35,7 @@ from sim.policy.objects import (
     Protocol,
     Rule,
 )
-from sim.policy.verdict import oracle_of
+from sim.topology.policy.verdict import oracle_of
 from tests.docker import policy_kernel_pod
 from tests.unit.policy_random import NODE, OUTSIDE, random_cluster
 from tests.unit.test_policy_properties import cluster_of

@@ -10,10 +10,10 @@ from dataclasses import replace
 
 import pytest
 
-from sim.policy.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
-from sim.policy.verdict import oracle_of
-from sim.probing.model import NODE, Answer, Edge, Listener, Question, Reach
-from sim.runtime.pod_network import EnginePodNetwork
+from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.probing.model import NODE, Answer, Edge, Listener, Question, Reach
+from sim.topology.policy.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
+from sim.topology.policy.verdict import oracle_of
 from tests.docker.bare_room import bare_room
 from tests.unit.policy_random import random_cluster
 from tests.unit.test_policy_properties import cluster_of

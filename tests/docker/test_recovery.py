@@ -13,18 +13,18 @@ from functools import partial
 import pytest
 
 from scenarios.failover import broker_drills, cache_and_store_crash, mysql_crash, shop_drills
+from sim.actions.faults.stage import stage_on
+from sim.actions.load.probing import Question, probing
+from sim.actions.load.publishing import PublishSpec, pipelining
+from sim.actions.load.writing import Entries, writing
+from sim.backends.containers.stack import LiveStack
 from sim.checks.blast_radius import KINDS
 from sim.checks.recovery import OperationTimeline, operation_timeline
 from sim.clock import SystemClock
-from sim.faults.stage import stage_on
 from sim.history import Outcome, only
-from sim.load.probing import Question, probing
-from sim.load.publishing import PublishSpec, pipelining
-from sim.load.writing import Entries, writing
-from sim.runtime.stack import LiveStack
 from sim.scenario import ScenarioContext
+from sim.support.waiting import poll
 from sim.topology.load import parse_topology
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.frozen import Still, freeze
 from tests.docker.kept import kept_stack

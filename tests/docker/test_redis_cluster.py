@@ -9,19 +9,19 @@ from random import Random
 import pytest
 
 from scenarios import SCENARIOS
-from sim.plan.access import cache_users
-from sim.plan.connections import server_variables
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.stack import LiveStack
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.servers.planning.connections import server_variables
 from sim.servers.redis_cluster.plan import KIND
 from sim.services.framework import settings
 from sim.services.framework.cache import RedisCache
 from sim.services.framework.service import CacheGone
+from sim.support.waiting import poll
 from sim.topology.load import load_topology
+from sim.topology.plan.access import cache_users
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.test_order_controls import _played
 from tests.docker.services.test_framework_stores import _quiet, _watched

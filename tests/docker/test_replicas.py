@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 import pytest
 
+from sim.backends.containers import active_faults, labels
+from sim.backends.containers.policy_enforcement import MISSING
+from sim.backends.containers.stack import LiveStack
 from sim.errors import Unreachable
-from sim.runtime import active_faults, labels
-from sim.runtime.policy_enforcement import MISSING
-from sim.runtime.stack import LiveStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 from tests.docker.readiness import is_ready

@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers import active_faults, freshness, state
+from sim.backends.containers.engine import connect
+from sim.backends.containers.stack import LiveStack, open_stack
 from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN
-from sim.runtime import active_faults, freshness, state
-from sim.runtime.engine import connect
-from sim.runtime.stack import LiveStack, open_stack
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.settings import MySqlSettings
 from sim.servers.object_store.setup import public_read

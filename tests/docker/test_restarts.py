@@ -7,11 +7,11 @@ import time
 import pytest
 import requests
 
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.runtime import labels
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.startup import Phase
+from sim.backends.containers import labels
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.startup import Phase
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
 from sim.servers.exposition import samples
 from sim.services.alert_sink.memory import LIMIT, USED
 from sim.services.alert_sink.restarts import METRIC

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.stack import LiveStack
 from sim.errors import EXIT_PLATFORM_FAILED
-from sim.runtime.stack import LiveStack
 from sim.servers.object_store.setup import public_read
 from tests.docker.kept import kept_stack
 

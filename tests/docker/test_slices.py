@@ -13,9 +13,9 @@ import pytest
 
 from scenarios import SCENARIOS
 from scenarios.throughput.checks import broker as throughput_checks
-from sim.judging import exit_code, judge_run
-from sim.runtime import labels
-from sim.runtime.engine import connect
+from sim.backends.containers import labels
+from sim.backends.containers.engine import connect
+from sim.checks.judging import exit_code, judge_run
 from sim.verdict import Status
 
 pytestmark = pytest.mark.alone

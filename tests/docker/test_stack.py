@@ -22,7 +22,7 @@ import docker
 import pytest
 from docker.errors import DockerException
 
-from sim.runtime import labels
+from sim.backends.containers import labels
 from sim.topology.load import topology_text
 from tests.docker.deadlines import DEADLINE_S
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import sim.testing
-from sim.runtime import state
+from sim.backends.containers import state
 
 MANUAL = Path(sim.testing.__file__).with_name("README.md")
 

@@ -14,18 +14,18 @@ from scenarios.isolation.checks.access import SQL, Access, observed_table
 from scenarios.isolation.checks.mutations import Mutations, by_mutant
 from scenarios.isolation.databases import DATABASES
 from scenarios.isolation.mutant import Mutant, play
+from sim.backends.containers.engine import connect
+from sim.backends.containers.lifecycle import start_stack
+from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.startup import Phase
+from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.checks.judging import judge
+from sim.checks.operations import ATTEMPT, MUTANT
 from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome
-from sim.judging import judge
-from sim.operations import ATTEMPT, MUTANT
-from sim.preparing import StackOptions, prepare, read_topology_file
-from sim.resolved_image import ResolvedImage
-from sim.runtime.engine import connect
-from sim.runtime.lifecycle import start_stack
-from sim.runtime.stack import LiveStack
-from sim.runtime.startup import Phase
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import load_topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 
 _SHARED = (*broker.SCENARIOS, *store.SCENARIOS, *cache.SCENARIOS)

@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers.engine import find_engine
 from sim.cli.docs import PAGES
-from sim.runtime.engine import find_engine
 
 _REPOSITORY = Path(__file__).parents[2]
 _PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")

@@ -6,18 +6,18 @@ import functools
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.judging import judge
 from sim.clock import SteppedClock
 from sim.history import History, Observation
-from sim.judging import judge
-from sim.plan.model import Plan, ServerKind
-from sim.plan.pods import build_plan
 from sim.record import ScenarioResult
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
+from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
+from sim.topology.plan.model import Plan, ServerKind
 
 Sabotage = Callable[[FakePlatform], None]
 

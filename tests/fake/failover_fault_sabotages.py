@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.zones import zones
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.rabbitmq.fake.queues import FakeQueue
+from sim.topology.plan.zones import zones
 from tests.fake.drill_rehearsal import Sabotage, topology
 from tests.fake.failover_sabotages import (
     confirms_without_majority,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.rabbitmq.fake.queues import FakeMessage, FakeQueue
 from tests.fake.drill_rehearsal import Sabotage
 

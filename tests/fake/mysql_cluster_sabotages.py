@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.mysql_cluster.fake import FakeSqlCluster
 from tests.fake.drill_rehearsal import Sabotage
 

@@ -8,9 +8,9 @@ from dataclasses import replace
 from scenarios.isolation.edges import SCENARIOS as EDGES
 from scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
 from scenarios.isolation.under_policies import SCENARIOS as UNDER_POLICIES
-from sim.policy.objects import Cluster, Direction, NetworkPolicy
-from sim.runtime.fake.network import Flaws
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.network import Flaws
+from sim.backends.memory.platform import FakePlatform
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy
 from tests.fake.drill_rehearsal import Sabotage
 
 _CANARY = "sim-canary"

@@ -6,20 +6,20 @@ import functools
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.judging import judge
 from sim.clock import Clock, SteppedClock
 from sim.history import History, Observation
-from sim.judging import judge
-from sim.plan.model import Plan
-from sim.plan.pods import build_plan
 from sim.record import ScenarioResult
-from sim.resolved_image import ResolvedImage
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
 from sim.servers.kinds import KINDS
+from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.model import Plan
+from sim.topology.resolved_image import ResolvedImage
 
 Sabotage = Callable[[FakePlatform], None]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.object_store.fake import FakeBucket
 from tests.fake.drill_rehearsal import Sabotage
 from tests.fake.mysql_cluster_sabotages import MYSQL_CLUSTER_SABOTAGES

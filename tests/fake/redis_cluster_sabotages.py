@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.redis_cluster.fake import Flaws
 from tests.fake.drill_rehearsal import Sabotage
 

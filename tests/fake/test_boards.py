@@ -12,8 +12,8 @@ import pytest
 from scenarios.observability import boards
 from scenarios.observability.boards import SCENARIOS
 from scenarios.observability.checks.boards import CONTROL
+from sim.backends.memory.platform import FakePlatform
 from sim.history import Observation, Outcome
-from sim.runtime.fake.platform import FakePlatform
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 

@@ -9,13 +9,13 @@ import pytest
 
 from scenarios.throughput.capacity_model import capacity_model
 from scenarios.throughput.knee import Ladder
-from sim.capacity.calibration import read_calibration
+from sim.backends.containers import engine, inventory, stack
+from sim.backends.containers.calibrations import latest_calibration
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.capacity.calibration import read_calibration
 from sim.cli import calibrating
 from sim.clock import SteppedClock
 from sim.record import Host
-from sim.runtime import engine, inventory, stack
-from sim.runtime.calibrations import latest_calibration
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.service.fake.workload import GATEWAY_CPU_S
 from sim.topology.load import topology_text
 from tests.fake.platform_rehearsal import plan, topology

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from scenarios.table import SCENARIOS
-from sim.selection import lasting
+from sim.run.selection import lasting
 from sim.servers.prometheus.fake import FakeMetricsServer
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun

@@ -8,17 +8,17 @@ from scenarios import scenarios_for
 from scenarios.platform.bad_messages import bad_messages
 from scenarios.throughput.capacity_model import capacity_model
 from scenarios.throughput.knee import Ladder
-from sim import operations as ops
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.checks import operations as ops
+from sim.checks.judging import judge
 from sim.clock import SteppedClock
 from sim.history import History, only
-from sim.judging import judge
-from sim.plan.pods import build_plan
 from sim.record import ScenarioResult
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.scenario_runner import ScenarioRunner
+from sim.run.selection import applicable, select
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
-from sim.selection import applicable, select
+from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.changed_services import changed_topology

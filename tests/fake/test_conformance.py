@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
-from sim.runtime.fake.platform import FakePlatform
 from sim.verdict import Fidelity, Status
 from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, with_image
 from tests.fake.conformance_sabotages import SABOTAGES

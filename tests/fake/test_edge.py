@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 
 from scenarios.edge.table import SCENARIOS
+from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.fail2ban.fake import Fail2BanBugs
 from sim.servers.traefik.answers import NOBODY
 from sim.servers.traefik.fake import IngressBugs

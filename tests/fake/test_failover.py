@@ -13,13 +13,13 @@ from scenarios.alerts import table as alerts
 from scenarios.alerts.causes import CRASH_LOOP
 from scenarios.failover import table as failover
 from scenarios.observability import board_faults
-from sim import leadership
+from sim.backends.memory.platform import FakePlatform
+from sim.checks import leadership
+from sim.checks.operations import INTENT
 from sim.cli.drill_view import DrillState
 from sim.history import Outcome
-from sim.operations import INTENT
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.selection import lasting
 from sim.scenario import Scenario, ScenarioContext
-from sim.selection import lasting
 from sim.servers.messaging_protocol import RaftLog
 from sim.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from sim.verdict import Status

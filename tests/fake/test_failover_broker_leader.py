@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from scenarios.failover.table import SCENARIOS
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.leadership import OPS
 from sim.errors import RigError
-from sim.leadership import OPS
-from sim.runtime.fake.platform import FakePlatform
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run
 

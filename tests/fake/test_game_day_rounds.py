@@ -14,15 +14,15 @@ from scenarios.failover.durability import redis_storage
 from scenarios.failover.game_day_clusters import CLUSTER_KINDS
 from scenarios.failover.game_day_round import Targets
 from scenarios.recovery.cluster_drill import wait_until_complete
-from sim import operations as ops
+from sim.actions.faults.stage import stage_on
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, fake_stack
+from sim.checks import operations as ops
 from sim.cli.run_view import RunView
 from sim.clock import SteppedClock
 from sim.errors import RigError
-from sim.faults.stage import stage_on
 from sim.history import History, Observation, only, read_history
-from sim.preparing import StackOptions, fake_stack
-from sim.runtime.fake.platform import FakePlatform
-from sim.scenario_runner import ScenarioRunner
+from sim.run.scenario_runner import ScenarioRunner
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import judged, topology
 from tests.fake.mysql_cluster_sabotages import asynchronous_secondaries

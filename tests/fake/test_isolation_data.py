@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from scenarios.isolation.table import DATA
-from sim import operations as ops
+from sim.backends.memory.platform import FakePlatform
+from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.runtime.fake.platform import FakePlatform
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run

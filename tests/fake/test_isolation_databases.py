@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from scenarios.isolation.databases import DATABASES
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.operations import CANARY, LOGIN
 from sim.errors import RigError
-from sim.operations import CANARY, LOGIN
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.mysql.fake import FakeAccount
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run

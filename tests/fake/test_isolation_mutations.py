@@ -12,10 +12,10 @@ import pytest
 
 from scenarios.isolation.checks.mutations import AFTER, BEFORE
 from scenarios.isolation.mutations import CHECKS, MUTATIONS
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.operations import MUTANT, SEEN
 from sim.errors import Refused
 from sim.history import Observation, Outcome
-from sim.operations import MUTANT, SEEN
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.redis.fake_access import FakeCacheAccess
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run

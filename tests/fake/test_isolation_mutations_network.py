@@ -9,10 +9,10 @@ import pytest
 
 from scenarios.isolation.checks.mutations import AFTER, BEFORE
 from scenarios.isolation.mutants_network import NETWORK_MUTATIONS
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
 from sim.history import Outcome
-from sim.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
-from sim.policy.objects import Cluster
-from sim.runtime.fake.platform import FakePlatform
+from sim.topology.policy.objects import Cluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 

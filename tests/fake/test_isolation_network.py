@@ -10,8 +10,8 @@ import pytest
 from scenarios.isolation.edges import SCENARIOS as EDGES
 from scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
 from scenarios.isolation.table import NETWORK
-from sim import operations as ops
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
+from sim.checks import operations as ops
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run

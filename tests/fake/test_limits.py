@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from scenarios.limits.table import SCENARIOS
+from sim.checks.judging import counts
+from sim.checks.operations import LIMITED
 from sim.errors import RigError
 from sim.history import Observation
-from sim.judging import counts
-from sim.operations import LIMITED
 from sim.scenario import OneOffResult
 from sim.verdict import Fidelity, Status
 from tests.fake.platform_rehearsal import FakePlatformRun

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from scenarios.observability.logs import SCENARIOS
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from sim.servers.log_protocol import LogEntry
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage

@@ -13,8 +13,8 @@ from scenarios.platform import table as platform
 from scenarios.platform.bad_messages import bad_messages
 from scenarios.platform.commit_kills import orders_killed_at_commit
 from scenarios.platform.last_items import last_items
+from sim.checks.operations import INTENT
 from sim.history import Outcome
-from sim.operations import INTENT
 from sim.scenario import Scenario
 from sim.topology.model import EnvironmentName
 from sim.verdict import Status

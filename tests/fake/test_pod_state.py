@@ -10,8 +10,8 @@ from dataclasses import replace
 import pytest
 
 from scenarios.observability.pod_state import SCENARIOS
-from sim import operations as ops
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
+from sim.checks import operations as ops
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
 

@@ -11,9 +11,9 @@ import pytest
 from scenarios.failover.durability import StorageServer, take_inventory
 from scenarios.recovery import cluster_drill
 from scenarios.recovery.table import SCENARIOS
+from sim.actions.load import writing
+from sim.checks.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
 from sim.history import Outcome, only
-from sim.load import writing
-from sim.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
 from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run

@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 
 from scenarios.secrets.table import SCENARIOS
-from sim import operations as ops
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.undo import apply_all
+from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Observation, Outcome
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.restoring import ROTATORS
 from sim.servers.vault.fake import FakeVault
-from sim.undo import apply_all
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 

@@ -12,11 +12,11 @@ from scenarios.throughput import table as throughput
 from scenarios.throughput.broker_loss import broker_loss
 from scenarios.throughput.capacity_model import capacity_model
 from scenarios.throughput.knee import Ladder, knee
-from sim.judging import judge
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.judging import judge
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, has_orders, topology
 from tests.fake.throughput_sabotages import SABOTAGES

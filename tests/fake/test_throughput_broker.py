@@ -7,8 +7,8 @@ import itertools
 import pytest
 
 from scenarios.throughput.table import SCENARIOS
-from sim.operations import CONTROL_PUBLISH, PUBLISH, SEGMENT
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.operations import CONTROL_PUBLISH, PUBLISH, SEGMENT
 from sim.servers.rabbitmq.fake.streams import FakePipeline
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run

@@ -9,10 +9,10 @@ from dataclasses import replace
 import pytest
 
 from scenarios.observability.tracing import SCENARIOS
+from sim.backends.memory.platform import FakePlatform
+from sim.checks.operations import SPANS
 from sim.errors import Unreachable
 from sim.history import Outcome
-from sim.operations import SPANS
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.jaeger.fake import FakeJaeger
 from sim.servers.trace_protocol import Trace
 from sim.verdict import Status

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim.runtime.fake.platform import FakePlatform
+from sim.backends.memory.platform import FakePlatform
 from tests.fake.failover_sabotages import drops_every
 
 Sabotage = Callable[[FakePlatform], None]

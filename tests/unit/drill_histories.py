@@ -6,8 +6,8 @@ import functools
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from sim.checks.operations import CONSUME, CONTROL_PUBLISH, PUBLISH
 from sim.history import Observation, Outcome
-from sim.operations import CONSUME, CONTROL_PUBLISH, PUBLISH
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.topology.model import Topology

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from scenarios.kubernetes.checks import access, admission, manifests
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 
 Change = Callable[[Sequence[Observation]], list[Observation]]

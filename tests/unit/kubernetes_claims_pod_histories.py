@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from scenarios.kubernetes.checks import autoscaler, availability, policies, shopping
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Observation
 from tests.unit.kubernetes_claims_histories import FAILED, OK, UNSURE, Case, change, seen
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.kubernetes.node.runs import Exit, Run
-from sim.kubernetes.resources import Object
+from sim.backends.kubernetes.node.runs import Exit, Run
+from sim.backends.kubernetes.resources import Object
 
 PAUSE = "pause-1"
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.histogram import Latencies, merged
+from sim.checks.operations import INTERVAL, KIND, SEGMENT
+from sim.checks.statistics.histogram import Latencies, merged
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.history import Observation, Outcome
-from sim.operations import INTERVAL, KIND, SEGMENT
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
 
 SCENARIO = "throughput/gateway"
 GATEWAY = "api-gateway"

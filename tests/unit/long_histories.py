@@ -7,8 +7,8 @@ from typing import Any
 
 from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS
 from sim.checks.blast_radius import KINDS
+from sim.checks.operations import CALL, CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, REST, UNFINISHED, WRITE
 from sim.history import Observation, Outcome
-from sim.operations import CALL, CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, REST, UNFINISHED, WRITE
 from tests.unit.drill_histories import LEADER, NODES, OTHER, publish, seen
 
 _RATE_PER_S, _LEAST_S = 200.0, 45.0

@@ -10,16 +10,16 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
+from sim.backends.memory.images import fake_images
+from sim.checks.operations import COUNTERS, EDGES
 from sim.history import Observation, Outcome
-from sim.operations import COUNTERS, EDGES
-from sim.plan.cluster import cluster_of
-from sim.plan.pods import build_plan
-from sim.policy.table import expected_table
-from sim.policy.verdict import ConnectionResult
 from sim.report.charts.isolation import access_results, summary
 from sim.report.charts.isolation_matrix import isolation_matrix
-from sim.runtime.fake.images import fake_images
+from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.policy.table import expected_table
+from sim.topology.policy.verdict import ConnectionResult
 
 SCENARIO = "isolation/edges"
 _REACH = {True: "connected", False: "dropped"}

@@ -7,12 +7,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from sim.plan.draft import Draft
-from sim.plan.model import Limits, Plan, ServerKind, ServerSpec
-from sim.plan.pods import COMPONENTS, build_plan
-from sim.resolved_image import ResolvedImage
+from sim.servers.planning.pods import COMPONENTS, build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import Limits, Plan, ServerKind, ServerSpec
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
 SUBNET = "10.213.7.0/24"

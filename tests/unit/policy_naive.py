@@ -1,4 +1,4 @@
-"""A second implementation of NetworkPolicy, to compare with ``sim.policy``. It is slow, simple, and shares no code.
+"""A second implementation of NetworkPolicy, to compare with ours. It is slow, simple, and shares no code.
 
 Each docstring is the rule from the reference of networking.k8s.io/v1, or from the page Network Policies, that the
 function implements. IPv4 only.

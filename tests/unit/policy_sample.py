@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from sim.policy.loading import Manifests, load_manifests
+from sim.topology.policy.loading import Manifests, load_manifests
 
 Manifest = dict[str, Any]
 

@@ -10,12 +10,12 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
+from sim.checks.judging import overall
 from sim.history import Observation, Outcome
-from sim.judging import overall
-from sim.plan.model import Departure
 from sim.record import ContradictionRow, Host, ImageRow, Record, ScenarioResult, ServerRow, StartupSpan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
+from sim.topology.plan.model import Departure
 from sim.verdict import Fidelity, Status
 
 SECRET = "s3cr3t/with+odd&chars"

@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
+from sim.actions.faults.stage import stage_on
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.undo import ActiveFault
 from sim.clock import Clock, SteppedClock
 from sim.errors import RigError
-from sim.faults.stage import stage_on
 from sim.history import History, Outcome
-from sim.plan.pods import build_plan
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
 from sim.scenario import HostLoad, Limits, OneOffResult, ScenarioContext, ServerState, Usage
-from sim.undo import ActiveFault
+from sim.servers.planning.pods import build_plan
 from tests.unit.drill_histories import topology
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import queue
 from typing import Any
 
-from sim.runtime.startup import Starter
+from sim.backends.containers.startup import Starter
 
 
 class Creations:

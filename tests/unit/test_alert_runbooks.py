@@ -10,8 +10,8 @@ import yaml
 
 from scenarios import SCENARIOS
 from scenarios.alerts.coverage import TRIED_BY
-from sim.faults.table import FAULTS
-from sim.selection import select
+from sim.actions.faults.table import FAULTS
+from sim.run.selection import select
 from sim.servers.prometheus.plan import alert_rules
 from sim.topology.model import AlertRule
 from tests.unit.plan_sample import packaged

@@ -9,9 +9,9 @@ import pytest
 from scenarios import SCENARIOS
 from scenarios.alerts.coverage import TRIED_BY, coverage
 from scenarios.conformance.alert_series import and_can_fire
+from sim.backends.memory.images import fake_images
+from sim.checks.operations import ALERT_SERIES
 from sim.history import Observation, Outcome
-from sim.operations import ALERT_SERIES
-from sim.runtime.fake.images import fake_images
 from sim.scenario import Evidence
 from sim.topology.load import parse_topology, topology_remarks, topology_text
 from sim.topology.model import Topology

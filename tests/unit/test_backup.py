@@ -11,23 +11,23 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from sim.backup.backing_up import back_up
-from sim.backup.catalogue import LogsEndError, read_catalogue
-from sim.backup.content import read, store
-from sim.backup.keys import DamagedError, new_key, own_key, read_key
-from sim.backup.manifest import Manifest, read_manifest
-from sim.backup.parallel import at_once
-from sim.backup.places import FolderPlace
-from sim.backup.restoring import RestoreFailedError, restore, verify
-from sim.backup.schedule import Find, Schedule, scheduled_backups
+from sim.actions.backup.backing_up import back_up
+from sim.actions.backup.catalogue import LogsEndError, read_catalogue
+from sim.actions.backup.content import read, store
+from sim.actions.backup.keys import DamagedError, new_key, own_key, read_key
+from sim.actions.backup.manifest import Manifest, read_manifest
+from sim.actions.backup.parallel import at_once
+from sim.actions.backup.places import FolderPlace
+from sim.actions.backup.restoring import RestoreFailedError, restore, verify
+from sim.actions.backup.schedule import Find, Schedule, scheduled_backups
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
 from sim.cli.backup import backup as backup_command
 from sim.clock import SteppedClock
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
-from sim.plan.pods import build_plan
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
 from sim.servers.dump_protocol import DumpClient
 from sim.servers.mysql.fake import EPOCH_S
+from sim.servers.planning.pods import build_plan
 from tests.unit.plan_sample import packaged
 
 _NAMES = ("orders-service-mysql", "deliveries-service-mysql")

@@ -10,12 +10,12 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from sim.boards.alerts import alert_panels
-from sim.boards.asking import choice, filled, is_bad, questions, series_name, values_of
-from sim.boards.grafana import board_documents, board_files
-from sim.boards.table import boards
-from sim.boards.units import units_of
 from sim.cli.render import render
+from sim.topology.boards.alerts import alert_panels
+from sim.topology.boards.asking import choice, filled, is_bad, questions, series_name, values_of
+from sim.topology.boards.grafana import board_documents, board_files
+from sim.topology.boards.table import boards
+from sim.topology.boards.units import units_of
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.promql import expression_problem

@@ -12,8 +12,8 @@ from cryptography import x509
 from scenarios.edge.checks.outages import AFTER, BEFORE, DURING
 from scenarios.edge.checks.revocation import check_revocation
 from sim.checks.findings import Findings
+from sim.checks.operations import CERTIFICATE_STATUS, TLS
 from sim.history import Observation
-from sim.operations import CERTIFICATE_STATUS, TLS
 from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END, Monitor, certificate_id
 from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.exposition import samples

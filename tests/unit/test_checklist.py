@@ -12,13 +12,13 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios import SCENARIOS
-from sim.checklist.boxes import BOXES, Manifests, Phase, Runs
-from sim.checklist.evidence import Evidence, State, tick
 from sim.cli.checklist import checklist
 from sim.errors import BadInput
-from sim.manifest_audit.audit import RULES
+from sim.manifests.audit.audit import RULES
 from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult
-from sim.selection import select
+from sim.report.checklist.boxes import BOXES, Manifests, Phase, Runs
+from sim.report.checklist.evidence import Evidence, State, tick
+from sim.run.selection import select
 from sim.topology.load import load_topology, topology_text
 from sim.verdict import Fidelity, Status
 from tests.unit.report_sample import sample_record

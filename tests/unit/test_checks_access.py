@@ -6,8 +6,8 @@ import pytest
 
 from scenarios.isolation.checks.access import Access
 from scenarios.isolation.checks.databases import Edge, expected_access, judge_access, observed_access
+from sim.checks.operations import CANARY, LOGIN
 from sim.history import Observation, Outcome
-from sim.operations import CANARY, LOGIN
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen, topology
 

@@ -8,8 +8,8 @@ import pytest
 
 from sim.checks.alerted import AFTER, DURING, judge_alerted, slow_answers
 from sim.checks.findings import Findings
+from sim.checks.operations import ALERT, ANSWER, INTENT, NOTIFIED, TOLD
 from sim.history import Observation, Outcome
-from sim.operations import ALERT, ANSWER, INTENT, NOTIFIED, TOLD
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen, without
 

@@ -9,8 +9,8 @@ import pytest
 from scenarios.alerts.checks.at_once import judge_each, short_of_memory
 from scenarios.alerts.checks.calm import judge_calm
 from sim.checks.alerted import judge_alerted
+from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
 from sim.history import Observation
-from sim.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen, topology
 

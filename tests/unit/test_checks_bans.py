@@ -20,8 +20,8 @@ from scenarios.edge.checks.bans import (
     judge_banned_in_time,
     judge_flood,
 )
+from sim.checks.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT, MACHINE_LOAD
 from sim.history import Observation
-from sim.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT, MACHINE_LOAD
 from sim.scenario import Evidence
 from sim.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
 from sim.verdict import Status, Verdict

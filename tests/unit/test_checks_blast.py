@@ -11,8 +11,8 @@ import pytest
 
 from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 from sim.checks.blast_radius import KINDS, BlastLimits, dependent_services, judge_blast_radius
+from sim.checks.operations import CALL, REST
 from sim.history import Observation, Outcome
-from sim.operations import CALL, REST
 from sim.verdict import Status, failed, passed, unknown
 from tests.unit.drill_histories import evidence, seen, topology, without
 

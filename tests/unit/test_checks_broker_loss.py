@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from scenarios.throughput.checks.broker_loss import judge_broker_loss
-from sim.histogram import Latencies
+from sim.checks.statistics.histogram import Latencies
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology

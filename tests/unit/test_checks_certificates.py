@@ -15,8 +15,8 @@ from scenarios.edge.checks.certificates import (
 from scenarios.edge.checks.outages import AFTER, BEFORE, DURING
 from scenarios.edge.checks.routing import KNOWN, OUTSIDER
 from sim.checks.findings import Findings
+from sim.checks.operations import FAULT, INGRESS_LOAD, TLS
 from sim.history import Observation, Outcome
-from sim.operations import FAULT, INGRESS_LOAD, TLS
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import evidence, seen

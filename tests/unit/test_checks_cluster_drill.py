@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scenarios.recovery.checks.cluster_drill import AFTER, BEFORE, ClusterPromise, Writes, judge_cluster
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict

@@ -8,8 +8,8 @@ import pytest
 
 from scenarios.failover.checks.dead_letters import sent_at_least_once
 from sim.checks.findings import Findings
+from sim.checks.operations import DEAD_LETTERING, INTENT, PUBLISH
 from sim.history import Observation, Outcome
-from sim.operations import DEAD_LETTERING, INTENT, PUBLISH
 from sim.servers.rabbitmq.policies import dead_letter_strategy, policy_in_force
 from tests.unit.drill_histories import seen
 

@@ -9,9 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sim.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
+from sim.checks.operations import CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, UNFINISHED, WRITE
 from sim.checks.outages import Outage
 from sim.history import Observation, Outcome
-from sim.operations import CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, UNFINISHED, WRITE
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, publish, seen, without
 

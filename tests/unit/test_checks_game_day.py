@@ -8,8 +8,8 @@ import pytest
 
 from scenarios.failover.checks.game_day import judge_game_day
 from sim.history import Observation, Outcome
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status
 from tests.unit.drill_histories import evidence, publish, seen, topology, without
 

@@ -10,7 +10,7 @@ from scenarios import SCENARIOS
 from scenarios.failover.checks.game_day_rounds import judge_any_game
 from scenarios.failover.game_day_clusters import CLUSTER_KINDS
 from sim.history import Observation
-from sim.selection import lasting, needed_kinds
+from sim.run.selection import lasting, needed_kinds
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen
 

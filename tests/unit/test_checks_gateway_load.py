@@ -8,13 +8,13 @@ from dataclasses import replace
 import pytest
 
 from scenarios.throughput.checks.gateway import judge_gateway
-from sim.histogram import Latencies
+from sim.checks.operations import INTERVAL, SEGMENT
+from sim.checks.statistics.histogram import Latencies
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.history import Observation, Outcome
-from sim.operations import INTERVAL, SEGMENT
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.topology.load import load_topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status, Verdict
 from tests.unit.load_histories import gateway_run, segment, stall, without
 

@@ -10,11 +10,11 @@ import pytest
 
 from scenarios.kubernetes.checks import gitops as checks
 from scenarios.kubernetes.gitops import SCENARIOS
-from sim import operations as ops
+from sim.backends.kubernetes.parts import stand_ins
+from sim.backends.preparing import read_topology_file
+from sim.checks import operations as ops
+from sim.checks.judging import judge
 from sim.history import Observation, Outcome
-from sim.judging import judge
-from sim.kubernetes.parts import stand_ins
-from sim.preparing import read_topology_file
 from sim.scenario import Evidence
 from sim.verdict import Status
 

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from sim.backends.memory.images import fake_images
 from sim.checks.journey import ANY, PROBLEM, AtMost, Contains, Step, SumsTo, filled, found, judge_journey
+from sim.checks.operations import NAMES, STEP
 from sim.history import Observation, Outcome
-from sim.operations import NAMES, STEP
-from sim.runtime.fake.images import fake_images
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict

@@ -17,7 +17,7 @@ from scenarios.observability.checks.logs import (
     judge_stack_trace,
 )
 from scenarios.observability.logs import SCENARIOS
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen

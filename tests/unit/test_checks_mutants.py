@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from scenarios.isolation.checks.mutations import AFTER, BEFORE, Mutations
+from sim.checks.operations import INTENT, MUTANT, SEEN
 from sim.history import Observation, Outcome
-from sim.operations import INTENT, MUTANT, SEEN
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict, failed, passed, unknown
 from tests.unit.drill_histories import evidence, seen

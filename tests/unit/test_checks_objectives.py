@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from scenarios.throughput.checks.objectives import check_load
 from sim.checks.findings import Findings
-from sim.operations import INTERVAL
-from sim.statistics.load_history import MEASURED, loads
-from sim.statistics.load_steps import Promise
+from sim.checks.operations import INTERVAL
+from sim.checks.statistics.load_history import MEASURED, loads
+from sim.checks.statistics.load_steps import Promise
 from tests.unit.load_histories import segment
 
 # What a working object store answered in each second at 45 requests per second, with 4 requests under way on average.

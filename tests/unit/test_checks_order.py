@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from scenarios.failover.checks.message_order import UNORDERED, Shuffle, is_known, shuffles
 from sim.history import Observation, Outcome, only
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.topology.model import Topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status, Verdict
 from tests.unit.drill_histories import KILLED_S, consumed_in, evidence, failover, publish, seen, topology
 

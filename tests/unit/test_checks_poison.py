@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scenarios.failover.checks.poison import CRASHED, NACKED, PROCESSED, judge_poison
-from sim.operations import DEAD, DELIVERY, DRAIN, PUBLISH, VERSION
+from sim.checks.operations import DEAD, DELIVERY, DRAIN, PUBLISH, VERSION
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen
 

@@ -9,9 +9,9 @@ import pytest
 
 from scenarios.failover import broker_drills, cache_and_store_crash, game_day, mysql_crash, shop_drills
 from scenarios.failover.durability import Load as Paced
+from sim.checks.operations import ENTRY, OBJECT, ROW
 from sim.checks.recovery import operation_timeline, recovery
 from sim.history import Observation, Outcome
-from sim.operations import ENTRY, OBJECT, ROW
 from tests.unit.drill_histories import seen
 from tests.unit.outages_at_random import REDIAL_S, Away, Load, Service, askers, pipeline, writers
 

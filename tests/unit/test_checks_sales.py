@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from scenarios.platform.checks.commit_kills import judge_commit_kills
+from sim.backends.memory.images import fake_images
+from sim.checks.operations import CHECKOUT, DELIVERIES, KILL, ORDERS, STOCK
 from sim.checks.sales import judge_last_items
 from sim.history import Observation, Outcome
-from sim.operations import CHECKOUT, DELIVERIES, KILL, ORDERS, STOCK
-from sim.runtime.fake.images import fake_images
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict

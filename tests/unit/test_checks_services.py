@@ -13,10 +13,10 @@ from scenarios.platform.checks.gateway_errors import Refusals
 from scenarios.platform.checks.replicas import judge_replicas
 from scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
 from scenarios.platform.checks.shopping_journey import Traced
+from sim.backends.memory.images import fake_images
 from sim.checks.journey import PROBLEM
+from sim.checks.operations import BURST, DARK, DRAINED, FLOOD, POD, PROBE, REPLIES, SHARE, TRACE, WELL
 from sim.history import Observation, Outcome
-from sim.operations import BURST, DARK, DRAINED, FLOOD, POD, PROBE, REPLIES, SHARE, TRACE, WELL
-from sim.runtime.fake.images import fake_images
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.topology.names import deployment_names

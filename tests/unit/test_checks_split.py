@@ -25,8 +25,8 @@ from scenarios.failover.checks.partitions import (
 )
 from scenarios.failover.checks.zones import budgets_kept, check_blast_radius
 from sim.checks.findings import Findings
+from sim.checks.operations import ALERT, WATCH
 from sim.history import Observation, Outcome
-from sim.operations import ALERT, WATCH
 from sim.topology.cluster import DisruptionBudget
 from sim.verdict import Status, Verdict
 from tests.unit.drill_histories import LEADER, NODES, OTHER, evidence, publish, seen

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from sim.cli.alerts import message_text, summary
-from sim.render.kustomize.monitoring import monitoring_objects
+from sim.manifests.render.kustomize.monitoring import monitoring_objects
 from sim.servers.alert_sink.client import SentMessage
 from sim.servers.alert_sink.reading import to_plain_text
 from sim.servers.alertmanager.plan import SLACK_TEXT

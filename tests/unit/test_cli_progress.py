@@ -19,7 +19,7 @@ from sim.cli.docs import PAGES
 from sim.cli.fitting import fitted
 from sim.cli.spinner import say, spinner
 from sim.clock import SystemClock
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _REPOSITORY = Path(__file__).parents[2]
 _ERASE = "\r\x1b[K"

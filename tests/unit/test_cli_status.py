@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from sim.backends.containers import active_faults
+from sim.backends.undo import ActiveFault
 from sim.cli.status import _warnings
-from sim.runtime import active_faults
-from sim.undo import ActiveFault
 
 
 def test_service_replaced_by_sim_dev_is_not_called_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:

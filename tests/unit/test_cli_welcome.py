@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.secrets import generate
+from sim.backends.containers.state import authority_file
 from sim.cli.welcome import Welcome, welcome
-from sim.plan.model import Plan, ServerSpec
 from sim.record import ServerRow
-from sim.runtime.secrets import generate
-from sim.runtime.state import authority_file
+from sim.topology.plan.model import Plan, ServerSpec
 from tests.unit.plan_sample import plan
 
 

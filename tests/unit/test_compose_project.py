@@ -10,14 +10,14 @@ from typing import Any, cast
 import pytest
 
 from scenarios import SCENARIOS
-from sim.compose_run import UNSUPPORTED, supported_scenarios
+from sim.backends.compose.project import ComposeProject, find_project
+from sim.backends.compose.stack import ComposeControl, ComposeStack
+from sim.backends.preparing import TopologyFile
 from sim.errors import BadInput, RigError
-from sim.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
-from sim.plan.model import PLACEHOLDER, Plan
-from sim.preparing import TopologyFile
-from sim.runtime.compose_project import ComposeProject, find_project
-from sim.runtime.compose_stack import ComposeControl, ComposeStack
+from sim.run.compose_run import UNSUPPORTED, supported_scenarios
 from sim.servers.endpoint import Endpoint
+from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
+from sim.topology.plan.model import PLACEHOLDER, Plan
 from tests.unit.plan_sample import packaged, plan
 
 ONLY = ("redis", "minio", "auth")

@@ -16,19 +16,19 @@ import pytest
 import requests
 import uvicorn
 
-from sim.boards.grafana import board_documents
-from sim.boards.time_series import TimeSeries
-from sim.dashboard.actions import ACTIONS
-from sim.dashboard.app import Dashboard
-from sim.dashboard.commands import Command, Commands
-from sim.dashboard.parts import View
-from sim.dashboard.runs import last_runs
-from sim.dashboard.servers import ServerWatch
-from sim.dashboard.serving import listen
+from sim.backends.memory.images import fake_images
+from sim.cli.dashboard.actions import ACTIONS
+from sim.cli.dashboard.app import Dashboard
+from sim.cli.dashboard.commands import Command, Commands
+from sim.cli.dashboard.parts import View
+from sim.cli.dashboard.runs import last_runs
+from sim.cli.dashboard.servers import ServerWatch
+from sim.cli.dashboard.serving import listen
 from sim.errors import BadInput, RigError
-from sim.plan.pods import build_plan
 from sim.report.charts.board_panel import chart, value_text
-from sim.runtime.fake.images import fake_images
+from sim.servers.planning.pods import build_plan
+from sim.topology.boards.grafana import board_documents
+from sim.topology.boards.time_series import TimeSeries
 from sim.topology.load import load_topology
 
 TOPOLOGY = load_topology()

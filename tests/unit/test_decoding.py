@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.decoding import UndecodableError, decode_text
 from sim.errors import BadInput
+from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.load import load_topology, topology_text
 
 TEXT = "# entrepôt\nname: café\nnote: «80 %» 蝴蝶\n"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 from scenarios import SCENARIOS
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.compose import project_subnet, render_compose
-from sim.render.contract_page import render_contract
-from sim.render.documented import documented_images
-from sim.render.scenario_table import render_scenarios
+from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.manifests.render.compose import project_subnet, render_compose
+from sim.manifests.render.contract_page import render_contract
+from sim.manifests.render.documented import documented_images
+from sim.report.scenario_table import render_scenarios
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues

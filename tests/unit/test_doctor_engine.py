@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.engine import Address, Refusal, candidate_addresses, no_engine
 from sim.errors import RigError
-from sim.runtime.engine import Address, Refusal, candidate_addresses, no_engine
 
 
 def _write_docker_context(home: Path, name: str, host: str) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.runtime.provision import _alive, advice
+from sim.backends.containers.provision import _alive, advice
 
 
 @pytest.mark.parametrize(

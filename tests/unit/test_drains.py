@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 
 from scenarios.failover.draining import drain_to_the_end
+from sim.checks.operations import CONSUME, PUBLISH, READY
 from sim.history import Outcome, only
-from sim.operations import CONSUME, PUBLISH, READY
 from tests.unit.staging import platform_stage
 
 _DELAY_S = 8.0

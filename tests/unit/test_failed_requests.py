@@ -11,27 +11,27 @@ from typing import Any
 
 import pytest
 
-from sim.boards.grafana import board_documents
-from sim.boards.time_series import TimeSeries
+from sim.actions.failed_requests import collecting
+from sim.actions.failed_requests.access_log import failed_answers, sample_failures
+from sim.actions.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
+from sim.actions.failed_requests.monitoring import Watched, signals
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import TopologyFile
 from sim.checks.blast_radius import KINDS
+from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SteppedClock
 from sim.errors import Unreachable
-from sim.failed_requests import collecting
-from sim.failed_requests.access_log import failed_answers, sample_failures
-from sim.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
-from sim.failed_requests.monitoring import Watched, signals
 from sim.history import History, Observation, Outcome, read_history
-from sim.operations import FAILED_REQUESTS
-from sim.plan.pods import build_plan
-from sim.preparing import TopologyFile
 from sim.report.failed_requests import readable
 from sim.report.html import render_html
-from sim.run import Run
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.execution import Run
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario, ScenarioContext
-from sim.scenario_runner import ScenarioRunner
 from sim.servers.jaeger.fake import FakeJaeger
+from sim.servers.planning.pods import build_plan
+from sim.topology.boards.grafana import board_documents
+from sim.topology.boards.time_series import TimeSeries
 from sim.topology.load import topology_text
 from sim.verdict import Status, passed
 from tests.unit.plan_sample import packaged

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
-from sim.plan.pods import build_plan
-from sim.preparing import StackOptions, fake_stack
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
+from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 
 

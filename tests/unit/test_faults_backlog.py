@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.faults.backlog import Backlog
+from sim.actions.faults.backlog import Backlog
 from sim.history import Outcome
 from tests.unit.staging import phases, platform_stage
 

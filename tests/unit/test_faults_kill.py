@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from sim.actions.faults.kill import Kill
 from sim.errors import RigError, Unreachable
-from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from tests.unit.staging import StubbornControl, stage

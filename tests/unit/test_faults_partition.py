@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from sim.faults.partition import Partition
-from sim.faults.partition_shapes import halves, isolated, majorities_ring
+from sim.actions.faults.partition import Partition
+from sim.actions.faults.partition_shapes import halves, isolated, majorities_ring
 from sim.history import Outcome
 from tests.unit.staging import phases, platform_stage
 

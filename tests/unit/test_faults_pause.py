@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from sim.actions.faults.pause import Pause
 from sim.errors import RigError
-from sim.faults.pause import Pause
 from sim.history import Outcome
 from tests.unit.staging import StubbornControl, stage
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
+from sim.actions.faults.crash_loop import CrashLoop
+from sim.actions.faults.drain import Drain
+from sim.actions.faults.pause import Pause
+from sim.actions.faults.restart import Restart
+from sim.actions.faults.rolling import Rolling
+from sim.actions.faults.together import ScheduledFault, Together, run_schedule
+from sim.actions.faults.zone_loss import ZoneLoss
+from sim.checks.operations import EVICTION, ROLLED
 from sim.clock import SteppedClock
 from sim.errors import RigError
-from sim.faults.crash_loop import CrashLoop
-from sim.faults.drain import Drain
-from sim.faults.pause import Pause
-from sim.faults.restart import Restart
-from sim.faults.rolling import Rolling
-from sim.faults.together import ScheduledFault, Together, run_schedule
-from sim.faults.zone_loss import ZoneLoss
 from sim.history import Outcome
-from sim.operations import EVICTION, ROLLED
-from sim.plan.zones import zones
 from sim.topology.cluster import DisruptionBudget
+from sim.topology.plan.zones import zones
 from tests.unit.staging import StubbornControl, phases, platform_stage, stage
 
 _NODES = tuple(f"rabbitmq-cluster-server-{n}" for n in range(3))

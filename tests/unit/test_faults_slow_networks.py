@@ -7,12 +7,12 @@ import struct
 
 import pytest
 
+from sim.actions.faults.bandwidth import Bandwidth
+from sim.actions.faults.fault import Fault
+from sim.actions.faults.latency import Latency
+from sim.actions.faults.loss import Loss
+from sim.actions.faults.packet_delay import attribute, message, packet_ids
 from sim.errors import RigError
-from sim.faults.bandwidth import Bandwidth
-from sim.faults.fault import Fault
-from sim.faults.latency import Latency
-from sim.faults.loss import Loss
-from sim.faults.packet_delay import attribute, message, packet_ids
 from sim.history import Outcome
 from tests.unit.staging import phases, platform_stage
 

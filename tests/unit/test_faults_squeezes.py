@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
+from sim.actions.faults.cpu_squeeze import CpuSqueeze
+from sim.actions.faults.disk_full import LARGEST_BYTES, DiskFull
+from sim.actions.faults.memory_squeeze import MemorySqueeze
 from sim.errors import RigError
-from sim.faults.cpu_squeeze import CpuSqueeze
-from sim.faults.disk_full import LARGEST_BYTES, DiskFull
-from sim.faults.memory_squeeze import MemorySqueeze
 from sim.history import Outcome
 from sim.scenario import ScenarioContext, ServerState
 from tests.unit.staging import StubbornControl, phases, platform_stage, stage

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from sim.actions.faults.table import FAULTS, FaultRequest, budgets, make_fault
 from sim.errors import BadInput
-from sim.faults.table import FAULTS, FaultRequest, budgets, make_fault
 from sim.history import Outcome
 from tests.unit.staging import phases, platform_stage
 

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.histogram import Latencies, merged
-from sim.statistics.percentiles import percentile
+from sim.checks.statistics.histogram import Latencies, merged
+from sim.checks.statistics.percentiles import percentile
 
 _TIMES = st.lists(st.floats(0.00001, 100.0), min_size=1, max_size=60)
 

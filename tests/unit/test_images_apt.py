@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.images.apt import debian_mirror
+from sim.backends.images.apt import debian_mirror
 
 
 def _write_apt_sources(folder: Path, **files: str) -> Path:

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.images.candidate import candidates
+from sim.backends.images.conda import conda_binary, conda_programs
+from sim.backends.images.lock import load_lock
+from sim.backends.images.resolution import ImageUnavailableError, eligible_candidates, obtain_best
 from sim.errors import RigError
-from sim.images.candidate import candidates
-from sim.images.conda import conda_binary, conda_programs
-from sim.images.lock import load_lock
-from sim.images.resolution import ImageUnavailableError, eligible_candidates, obtain_best
 from tests.unit.test_images_resolution import ImageSources
 
 _PACKAGE = "thing=1.0=h0_0"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from docker import DockerClient
 
+from sim.backends.images.custom import resolve_custom
 from sim.errors import BadInput
-from sim.images.custom import resolve_custom
 
 
 @pytest.mark.parametrize("reference", ["", " ", "Auth:1", "auth:", "auth service", "-v", "auth@sha256:12", "a:b:c"])

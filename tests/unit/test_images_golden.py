@@ -7,8 +7,8 @@ from pathlib import PurePosixPath
 
 import pytest
 
-from sim.images.golden import _LEFT_OUT, golden_name, left_out
-from sim.resolved_image import ResolvedImage
+from sim.backends.images.golden import _LEFT_OUT, golden_name, left_out
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
 IMAGE = ResolvedImage("mysql", "mysql:8.0", "sim/mysql:a", "sha256:a", "mysql", "9.7.4", Fidelity.SAME_SOFTWARE)

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
 from sim.errors import BadInput
-from sim.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
 from sim.topology.load import parse_topology, topology_text
 from sim.topology.software import component_images
 

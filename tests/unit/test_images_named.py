@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from sim.backends.images.candidate import candidates
+from sim.backends.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
+from sim.backends.images.resolution import Found
+from sim.backends.images.store import LocalImages
 from sim.errors import BadInput
-from sim.images.candidate import candidates
-from sim.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
-from sim.images.resolution import Found
-from sim.images.store import LocalImages
 from sim.topology.software import component_images, software_of
 from sim.verdict import Fidelity
 from tests.unit.plan_sample import packaged

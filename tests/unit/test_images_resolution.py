@@ -6,12 +6,12 @@ from collections.abc import Iterable
 
 import pytest
 
+from sim.backends.images import recipe
+from sim.backends.images.candidate import Candidate, base_key, candidates
+from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
+from sim.backends.images.reference import pinned, registry_of, repository_of
+from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.errors import RigError
-from sim.images import recipe
-from sim.images.candidate import Candidate, base_key, candidates
-from sim.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
-from sim.images.reference import pinned, registry_of, repository_of
-from sim.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.verdict import Fidelity
 
 DIGEST = "sha256:" + "0123456789abcdef" * 4

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.images import recipe
-from sim.images.candidate import candidates
-from sim.images.lock import RECIPES, load_lock
-from sim.images.recipe import recipe_files
-from sim.images.resolution import ImageUnavailableError
-from sim.images.wheels import locked_wheels
+from sim.backends.images import recipe
+from sim.backends.images.candidate import candidates
+from sim.backends.images.lock import RECIPES, load_lock
+from sim.backends.images.recipe import recipe_files
+from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.wheels import locked_wheels
 
 WHEEL = "thing-1.0-py3-none-any.whl"
 

@@ -10,10 +10,10 @@ import pytest
 from click.testing import CliRunner
 
 import sim.cli.judge
+from sim.checks.judging import judge_history, judge_run, overall
 from sim.cli.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.judging import judge_history, judge_run, overall
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
 from sim.report.write import point_latest, write_run
 from sim.scenario import Evidence, Scenario

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
+from sim.checks.judging import INTERRUPTED, exit_code, judge, overall
+from sim.checks.operations import RIG_FAULT
 from sim.history import Observation, Outcome
-from sim.judging import INTERRUPTED, exit_code, judge, overall
-from sim.operations import RIG_FAULT
-from sim.plan.model import ServerKind
 from sim.record import ScenarioResult
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence, Scenario
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerKind
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status, Verdict, failed, passed, unknown
 from tests.unit.report_sample import sample_topology
 

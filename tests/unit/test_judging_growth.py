@@ -7,7 +7,7 @@ import time
 import pytest
 
 from scenarios import SCENARIOS
-from sim.judging import collector_paused, judge
+from sim.checks.judging import collector_paused, judge
 from sim.scenario import Evidence
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import topology

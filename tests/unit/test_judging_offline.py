@@ -12,14 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from sim.checks.judging import grouped, judge_history, judge_run, overall
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.judging import grouped, judge_history, judge_run, overall
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, ImageRow, Record
 from sim.report.write import write_run
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import load_topology, topology_text
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Status, Verdict, failed, passed
 from tests.unit.report_sample import SECRET, sample_record
 
@@ -136,7 +136,7 @@ def test_corrupt_file_of_a_run_is_bad_input_and_named(run: tuple[Path, Record], 
 def test_judging_and_reporting_import_no_driver_or_container_engine() -> None:
     """They must work where none of these is installed."""
     drivers = ("docker", "testcontainers", "pymysql", "pika", "redis", "minio", "locust", "requests")
-    code = f"import sys, sim.judging, sim.report.write; print([m for m in {drivers!r} if m in sys.modules])"
+    code = f"import sys, sim.checks.judging, sim.report.write; print([m for m in {drivers!r} if m in sys.modules])"
     done = subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, text=True)
     assert done.stdout.strip() == "[]"
 

@@ -8,15 +8,15 @@ from typing import Any, cast
 
 import pytest
 
-from sim.images.lock import load_lock
-from sim.kubernetes.cluster import Cluster
-from sim.kubernetes.documented_images import component_of
-from sim.kubernetes.node.container_options import Image, container_options, pause_options
-from sim.kubernetes.node.environment import environment
-from sim.kubernetes.node.host_access import substitutes
-from sim.kubernetes.node.pod_spec import CannotStartError, quantity
-from sim.kubernetes.node.stand_in import as_run
-from sim.kubernetes.resources import Object
+from sim.backends.images.lock import load_lock
+from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.documented_images import component_of
+from sim.backends.kubernetes.node.container_options import Image, container_options, pause_options
+from sim.backends.kubernetes.node.environment import environment
+from sim.backends.kubernetes.node.host_access import substitutes
+from sim.backends.kubernetes.node.pod_spec import CannotStartError, quantity
+from sim.backends.kubernetes.node.stand_in import as_run
+from sim.backends.kubernetes.resources import Object
 from sim.topology.load import load_topology
 from tests.unit.kubernetes_node_sample import PAUSE, container, pod
 

@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
+from sim.backends.control import Usage
+from sim.backends.kubernetes.node.endpoint import spdy
+from sim.backends.kubernetes.node.endpoint.exchange import HttpError
+from sim.backends.kubernetes.node.endpoint.metrics_api import node_metrics, pod_metrics
+from sim.backends.kubernetes.node.endpoint.spdy_headers import DICTIONARY, HeaderCodec
+from sim.backends.kubernetes.node.endpoint.targets import container_with_log, running_container
+from sim.backends.kubernetes.node.endpoint.tasks import beside
+from sim.backends.kubernetes.node.endpoint.usage import UsageMeter
+from sim.backends.kubernetes.resources import Object
 from sim.clock import SteppedClock
-from sim.control import Usage
-from sim.kubernetes.node.endpoint import spdy
-from sim.kubernetes.node.endpoint.exchange import HttpError
-from sim.kubernetes.node.endpoint.metrics_api import node_metrics, pod_metrics
-from sim.kubernetes.node.endpoint.spdy_headers import DICTIONARY, HeaderCodec
-from sim.kubernetes.node.endpoint.targets import container_with_log, running_container
-from sim.kubernetes.node.endpoint.tasks import beside
-from sim.kubernetes.node.endpoint.usage import UsageMeter
-from sim.kubernetes.resources import Object
 
 _DEADLINE_S = 60
 

@@ -11,9 +11,9 @@ from contextlib import suppress
 
 import pytest
 
-from sim.kubernetes.network.forwarder import Forwarder
-from sim.kubernetes.network.services import Endpoint
-from sim.plan.model import LOOPBACK
+from sim.backends.kubernetes.network.forwarder import Forwarder
+from sim.backends.kubernetes.network.services import Endpoint
+from sim.topology.plan.model import LOOPBACK
 from tests.unit.reserved_ports import reserved_port
 
 _DEADLINE_S = 30

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.kubernetes.platform.gateway_queues import for_gateway_pods
+from sim.backends.kubernetes.platform.gateway_queues import for_gateway_pods
 from sim.servers.rabbitmq.contents import Definitions
 
 

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
+from sim.backends.kubernetes.gitops.application import Ignored, Settings
+from sim.backends.kubernetes.gitops.comparing import Compared, keeping_ignored
+from sim.backends.kubernetes.gitops.repository import commit_of, export
+from sim.backends.kubernetes.gitops.syncing import automatic_sync
+from sim.backends.kubernetes.health import health_of, worst
+from sim.backends.kubernetes.manifests import read_manifests
+from sim.backends.kubernetes.resources import Object
 from sim.errors import BadInput
-from sim.kubernetes.gitops.application import Ignored, Settings
-from sim.kubernetes.gitops.comparing import Compared, keeping_ignored
-from sim.kubernetes.gitops.repository import commit_of, export
-from sim.kubernetes.gitops.syncing import automatic_sync
-from sim.kubernetes.health import health_of, worst
-from sim.kubernetes.manifests import read_manifests
-from sim.kubernetes.resources import Object
 
 
 def _settings(repository: str = "/srv/shop", **more: Any) -> Settings:

@@ -12,21 +12,21 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
+from sim.backends.containers import cluster_state, state
+from sim.backends.containers.stack import find_or_reclaim_stack
+from sim.backends.containers.sweeping import orphans
+from sim.backends.images.lock import load_lock
+from sim.backends.kubernetes.cluster import Cluster, load_cluster, resolve_cluster_id, save_cluster
+from sim.backends.kubernetes.control_plane import prerequisites, programs, settings
+from sim.backends.kubernetes.control_plane.certificates import write_credentials
+from sim.backends.kubernetes.lifecycle import ClusterSpec
+from sim.backends.kubernetes.node.heartbeat import RENEW_S
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
-from sim.images.lock import load_lock
-from sim.kubernetes.cluster import Cluster, load_cluster, resolve_cluster_id, save_cluster
-from sim.kubernetes.control_plane import prerequisites, programs, settings
-from sim.kubernetes.control_plane.certificates import write_credentials
-from sim.kubernetes.lifecycle import ClusterSpec
-from sim.kubernetes.node.heartbeat import RENEW_S
-from sim.pipes import child_environment
-from sim.runtime import cluster_state, state
-from sim.runtime.stack import find_or_reclaim_stack
-from sim.runtime.sweeping import orphans
+from sim.support.pipes import child_environment
 
 _HOLDS_THE_LOCK = (
-    "import sys; from sim.runtime.cluster_state import lock_as_agent; "
+    "import sys; from sim.backends.containers.cluster_state import lock_as_agent; "
     "lock = lock_as_agent('one'); print(flush=True); sys.stdin.read()"
 )
 

@@ -15,18 +15,18 @@ from typing import cast
 
 import pytest
 
+from sim.backends.kubernetes.node.actions import Target
+from sim.backends.kubernetes.node.engine import Engine
+from sim.backends.kubernetes.node.monitor import Monitor
+from sim.backends.kubernetes.node.pod_spec import CannotStartError
+from sim.backends.kubernetes.node.projection import projected_files, write_files
+from sim.backends.kubernetes.node.reservations import Addresses, Attachments
+from sim.backends.kubernetes.power import chosen_nodes
+from sim.backends.kubernetes.resources import Object
 from sim.clock import SystemClock
 from sim.errors import BadInput
-from sim.kubernetes.node.actions import Target
-from sim.kubernetes.node.engine import Engine
-from sim.kubernetes.node.monitor import Monitor
-from sim.kubernetes.node.pod_spec import CannotStartError
-from sim.kubernetes.node.projection import projected_files, write_files
-from sim.kubernetes.node.reservations import Addresses, Attachments
-from sim.kubernetes.power import chosen_nodes
-from sim.kubernetes.resources import Object
-from sim.plan.model import LOOPBACK
-from sim.waiting import poll
+from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK
 from tests.unit.kubernetes_node_sample import container, pod, run
 
 _NODES = {"node-1": "a", "node-2": "b", "node-3": "a"}
@@ -122,7 +122,7 @@ def test_adopted_container_stays_ready_and_does_not_run_its_hook_again() -> None
 
 def test_stop_signal_waits_for_the_hook_and_sigkill_for_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = SimpleNamespace(time=lambda: 0.0)
-    monkeypatch.setattr("sim.kubernetes.node.monitor.time", clock)
+    monkeypatch.setattr("sim.backends.kubernetes.node.monitor.time", clock)
     signals: list[str] = []
     monitor = _monitor(container(lifecycle={"preStop": {"sleep": {"seconds": 3600}}}), signals)
     assert (monitor.stop(3000), signals) == (3000, [])

@@ -11,26 +11,26 @@ import pytest
 import yaml
 from cryptography import x509
 
+from sim.backends.kubernetes.operators.certificates import issue, new_authority
+from sim.backends.kubernetes.operators.external_secrets import target_secret
+from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_IN, ignored_fields
+from sim.backends.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects
+from sim.backends.kubernetes.operators.objects import secret, secret_values
+from sim.backends.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
+from sim.backends.kubernetes.operators.reconciling import Outcome, owned, status_of
+from sim.backends.kubernetes.operators.scrape_configuration import Monitored
+from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values
+from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
+from sim.backends.kubernetes.resources import Object
+from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.errors import BadInput
-from sim.kubernetes.operators.certificates import issue, new_authority
-from sim.kubernetes.operators.external_secrets import target_secret
-from sim.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_IN, ignored_fields
-from sim.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects
-from sim.kubernetes.operators.objects import secret, secret_values
-from sim.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
-from sim.kubernetes.operators.reconciling import Outcome, owned, status_of
-from sim.kubernetes.operators.scrape_configuration import Monitored
-from sim.kubernetes.operators.secret_store import entry_name, generated_values
-from sim.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
-from sim.kubernetes.resources import Object
-from sim.plan.model import Plan
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.documented import documented_images
-from sim.render.kustomize.entry import certificate, ingress_objects
-from sim.render.kustomize.messaging import broker_objects
-from sim.render.kustomize.monitoring import database_probes, monitoring_objects
-from sim.render.kustomize.stores import database_secret
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.kustomize.entry import certificate, ingress_objects
+from sim.manifests.render.kustomize.messaging import broker_objects
+from sim.manifests.render.kustomize.monitoring import database_probes, monitoring_objects
+from sim.manifests.render.kustomize.stores import database_secret
 from sim.servers.alertmanager.plan import SLACK_TEXT
+from sim.topology.plan.model import Plan
 
 _SHOP = "e-commerce-prod"
 

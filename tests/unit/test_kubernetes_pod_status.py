@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
-from sim.kubernetes.node.pod_status import pod_status
-from sim.kubernetes.node.progress import Progress
-from sim.kubernetes.node.runs import Run, inspected_run, reported_run, run_labels
-from sim.kubernetes.resources import Object
+from sim.backends.kubernetes.node.pod_status import pod_status
+from sim.backends.kubernetes.node.progress import Progress
+from sim.backends.kubernetes.node.runs import Run, inspected_run, reported_run, run_labels
+from sim.backends.kubernetes.resources import Object
 from tests.unit.kubernetes_node_sample import PAUSE, container, pod, run
 
 _INIT = [container("proxy", restartPolicy="Always"), container("migrate")]

@@ -6,11 +6,11 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from sim.kubernetes.network.nft_program import GONE, Write, write_all
-from sim.kubernetes.network.pod_tables import PodTables, Sandbox
-from sim.kubernetes.network.policies import pod_of, policy_of
-from sim.kubernetes.network.services import ServicePort, service_ports
-from sim.policy.objects import EVERYTHING, Direction, LabelSelector
+from sim.backends.kubernetes.network.nft_program import GONE, Write, write_all
+from sim.backends.kubernetes.network.pod_tables import PodTables, Sandbox
+from sim.backends.kubernetes.network.policies import pod_of, policy_of
+from sim.backends.kubernetes.network.services import ServicePort, service_ports
+from sim.topology.policy.objects import EVERYTHING, Direction, LabelSelector
 from tests.unit.kubernetes_network_sample import SUBNET, endpoint, endpoint_slice, pod, policy, service
 
 _WEB = {"matchLabels": {"app": "web"}}

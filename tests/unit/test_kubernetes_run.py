@@ -11,19 +11,19 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios import SCENARIOS
+from sim.backends.containers import cluster_state
+from sim.backends.containers.inventory import resolve_stack_id
+from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
+from sim.backends.kubernetes.platform.planning import checked_plan
+from sim.backends.kubernetes.platform.pods import assigned
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.backends.preparing import StackOptions, complete_plan, read_topology_file
 from sim.cli.run import run
 from sim.cli.up import up
 from sim.errors import BadInput
-from sim.kubernetes.platform.objects import beside_the_overlay, planned_objects
-from sim.kubernetes.platform.planning import checked_plan
-from sim.kubernetes.platform.pods import assigned
-from sim.kubernetes.resources import Object, name_of
-from sim.kubernetes_selection import UNSUPPORTED, on_cluster
-from sim.plan.pod_labels import NAME
-from sim.preparing import StackOptions, complete_plan, read_topology_file
-from sim.runtime import cluster_state
-from sim.runtime.inventory import resolve_stack_id
-from sim.selection import select
+from sim.run.kubernetes_selection import UNSUPPORTED, on_cluster
+from sim.run.selection import select
+from sim.topology.plan.pod_labels import NAME
 
 _DOCUMENT = read_topology_file(None)
 _ON = ("--on", "kubernetes")

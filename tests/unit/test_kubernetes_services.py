@@ -6,11 +6,11 @@ from collections import Counter
 
 import pytest
 
-from sim.kubernetes.network.resolver import resolv_conf
-from sim.kubernetes.network.service_table import choose_endpoints, render_services
-from sim.kubernetes.network.services import ServicePort, service_ports
-from sim.kubernetes.network.zone import next_zone, render_records
-from sim.kubernetes.resources import Object
+from sim.backends.kubernetes.network.resolver import resolv_conf
+from sim.backends.kubernetes.network.service_table import choose_endpoints, render_services
+from sim.backends.kubernetes.network.services import ServicePort, service_ports
+from sim.backends.kubernetes.network.zone import next_zone, render_records
+from sim.backends.kubernetes.resources import Object
 from tests.unit.kubernetes_network_sample import SUBNET, endpoint, endpoint_slice, pod, service
 
 _WEB = "web.shop.svc.cluster.local."

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from sim.backends.containers.log_lines import parse_log
+from sim.checks.leadership import LeaderTerm, leader_at, leader_terms
 from sim.history import Outcome
-from sim.leadership import LeaderTerm, leader_at, leader_terms
-from sim.runtime.log_lines import parse_log
 from tests.unit.drill_histories import LEADER, OTHER, seen
 
 

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.checks.blast_radius import BlastLimits, judge_blast_radius
 from sim.checks.durability import DurabilityPromise, judge_durability
+from sim.checks.operations import INVENTORY
 from sim.history import Observation, Outcome, only
-from sim.operations import INVENTORY
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, failover, seen
 from tests.unit.test_checks_blast import _AS_DOCUMENTED, _history

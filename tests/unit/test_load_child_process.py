@@ -14,7 +14,7 @@ import pytest
 @pytest.mark.skipif(not sys.platform.startswith("linux"), reason="the kernel's parent-death signal is Linux's")
 def test_child_process_dies_when_its_parent_is_killed() -> None:
     grandchild = (
-        "import sys, time\nfrom sim.load.child_process import die_with_parent\n"
+        "import sys, time\nfrom sim.actions.load.child_process import die_with_parent\n"
         "die_with_parent(int(sys.argv[1])); print('up', flush=True); time.sleep(60)"
     )
     parent = (

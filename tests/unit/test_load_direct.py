@@ -7,11 +7,11 @@ import threading
 
 import pytest
 
+from sim.actions.load.direct import DirectLoad
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.timed_actions import TimedAction
 from sim.clock import SystemClock
 from sim.errors import RigError, Unreachable
-from sim.load.direct import DirectLoad
-from sim.load.open_loop import Segment
-from sim.load.timed_actions import TimedAction
 
 
 class _ClockMovedBySleep:

@@ -7,9 +7,9 @@ from collections.abc import Callable
 
 import pytest
 
+from sim.actions.load.enrolment import enrol
 from sim.clock import SteppedClock
 from sim.errors import Refused, SimError, Unreachable
-from sim.load.enrolment import enrol
 from sim.servers.gateway.client import UrlGateway
 from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import TinyGateway, tiny_gateway

@@ -7,17 +7,17 @@ from typing import Any
 
 import pytest
 
+from sim.actions.load.consuming import ConsumerSpec, consuming
+from sim.actions.load.publishing import PublishSpec, id_of, pipelining
+from sim.backends.memory.images import fake_images
+from sim.backends.memory.platform import FakePlatform
 from sim.checks.ledger import ledger
+from sim.checks.operations import CONSUMER, LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
-from sim.load.consuming import ConsumerSpec, consuming
-from sim.load.publishing import PublishSpec, id_of, pipelining
-from sim.operations import CONSUMER, LOAD
-from sim.plan.pods import build_plan
-from sim.runtime.fake.images import fake_images
-from sim.runtime.fake.platform import FakePlatform
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import ConsumerMode
+from sim.servers.planning.pods import build_plan
 from tests.unit.drill_histories import topology
 from tests.unit.staging import stage as bare_stage
 

@@ -84,9 +84,9 @@ def test_request_behind_an_unanswered_one_is_kept_for_the_next_segment() -> None
     """After the last segment it counts as never sent, since connections were free."""
     program = """
 from collections import deque
-from sim.load.journeys import JOURNEYS
-from sim.load.people import People
-from sim.load.shop_user import SharedState, VisitState
+from sim.actions.load.journeys import JOURNEYS
+from sim.actions.load.people import People
+from sim.actions.load.shop_user import SharedState, VisitState
 crowd = SharedState(People.nobody(), {"browse": 1.0}, "0", 0)
 crowd.users = 2
 crowd.errands[1] = VisitState({}, "198.18.0.1", JOURNEYS["browse"].asks, busy=True, early=deque([(0.0, 1)]))
@@ -99,10 +99,10 @@ print(crowd._settle(0.0, goes_on=True), len(crowd.errands[1].early), crowd._sett
 def test_free_connection_takes_requests_that_were_handed_out_after_the_segments_end() -> None:
     """The generator woke late. Locust's own program allows no time for responses, yet none counts as never sent."""
     program = """
-from sim.load.shop_user import SharedState
+from sim.actions.load.shop_user import SharedState
 import time, gevent
-from sim.load.open_loop import Segment
-from sim.load.people import People
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.people import People
 crowd, taken = SharedState(People.nobody(), {"browse": 1.0}, "0", 0), []
 crowd.users = 1
 gevent.spawn(lambda: [taken.append(crowd.ready.get()) for _ in range(10)])

@@ -8,7 +8,7 @@ import random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.load.open_loop import Segment, due_times_s
+from sim.actions.load.open_loop import Segment, due_times_s
 
 
 def _rng(seed: int) -> random.Random:

@@ -6,10 +6,10 @@ from collections.abc import Callable
 
 import pytest
 
+from sim.actions.load.probing import Question, probing
+from sim.checks.operations import CALL, LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
-from sim.load.probing import Question, probing
-from sim.operations import CALL, LOAD
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from tests.unit.staging import stage

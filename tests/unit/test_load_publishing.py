@@ -5,10 +5,10 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
+from sim.actions.load.publishing import PublishSpec, pipelining
+from sim.checks.operations import LOAD
 from sim.clock import SteppedClock
 from sim.history import Outcome, only
-from sim.load.publishing import PublishSpec, pipelining
-from sim.operations import LOAD
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import OperationResult
 from tests.unit.staging import stage

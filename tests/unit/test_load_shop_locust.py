@@ -8,12 +8,12 @@ from dataclasses import replace
 
 import pytest
 
+from sim.actions.load.journeys import MIX
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.people import Catalogue, Customer, People
+from sim.actions.load.shop_engine import LoadSpec, locust_shop
 from sim.clock import SystemClock
 from sim.errors import RigError
-from sim.load.journeys import MIX
-from sim.load.open_loop import Segment
-from sim.load.people import Catalogue, Customer, People
-from sim.load.shop_engine import LoadSpec, locust_shop
 from tests.unit.reserved_ports import reserved_port
 from tests.unit.tiny_gateway import TinyGateway, tiny_gateway
 

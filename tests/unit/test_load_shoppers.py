@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from sim.actions.load.arrivals import Arrivals, customers_needed
+from sim.actions.load.journeys import JOURNEYS, MIX, READ_ONLY, parse_mix
+from sim.actions.load.open_loop import Segment
+from sim.actions.load.people import Catalogue, Customer, People, client_address, popular
 from sim.errors import BadInput
-from sim.load.arrivals import Arrivals, customers_needed
-from sim.load.journeys import JOURNEYS, MIX, READ_ONLY, parse_mix
-from sim.load.open_loop import Segment
-from sim.load.people import Catalogue, Customer, People, client_address, popular
 
 _SHORT = Segment("s", 50.0, 5.0)
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from sim.checks.statistics.load_history import loads
+from sim.checks.statistics.load_steps import Climb, Promise, carried, climb, decided, rate_text, step_name
 from sim.history import Observation
-from sim.statistics.load_history import loads
-from sim.statistics.load_steps import Climb, Promise, carried, climb, decided, rate_text, step_name
 from tests.unit.load_histories import segment
 
 _TOO_SLOW = {"slow": 80}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from sim.runtime.log_streams import LogLine, follow_logs, merge_logs
+from sim.backends.containers.log_streams import LogLine, follow_logs, merge_logs
 
 _LOGS = {
     "gateway": b"2026-01-01T00:00:01.5Z asked\n2026-01-01T00:00:04Z answered 200\r\n",

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 from sim.cli.audit import audit
 from sim.errors import BadInput
-from sim.manifest_audit.audit import RULES, Audit, audit_manifests
+from sim.manifests.audit.audit import RULES, Audit, audit_manifests
 
 _RBAC = "rbac.authorization.k8s.io"
 _CLAIM = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}

@@ -12,9 +12,9 @@ from click.testing import CliRunner
 
 from sim.cli.diff import diff
 from sim.errors import BadInput
-from sim.manifest_diff.changes import ManifestChanges, compare_manifests
-from sim.manifest_diff.fields import changed_fields
-from sim.manifest_diff.text import changes_text
+from sim.manifests.diff.changes import ManifestChanges, compare_manifests
+from sim.manifests.diff.fields import changed_fields
+from sim.manifests.diff.text import changes_text
 
 _RBAC = "rbac.authorization.k8s.io"
 

@@ -10,15 +10,15 @@ import pytest
 
 from scenarios import SCENARIOS
 from scenarios.recovery.checks import mysql_cluster as checks
-from sim import operations as ops
+from sim.backends.preparing import available_kinds
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.errors import BadInput, RigError
 from sim.history import Observation, Outcome
-from sim.plan.pods import build_plan
-from sim.preparing import available_kinds
-from sim.selection import applicable
+from sim.run.selection import applicable
 from sim.servers.endpoint import Endpoint
 from sim.servers.mysql_cluster.client import MySqlCluster
+from sim.servers.planning.pods import build_plan
 from sim.services.contract.problem import Problem
 from sim.services.framework.database import Database
 from sim.services.framework.settings import DatabaseSettings

@@ -8,12 +8,12 @@ import pytest
 import yaml
 
 from scenarios.failover.serving import serves
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SystemClock
 from sim.errors import BadInput, Unreachable
 from sim.history import History
-from sim.preparing import StackOptions, fake_stack
-from sim.render.compose import render_compose
-from sim.runtime.fake.platform import FakePlatform
+from sim.manifests.render.compose import render_compose
 from sim.scenario import ScenarioContext
 from sim.servers.kind import HttpReadiness, Kind, Part
 from sim.servers.kinds import KINDS

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 
 from scenarios.failover.broker_drills import newcomers
 from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
+from sim.actions.load.new_connections import PATIENCE_S, new_connections
+from sim.actions.load.pacing import Progress
+from sim.checks.operations import ARRIVAL
 from sim.history import Observation, Outcome, only
-from sim.load.new_connections import PATIENCE_S, new_connections
-from sim.load.pacing import Progress
-from sim.operations import ARRIVAL
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.unit.drill_histories import KILLED_S, evidence, failover, publish, seen
 from tests.unit.staging import platform_stage
 

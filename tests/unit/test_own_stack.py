@@ -10,17 +10,17 @@ from pathlib import Path
 import pytest
 
 from scenarios import SCENARIOS
+from sim.backends.preparing import StackOptions, check_names, fake_stack
+from sim.backends.stack_under_test import StackUnderTest
+from sim.checks.judging import judge_run
 from sim.errors import RigError
 from sim.history import read_history
-from sim.judging import judge_run
-from sim.own_stack import OpenStack, after_own_stack, set_apart
-from sim.preparing import StackOptions, check_names, fake_stack
 from sim.record import RECORD_FILE, read_record
-from sim.run import Keep, Output, Run
-from sim.selection import needed_kinds, select
-from sim.stack_under_test import StackUnderTest
+from sim.run.execution import Keep, Output, Run
+from sim.run.own_stack import OpenStack, after_own_stack, set_apart
+from sim.run.selection import needed_kinds, select
+from sim.run.workers.parallel_run import Parallel, run_parallel
 from sim.verdict import Status
-from sim.workers.parallel_run import Parallel, run_parallel
 from tests.unit import worker_scenarios
 from tests.unit.worker_runs import SilentProgress, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.checks.operations import RIG_FAULT
 from sim.clock import ScaledClock
 from sim.errors import BadInput, Unreachable
 from sim.history import History, Outcome
-from sim.operations import RIG_FAULT
-from sim.preparing import StackOptions, TopologyFile, fake_stack
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, read_record
 from sim.report.summary import sentence
-from sim.run import Run
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.execution import Run
+from sim.run.scenario_runner import ScenarioRunner
+from sim.run.selection import select
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.scenario_runner import ScenarioRunner
-from sim.selection import select
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, failed, passed
 from tests.unit.plan_sample import packaged

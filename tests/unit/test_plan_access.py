@@ -8,11 +8,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from sim.plan.access import broker_users, cache_commands
 from sim.servers.object_store.setup import own_bucket
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.shop import ASKS
+from sim.topology.plan.access import broker_users, cache_commands
 from tests.unit.plan_sample import file, packaged, plan
 
 _OTHERS = ("orders-service", "orders-service.events", "orders-service.dead-letter", "ecommerce.dead-letter.queue")

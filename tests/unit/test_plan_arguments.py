@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from sim.errors import BadInput
-from sim.plan.pods import build_plan
+from sim.servers.planning.pods import build_plan
 from sim.servers.redis.arguments import Arguments
 from tests.unit.plan_sample import SUBNET, edited, file, images, packaged, plan
 from tests.unit.topology_variants import variant

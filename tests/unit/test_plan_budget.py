@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim.plan.budget import budget, does_not_fit, expected_memory_bytes
-from sim.plan.model import Limits
+from sim.servers.planning.budget import budget, does_not_fit, expected_memory_bytes
+from sim.topology.plan.model import Limits
 from tests.unit.plan_sample import plan, server
 
 _MIB = 2**20

@@ -7,10 +7,10 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
+from sim.backends.containers.secrets import generate
 from sim.errors import BadInput
-from sim.plan.connections import server_called, server_variables, service_variables, stack_variables
-from sim.plan.model import Plan
-from sim.runtime.secrets import generate
+from sim.servers.planning.connections import server_called, server_variables, service_variables, stack_variables
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import plan
 
 

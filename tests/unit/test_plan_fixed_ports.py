@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from sim.errors import BadInput
-from sim.plan.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
-from sim.plan.replicas import pods_of, with_replicas
+from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.topology.plan.replicas import pods_of, with_replicas
 from tests.unit.plan_sample import plan
 
 

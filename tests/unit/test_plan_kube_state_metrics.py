@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import yaml
 
-from sim.images.lock import load_lock
-from sim.plan.model import Plan
+from sim.backends.images.lock import load_lock
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import edited, file, plan
 
 _KIND = "kube-state-metrics"

@@ -9,10 +9,10 @@ from typing import Any, cast
 import docker
 import pytest
 
+from sim.backends.containers import labels
+from sim.backends.containers.pod_names import write_pod_names
 from sim.errors import BadInput
-from sim.render.compose import render_compose
-from sim.runtime import labels
-from sim.runtime.pod_names import write_pod_names
+from sim.manifests.render.compose import render_compose
 from sim.servers.log_protocol import level_of, trace_of
 from tests.unit.plan_sample import file, packaged, plan
 from tests.unit.topology_variants import variant

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sim.errors import BadInput
-from sim.plan.order import start_order, with_dependencies
+from sim.topology.plan.order import start_order, with_dependencies
 from tests.unit.plan_sample import server
 
 

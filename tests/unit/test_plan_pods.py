@@ -10,9 +10,9 @@ import pytest
 from pydantic import TypeAdapter
 
 from sim.errors import BadInput
-from sim.plan.model import Plan
 from sim.topology.model import AlertRule, EnvironmentName
 from sim.topology.names import server_names
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import SUBNET, edited, images, packaged, plan
 
 _PLACEHOLDER = re.compile(r"\$\{([A-Z][A-Z0-9_]*)\}")

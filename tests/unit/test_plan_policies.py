@@ -7,11 +7,11 @@ import functools
 import pytest
 import yaml
 
-from sim.plan.cluster import DNS_POD, cluster_of
-from sim.policy.objects import Direction, NetworkPolicy, Protocol
-from sim.policy.verdict import Oracle, oracle_of
-from sim.render.policies import ADDED, policy_files
+from sim.manifests.render.policies import ADDED, policy_files
 from sim.topology.load import load_topology
+from sim.topology.plan.cluster import DNS_POD, cluster_of
+from sim.topology.policy.objects import Direction, NetworkPolicy, Protocol
+from sim.topology.policy.verdict import Oracle, oracle_of
 from tests.unit.plan_sample import plan
 
 MAIN, MESSAGING, MONITORING = "e-commerce-dev", "e-commerce-messaging", "monitoring"

@@ -10,12 +10,12 @@ import pytest
 import yaml
 
 from sim.errors import BadInput
-from sim.plan.model import Plan
-from sim.plan.pods import COMPONENTS
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import INIT_FILE
+from sim.servers.planning.pods import COMPONENTS
 from sim.topology.model import AlertRule
 from sim.topology.names import deployment_names
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import draft, edited, file, images, packaged, plan
 
 _MIB = 2**20

@@ -13,13 +13,13 @@ import yaml
 
 import sim.services
 from sim.errors import BadInput
-from sim.plan.model import Plan
-from sim.plan.pods import build_plan
+from sim.servers.planning.pods import build_plan
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract import environment as contract
 from sim.services.contract.shop import ASKS
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import deployment_names
+from sim.topology.plan.model import Plan
 from sim.verdict import Fidelity
 from tests.changed_services import changed_topology
 from tests.unit.plan_sample import SUBNET, edited, file, images, packaged, plan

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from sim.backends.preparing import StackOptions, TopologyFile, check_names, complete_plan
 from sim.errors import BadInput
-from sim.plan.pods import build_plan, secret_names_of
-from sim.preparing import StackOptions, TopologyFile, check_names, complete_plan
+from sim.servers.planning.pods import build_plan, secret_names_of
 from sim.servers.vault.entries import entries, login_secret, operator_secret
 from tests.unit.plan_sample import SUBNET, file, images, packaged, plan
 from tests.unit.topology_variants import variant

@@ -8,15 +8,15 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim import preparing
-from sim.pipeline import RunRequest, run_scenarios
-from sim.plan.pods import build_plan
-from sim.preparing import StackOptions, available_kinds, complete_plan, read_topology_file, stack_spec
-from sim.run import Output
-from sim.runtime import lifecycle
-from sim.runtime.fake.images import fake_images
-from sim.runtime.subnets import RANGE
+from sim.backends import preparing
+from sim.backends.containers import lifecycle
+from sim.backends.containers.subnets import RANGE
+from sim.backends.memory.images import fake_images
+from sim.backends.preparing import StackOptions, available_kinds, complete_plan, read_topology_file, stack_spec
+from sim.run.execution import Output
+from sim.run.pipeline import RunRequest, run_scenarios
 from sim.scenario import Scenario
+from sim.servers.planning.pods import build_plan
 from sim.verdict import passed
 from tests.unit.plan_sample import packaged
 
@@ -49,11 +49,11 @@ def test_run_in_memory_is_planned_once(plans: Mock, tmp_path: Path) -> None:
 def test_run_in_containers_is_planned_once_without_images_and_once_on_its_subnet(
     plans: Mock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sim.runtime.engine.connect", Mock())
+    monkeypatch.setattr("sim.backends.containers.engine.connect", Mock())
     monkeypatch.setattr(preparing, "images_for", lambda *_, **__: fake_images(packaged()))
     monkeypatch.setattr(preparing, "check_budget", Mock())
     monkeypatch.setattr(lifecycle, "choose_subnet", lambda *_: _SUBNET)
-    monkeypatch.setattr("sim.runtime.owning.start_watchdog", lambda _: nullcontext(Mock()))
+    monkeypatch.setattr("sim.backends.containers.owning.start_watchdog", lambda _: nullcontext(Mock()))
     monkeypatch.setattr(lifecycle, "PodEngine", Mock())
     monkeypatch.setattr(lifecycle, "sweep", Mock())
     monkeypatch.setattr(lifecycle, "Starter", Mock(side_effect=_StartedError))

@@ -7,10 +7,10 @@ import json
 import pytest
 
 from sim.errors import RigError
-from sim.policy.denials import NODE, Denial, denials
-from sim.policy.matching import Resolved, resolve
-from sim.policy.nftables import render_ruleset
-from sim.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.topology.policy.denials import NODE, Denial, denials
+from sim.topology.policy.matching import Resolved, resolve
+from sim.topology.policy.nftables import render_ruleset
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
 
 _WEB = Pod("web", "shop", {"app": "web"}, ("10.0.0.2",))
 _DB = Pod("db", "shop", {"app": "db"}, ("10.0.0.3", "fd00::3"))

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.policy import kustomize
-from sim.policy.loading import Manifests, load_manifests
-from sim.policy.objects import LabelSelector
+from sim.topology.policy import kustomize
+from sim.topology.policy.loading import Manifests, load_manifests
+from sim.topology.policy.objects import LabelSelector
 from tests.unit.policy_sample import folder
 
 _TILL = """

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.errors import BadInput
-from sim.policy import files
-from sim.policy.loading import load_manifests
-from sim.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.documented import documented_images
-from sim.render.policies import policy_files
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.policies import policy_files
+from sim.topology.policy import files
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
 from tests.unit.policy_sample import folder, loaded, namespace, pod, policy
 
 

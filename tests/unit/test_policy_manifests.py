@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.policy.loading import load_manifests
-from sim.policy.objects import (
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.objects import (
     Direction,
     IPBlock,
     LabelSelector,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.policy.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PortRule, Rule
-from sim.policy.policy_mutations import mutations_of
+from sim.topology.policy.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PortRule, Rule
+from sim.topology.policy.policy_mutations import mutations_of
 
 _WEB = LabelSelector.of({"app": "web"})
 _DENY = NetworkPolicy("deny-all", "shop", policy_types=(Direction.INGRESS, Direction.EGRESS))

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from sim.errors import RigError
-from sim.policy.counters import Tally, read_counters
-from sim.policy.matching import resolve
-from sim.policy.nftables import Established, render_removal, render_ruleset, rule_comment
-from sim.policy.objects import (
+from sim.topology.policy.counters import Tally, read_counters
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.nftables import Established, render_removal, render_ruleset, rule_comment
+from sim.topology.policy.objects import (
     Cluster,
     Direction,
     IPBlock,

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from sim.errors import BadInput
-from sim.policy.address_ranges import OUTSIDE
-from sim.policy.loading import load_manifests
-from sim.policy.matrix import matrix_text
-from sim.policy.scalars import unquoted
-from sim.policy.table import Table, expected_table, table_document
+from sim.topology.policy.address_ranges import OUTSIDE
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.matrix import matrix_text
+from sim.topology.policy.scalars import unquoted
+from sim.topology.policy.table import Table, expected_table, table_document
 from tests.unit.policy_sample import Manifest, folder, loaded, namespace, pod, policy
 
 

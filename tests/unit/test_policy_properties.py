@@ -8,12 +8,12 @@ from collections import Counter
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
-from sim.policy.fields import Field
-from sim.policy.manifests import read_policy
-from sim.policy.objects import Cluster, Protocol
-from sim.policy.verdict import oracle_of
-from sim.policy.workloads import read_namespace_object, read_workload
 from sim.topology.marked_yaml import MarkedDocument
+from sim.topology.policy.fields import Field
+from sim.topology.policy.manifests import read_policy
+from sim.topology.policy.objects import Cluster, Protocol
+from sim.topology.policy.verdict import oracle_of
+from sim.topology.policy.workloads import read_namespace_object, read_workload
 from tests.unit.policy_naive import Connection, NaiveCluster
 from tests.unit.policy_random import ASKED, NODE, OUTSIDE, Manifest, RandomCluster, random_cluster
 

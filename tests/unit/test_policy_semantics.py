@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from sim.policy.objects import Direction, Protocol, RuleRef
-from sim.policy.verdict import ConnectionResult, Oracle, oracle_of
+from sim.topology.policy.objects import Direction, Protocol, RuleRef
+from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
 from tests.unit.policy_sample import Manifest, loaded, namespace, pod, policy, world
 
 Case = tuple[list[Manifest], str, str]  # policies, allowed edges, denied edges

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from sim.cli import app
-from sim.policy.implied_pods import labels_for
-from sim.policy.matching import resolve
-from sim.policy.matrix import matrix_text
-from sim.policy.objects import IPBlock, LabelSelector, Operator, Peer, PortRule, Protocol, Requirement, Rule
-from sim.policy.table import OUTSIDE, TablePort, asked_ports, expected_table, table_document
+from sim.topology.policy.implied_pods import labels_for
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.matrix import matrix_text
+from sim.topology.policy.objects import IPBlock, LabelSelector, Operator, Peer, PortRule, Protocol, Requirement, Rule
+from sim.topology.policy.table import OUTSIDE, TablePort, asked_ports, expected_table, table_document
 from tests.unit.policy_sample import Manifest, loaded, pod, policy
 
 

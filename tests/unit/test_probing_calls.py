@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import trustme
 
-from sim.probing.calls import Called, Series, Target, command, read
+from sim.backends.probing.calls import Called, Series, Target, command, read
 
 _HOST = "shop.example.com"
 

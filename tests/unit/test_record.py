@@ -10,7 +10,7 @@ import pytest
 
 from sim.errors import BadInput
 from sim.record import ImageRow, Record, parse_record, read_record
-from sim.resolved_image import ResolvedImage
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 from tests.unit.report_sample import sample_record, sample_topology
 

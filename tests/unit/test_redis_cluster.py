@@ -9,12 +9,8 @@ import pytest
 from scenarios import SCENARIOS
 from sim.clock import SteppedClock
 from sim.history import Outcome
-from sim.plan.cluster import cluster_of
-from sim.plan.connections import stack_variables
-from sim.plan.zones import zones
-from sim.policy.objects import Protocol
-from sim.policy.verdict import oracle_of
 from sim.servers.messaging_protocol import OperationResult
+from sim.servers.planning.connections import stack_variables
 from sim.servers.redis_cluster.ledger_store import WriteMode
 from sim.servers.redis_cluster.membership import (
     Command,
@@ -28,6 +24,10 @@ from sim.servers.redis_cluster.membership import (
 from sim.servers.redis_cluster.plan import KIND
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.plan.zones import zones
+from sim.topology.policy.objects import Protocol
+from sim.topology.policy.verdict import oracle_of
 from tests.unit.plan_sample import file, packaged, plan
 
 _ADDRESSES = {name: f"192.0.2.{number}" for number, name in enumerate("abcd", 1)}

@@ -5,12 +5,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SteppedClock
 from sim.history import History, Outcome
-from sim.plan.model import ServerKind
-from sim.preparing import StackOptions, fake_stack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, Stage
-from sim.scenario_runner import ScenarioRunner
+from sim.topology.plan.model import ServerKind
 from sim.verdict import Verdict, passed
 from tests.unit.plan_sample import packaged
 

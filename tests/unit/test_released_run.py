@@ -13,10 +13,10 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios import SCENARIOS
+from sim.checks.judging import grouped
+from sim.checks.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
 from sim.cli.judge import judge
 from sim.history import Observation, Outcome
-from sim.judging import grouped
-from sim.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence
 from sim.topology.load import load_topology

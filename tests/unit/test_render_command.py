@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from sim.backends.containers.env_file import env_values
 from sim.cli.render import render
-from sim.runtime.env_file import env_values
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

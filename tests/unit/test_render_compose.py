@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.plan.model import FileSpec, Plan, ServerSpec
-from sim.plan.pods import build_plan
-from sim.render.compose import project_subnet, render_compose, render_secrets
-from sim.render.documented import documented_images
-from sim.render.prometheus import render_prometheus
-from sim.runtime.secrets import generate
+from sim.backends.containers.secrets import generate
+from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.prometheus import render_prometheus
+from sim.servers.planning.pods import build_plan
+from sim.topology.plan.model import FileSpec, Plan, ServerSpec
 from tests.unit.plan_sample import SUBNET, images, packaged, plan, server
 
 

@@ -11,21 +11,21 @@ import pytest
 import yaml
 from click.testing import CliRunner, Result
 
+from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli.render import render
 from sim.errors import BadInput
-from sim.plan.cluster import cluster_of
-from sim.plan.model import Plan
-from sim.plan.pods import build_plan
-from sim.policy.kustomize import build_all
-from sim.policy.loading import Manifests, load_manifests
-from sim.policy.matching import resolve
-from sim.policy.table import expected_table
-from sim.policy.verdict import Oracle
-from sim.preparing import StackOptions, planner, read_topology_file
-from sim.render.documented import documented_images
-from sim.render.kustomize.layout import Layout
-from sim.render.kustomize.tree import kustomize_tree
-from sim.render.owned_files import write_owned
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.render.kustomize.tree import kustomize_tree
+from sim.manifests.render.owned_files import write_owned
+from sim.servers.planning.pods import build_plan
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.plan.model import Plan
+from sim.topology.policy.kustomize import build_all
+from sim.topology.policy.loading import Manifests, load_manifests
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.table import expected_table
+from sim.topology.policy.verdict import Oracle
 from sim.topology.quantities import parse_memory_bytes
 from tests.unit.topology_variants import other_environments, variant, without_cache
 

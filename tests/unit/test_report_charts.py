@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sim.checks.statistics.percentiles import percentile
 from sim.history import Observation, Outcome
 from sim.record import StartupSpan
 from sim.report.charts import latency, operations
@@ -18,7 +19,6 @@ from sim.report.charts.platform_diagram import platform_diagram
 from sim.report.charts.scenario_charts import charts
 from sim.report.charts.startup import startup_timeline
 from sim.report.charts.svg import round_step, ticks
-from sim.statistics.percentiles import percentile
 from tests.unit.report_sample import sample_observations, sample_record, sample_topology
 
 _TITLE = "{http://www.w3.org/2000/svg}title"

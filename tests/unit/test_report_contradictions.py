@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from rich.console import Console
 
-from sim.judging import overall
+from sim.checks.judging import overall
 from sim.record import Record
 from sim.report.html import render_html
 from sim.report.junit import render_junit

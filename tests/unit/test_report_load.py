@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.histogram import Latencies
+from sim.checks.statistics.histogram import Latencies
+from sim.checks.statistics.load_steps import Promise
 from sim.report.charts.scenario_charts import charts
 from sim.report.histograms import histogram_files, write_histograms
-from sim.statistics.load_steps import Promise
 from tests.unit.load_histories import gateway_run, segment, stall, step
 
 

@@ -7,8 +7,8 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from sim.checks.operations import ATTEMPT, COUNTERS, DOCUMENTED, EDGES
 from sim.history import Observation, Outcome
-from sim.operations import ATTEMPT, COUNTERS, DOCUMENTED, EDGES
 from sim.report.charts.isolation import AccessResult, State, access_results, summary
 from sim.report.charts.isolation_matrix import common_suffix, isolation_matrix
 from sim.report.charts.scenario_charts import charts

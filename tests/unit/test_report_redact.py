@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from sim.history import History, Observation, Outcome, read_history
 from sim.record import HISTORY_FILE, Record
-from sim.redaction import MARK, redact, redact_file, redact_value
 from sim.report.write import write_run
+from sim.support.redaction import MARK, redact, redact_file, redact_value
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.unit.report_sample import SECRET, sample_logs, sample_observations, sample_record, sample_topology

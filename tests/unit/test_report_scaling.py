@@ -8,11 +8,11 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from sim.checks.operations import SYNC
+from sim.checks.statistics.load_steps import Promise
 from sim.history import Observation, Outcome
-from sim.operations import SYNC
 from sim.report.charts import capacity_model, replicas
 from sim.report.charts.scenario_charts import charts
-from sim.statistics.load_steps import Promise
 from tests.unit.capacity.levels_sample import at_rest, level, limits
 from tests.unit.load_histories import segment
 

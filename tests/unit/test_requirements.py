@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from scenarios import SCENARIOS, scenarios_for
+from sim.backends.preparing import available_kinds
 from sim.errors import BadInput
-from sim.plan.model import ServerKind
-from sim.preparing import available_kinds
-from sim.selection import applicable, select
+from sim.run.selection import applicable, select
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerKind
 from tests.changed_services import changed_topology
 from tests.unit.plan_sample import edited, packaged
 

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.backends.reset_report import Reset, Restored
+from sim.checks.judging import judge
+from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import SteppedClock
 from sim.errors import Unreachable
 from sim.history import History, Outcome
-from sim.judging import judge
-from sim.operations import RESET, RIG_FAULT
-from sim.preparing import StackOptions, TopologyFile, fake_stack
 from sim.report.resets import resets
-from sim.reset_report import Reset, Restored
-from sim.run import Run
-from sim.runtime.fake.platform import FakePlatform
+from sim.run.execution import Run
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, passed
 from tests.unit.plan_sample import packaged

@@ -9,8 +9,8 @@ from typing import Any, Self
 
 import pytest
 
+from sim.backends.containers import freshness
 from sim.errors import EXIT_UNKNOWN, RigError
-from sim.runtime import freshness
 from sim.servers.data_parts import RecordedContents
 from sim.servers.mysql import contents as mysql_contents
 from sim.servers.mysql.contents import TableContents

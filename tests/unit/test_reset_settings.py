@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers.configured import ConfiguredLimits, ConfiguredServer, reconcile
+from sim.backends.containers.freshness import _FRESH
+from sim.backends.containers.policy_enforcement import MISSING, difference
+from sim.backends.reset_report import LIMITS, SETTINGS, Reset, Restored
 from sim.cli.reset import _document, _print
 from sim.errors import RigError
 from sim.record import Host
-from sim.reset_report import LIMITS, SETTINGS, Reset, Restored
-from sim.runtime.configured import ConfiguredLimits, ConfiguredServer, reconcile
-from sim.runtime.freshness import _FRESH
-from sim.runtime.policy_enforcement import MISSING, difference
 from sim.scenario import ServerState, Usage
 from sim.servers.alertmanager import settings as alertmanager_settings
 from sim.servers.mysql.settings import _statements

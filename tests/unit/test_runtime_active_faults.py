@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers import active_faults, state
+from sim.backends.undo import ActiveFault, UndoStep
 from sim.errors import RigError
-from sim.runtime import active_faults, state
 from sim.scenario import ServerState
-from sim.undo import ActiveFault, UndoStep
 from tests.unit.staging import StubbornControl
 
 _PAUSED = ActiveFault("pause", ("redis",), (UndoStep("unpause", "redis"),), "2026-01-01T00:00:00+00:00")

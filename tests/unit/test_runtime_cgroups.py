@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.runtime.cgroups import read_usage
+from sim.backends.containers.cgroups import read_usage
 from sim.scenario import Usage
 from sim.services.alert_sink.memory import working_set_bytes
 

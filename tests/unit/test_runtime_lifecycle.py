@@ -8,10 +8,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from sim.backends.containers import freshness, lifecycle, owning, state
+from sim.backends.containers.state import StackState
 from sim.clock import SteppedClock
 from sim.errors import RigError, Unreachable
-from sim.runtime import freshness, lifecycle, owning, state
-from sim.runtime.state import StackState
 from sim.servers.data_parts import RecordedContents
 from tests.unit.plan_sample import plan
 

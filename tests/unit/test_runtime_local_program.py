@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers import local_program
+from sim.backends.containers.local_program import LocalProgram
 from sim.errors import BadInput
-from sim.runtime import local_program
-from sim.runtime.local_program import LocalProgram
 from tests.unit.reserved_ports import reserved_port
 
 

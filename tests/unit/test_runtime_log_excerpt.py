@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.runtime.log_excerpt import TAIL_LINES, log_excerpt, rejected_alert_rule
+from sim.backends.containers.log_excerpt import TAIL_LINES, log_excerpt, rejected_alert_rule
 
 _SHUTDOWN = [f'ts=2026-01-01 level=info msg="Stopping part {number}"' for number in range(TAIL_LINES)]
 

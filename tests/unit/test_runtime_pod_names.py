@@ -12,11 +12,11 @@ import docker
 import pytest
 from docker.errors import DockerException, NotFound
 
+from sim.backends.containers import labels
+from sim.backends.containers.pod_names import write_pod_names
 from sim.errors import RigError
-from sim.plan.model import Plan
-from sim.runtime import labels
-from sim.runtime.pod_names import write_pod_names
 from sim.services.alert_sink.restarts import PODS
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import plan
 
 _SERVERS = ("alert-sink", "redis")

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.runtime import pod_relay
-from sim.runtime.local_service import _running, _Tunnels
+from sim.backends.containers import pod_relay
+from sim.backends.containers.local_service import _running, _Tunnels
 from sim.servers.endpoint import Endpoint
 from tests.unit.reserved_ports import reserved_port
 

@@ -10,8 +10,8 @@ from docker.errors import APIError
 from requests import Response
 from requests.exceptions import ReadTimeout
 
+from sim.backends.containers.pod_termination import terminate
 from sim.errors import RigError
-from sim.runtime.pod_termination import terminate
 from tests.unit.plan_sample import plan, server
 
 _WEEK_S = 604_800.0

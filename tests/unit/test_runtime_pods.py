@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
+from sim.backends.containers import labels, secrets
+from sim.backends.containers.pod_containers import _limit_options, filled
+from sim.backends.containers.pods import PodEngine
 from sim.errors import RigError
-from sim.plan.model import PLACEHOLDER, Limits
-from sim.runtime import labels, secrets
-from sim.runtime.pod_containers import _limit_options, filled
-from sim.runtime.pods import PodEngine
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import PLACEHOLDER, Limits
 from tests.unit.plan_sample import plan, server
 from tests.unit.test_runtime_startup import VirtualClock
 

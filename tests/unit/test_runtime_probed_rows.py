@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 from docker.errors import NotFound
 
+from sim.backends.containers import labels
+from sim.backends.containers.probed_rows import probed_rows
+from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.stack_containers import StackContainers
+from sim.backends.containers.state import Span, StackState
 from sim.errors import RigError, Unreachable
-from sim.runtime import labels
-from sim.runtime.probed_rows import probed_rows
-from sim.runtime.stack import LiveStack, pod_settings
-from sim.runtime.stack_containers import StackContainers
-from sim.runtime.state import Span, StackState
 from sim.servers import readiness
 from tests.unit.plan_sample import plan
 
@@ -109,7 +109,12 @@ def test_engine_that_stops_answering_is_a_fault_of_the_rig() -> None:
 
 
 def test_status_imports_nothing_that_starts_pods_or_runs_scenarios() -> None:
-    modules = "sim.cli.status, sim.runtime.probed_rows, sim.runtime.active_faults, sim.runtime.freshness"
+    modules = ", ".join(
+        (
+            "sim.cli.status",
+            *(f"sim.backends.containers.{name}" for name in ("probed_rows", "active_faults", "freshness")),
+        )
+    )
     code = f"import sys, {modules}; print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
-    assert not {"testcontainers", "sim.runtime.stack", "sim.scenario", "sim.topology.load"} & set(loaded)
+    assert not {"testcontainers", "sim.backends.containers.stack", "sim.scenario", "sim.topology.load"} & set(loaded)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from sim.backends.containers.restarting import restart
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SteppedClock
 from sim.errors import BadInput, NotReady
-from sim.preparing import StackOptions, fake_stack
-from sim.runtime.fake.platform import FakePlatform
-from sim.runtime.restarting import restart
 from tests.unit.plan_sample import packaged
 
 

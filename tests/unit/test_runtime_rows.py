@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.runtime import rows
+from sim.backends.containers import rows
 from sim.servers.readiness import NO_GREETING
 from tests.unit.plan_sample import plan
 

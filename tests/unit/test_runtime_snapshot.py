@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 from docker.errors import APIError
 
+from sim.backends.containers import active_faults
+from sim.backends.containers.snapshot import save, stack_spec
+from sim.backends.containers.snapshot_file import opened
+from sim.backends.containers.state import StackState
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.undo import ActiveFault
 from sim.clock import SteppedClock
 from sim.errors import BadInput, RigError
-from sim.preparing import StackOptions, fake_stack
-from sim.runtime import active_faults
-from sim.runtime.fake.platform import FakePlatform
-from sim.runtime.snapshot import save, stack_spec
-from sim.runtime.snapshot_file import opened
-from sim.runtime.state import StackState
-from sim.undo import ActiveFault
 from tests.unit.plan_sample import packaged
 
 _KINDS: Any = frozenset({"redis", "mysql", "rabbitmq", "service"})

@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.secrets import generate
+from sim.backends.containers.snapshot_file import opened, write_snapshot
+from sim.backends.containers.state import StackState
 from sim.errors import BadInput, RigError
-from sim.runtime.secrets import generate
-from sim.runtime.snapshot_file import opened, write_snapshot
-from sim.runtime.state import StackState
 from tests.unit.plan_sample import plan
 
 _DATA = os.urandom(300_000)

@@ -11,11 +11,11 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers.startup import CREATORS, Phase, Starter
 from sim.errors import NotReady, RigError
-from sim.plan.model import Plan, ServerSpec
-from sim.runtime.startup import CREATORS, Phase, Starter
 from sim.scenario import ServerState
 from sim.servers.readiness import Probe
+from sim.topology.plan.model import Plan, ServerSpec
 from tests.unit.plan_sample import plan, server
 from tests.unit.steady_starter import Creations, SteadyStarter
 

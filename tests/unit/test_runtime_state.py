@@ -15,14 +15,14 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers import state
+from sim.backends.containers.state import Span, StackState
 from sim.errors import BadInput, RigError
-from sim.runtime import state
-from sim.runtime.state import Span, StackState
 from tests.unit.plan_sample import plan
 
 _OWNER_SCRIPT = """
 import sys
-from sim.runtime import state
+from sim.backends.containers import state
 with state.ownership(sys.argv[1]):
     print("held", flush=True)
     sys.stdin.read()

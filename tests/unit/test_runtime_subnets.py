@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers import subnets
+from sim.backends.containers.subnets import RANGE, choose_subnet, engine_networks, free_subnets, host_routes
 from sim.errors import RigError
-from sim.runtime import subnets
-from sim.runtime.subnets import RANGE, choose_subnet, engine_networks, free_subnets, host_routes
 
 _RNG = random.Random(1)  # noqa: S311 - reproducible, not secret
 _ROUTES = """\

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers import labels
+from sim.backends.containers.taken_ports import require_free
 from sim.errors import BadInput
-from sim.runtime import labels
-from sim.runtime.taken_ports import require_free
 
 
 def _engine(*containers: dict[str, Any]) -> Any:

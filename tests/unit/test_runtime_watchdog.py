@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import sim
-from sim.runtime.watchdog import start_watchdog
+from sim.backends.containers.watchdog import start_watchdog
 
 _NO_ENGINE = "unix:///nowhere/docker.sock"
 
@@ -22,7 +22,7 @@ _NO_ENGINE = "unix:///nowhere/docker.sock"
 def _watchdog(state_home: Path) -> Iterator[subprocess.Popen[bytes]]:
     """A watchdog that cannot remove anything, because no container engine listens at its address."""
     process = subprocess.Popen(
-        [sys.executable, "-m", "sim.runtime.watchdog", "x"],
+        [sys.executable, "-m", "sim.backends.containers.watchdog", "x"],
         stdin=subprocess.PIPE,
         stderr=subprocess.PIPE,
         env={**os.environ, "DOCKER_HOST": _NO_ENGINE, "XDG_STATE_HOME": str(state_home)},
@@ -79,7 +79,7 @@ def _wait_until_signals_are_ignored(pid: int) -> None:
 def test_released_watchdog_has_exited_after_its_with_block(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     monkeypatch.setenv("DOCKER_HOST", _NO_ENGINE)
-    monkeypatch.setattr("sim.runtime.watchdog._STOP_TIMEOUT_S", 60.0)  # its interpreter has yet to start
+    monkeypatch.setattr("sim.backends.containers.watchdog._STOP_TIMEOUT_S", 60.0)  # its interpreter has yet to start
     before = _running_children()
     with start_watchdog("x") as watchdog:
         (child,) = _running_children() - before
@@ -95,7 +95,7 @@ def _running_children() -> set[str]:
 
 _CHECKOUT_SCRIPT = """
 import os, pathlib, time
-from sim.runtime.watchdog import start_watchdog
+from sim.backends.containers.watchdog import start_watchdog
 
 def state(pid):
     return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]

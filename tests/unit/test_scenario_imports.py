@@ -20,7 +20,7 @@ _DRIVERS_AND_RUNTIME = (
     "redis",
     "requests",
     "locust",
-    "sim.runtime",
+    "sim.backends.containers",
 )
 
 

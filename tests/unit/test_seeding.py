@@ -14,10 +14,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import msgspec
 import pytest
 
+from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.actions.seeding.fill import password_of
+from sim.actions.seeding.generate import generate
 from sim.errors import BadInput, Refused, Unreachable
-from sim.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
-from sim.seeding.fill import password_of
-from sim.seeding.generate import generate
 from sim.services.addresses.postal import normalised_postal_code
 from sim.services.auth.api import Register
 from sim.services.newsletters.api import TemplateForm

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from sim.actions.load.journeys import MIX, lacking
+from sim.actions.seeding.generate import generate
+from sim.actions.seeding.shop import SERVICES, part_for
 from sim.cli.load import _supported
 from sim.errors import BadInput
-from sim.load.journeys import MIX, lacking
-from sim.seeding.generate import generate
-from sim.seeding.shop import SERVICES, part_for
 
 
 def test_data_of_missing_services_is_left_out_and_listed() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from scenarios import SCENARIOS
 from sim.errors import BadInput
-from sim.selection import lasting, needed_kinds
+from sim.run.selection import lasting, needed_kinds
 
 _GAME_DAY, _OTHER = SCENARIOS["failover/game-day"], SCENARIOS["failover/broker-leader"]
 

@@ -11,12 +11,12 @@ import pytest
 from scenarios import SCENARIOS
 from sim.cli.shell import client_command
 from sim.errors import RigError
-from sim.plan.model import ServerSpec
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import RecordedContents, parts_of
 from sim.servers.endpoint import Endpoint
 from sim.servers.kind import Kind, Part
 from sim.servers.kinds import KINDS
+from sim.topology.plan.model import ServerSpec
 from tests.unit.plan_sample import plan
 
 _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
@@ -86,7 +86,7 @@ def _no_address(server: str, port: str) -> Endpoint:
 
 def test_planning_imports_no_driver() -> None:
     """The parts that need one are imported when they are first used."""
-    loaded = f"import sys, sim.plan.pods; print(*(m for m in {_DRIVERS!r} if m in sys.modules))"
+    loaded = f"import sys, sim.servers.planning.pods; print(*(m for m in {_DRIVERS!r} if m in sys.modules))"
     assert subprocess.run([sys.executable, "-c", loaded], capture_output=True, text=True, check=True).stdout == "\n"
 
 

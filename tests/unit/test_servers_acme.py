@@ -8,10 +8,10 @@ from pathlib import Path
 
 import yaml
 
-from sim.pipeline import unrequested_kinds
-from sim.plan.zones import zones
-from sim.runtime.secrets import stack_secrets
+from sim.backends.containers.secrets import stack_secrets
+from sim.run.pipeline import unrequested_kinds
 from sim.servers.kinds import KINDS
+from sim.topology.plan.zones import zones
 from tests.unit.plan_sample import file, packaged, plan
 from tests.unit.topology_variants import variant
 

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 
 from sim.errors import BadInput, Unreachable
-from sim.plan.budget import expected_memory_bytes
-from sim.plan.cluster import cluster_of, node_address
-from sim.plan.zones import zones
 from sim.servers.fail2ban.client import Fail2BanServer
 from sim.servers.fail2ban.plan import JAILS
 from sim.servers.fail2ban.settings import Bans
+from sim.servers.planning.budget import expected_memory_bytes
 from sim.topology.cluster import Ban
+from sim.topology.plan.cluster import cluster_of, node_address
+from sim.topology.plan.zones import zones
 from tests.unit.plan_sample import edited, file, packaged, plan
 from tests.unit.topology_variants import variant
 

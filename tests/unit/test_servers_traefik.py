@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from sim.backends.containers.secrets import stack_secrets
 from sim.errors import BadInput
-from sim.plan.model import ServerSpec
-from sim.runtime.secrets import stack_secrets
 from sim.servers.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, OWN_ANSWERS, answered_by
 from sim.servers.traefik.certificate import authority_of, issue
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerSpec
 from tests.unit.plan_sample import edited, file, packaged, plan
 from tests.unit.topology_variants import variant
 

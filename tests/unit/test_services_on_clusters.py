@@ -11,15 +11,15 @@ from click.testing import CliRunner
 from scenarios import SCENARIOS
 from sim.cli.render import render
 from sim.errors import BadInput
-from sim.plan.cluster import cluster_of
-from sim.plan.connections import service_variables
-from sim.plan.model import Plan
-from sim.policy.objects import Protocol
-from sim.policy.verdict import oracle_of
-from sim.selection import applicable
+from sim.run.selection import applicable
 from sim.servers.kinds import KINDS
+from sim.servers.planning.connections import service_variables
 from sim.topology.load import parse_topology, topology_text
 from sim.topology.model import Topology
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.plan.model import Plan
+from sim.topology.policy.objects import Protocol
+from sim.topology.policy.verdict import oracle_of
 from tests.unit.plan_sample import plan
 
 _ALL = "mysql-cluster, redis-cluster, object-store-cluster"

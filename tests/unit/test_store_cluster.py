@@ -11,16 +11,16 @@ from unittest.mock import Mock
 import pytest
 
 from scenarios import SCENARIOS
-from sim import pipeline
+from sim.backends.images.lock import load_lock
+from sim.backends.preparing import StackOptions, available_kinds
 from sim.clock import SteppedClock
 from sim.errors import RigError, Unreachable
-from sim.images.lock import load_lock
-from sim.plan.connections import stack_variables
-from sim.preparing import StackOptions, available_kinds
-from sim.run import Output
-from sim.selection import select
+from sim.run import pipeline
+from sim.run.execution import Output
+from sim.run.selection import select
 from sim.servers.object_store_cluster.failover import FailoverClient
 from sim.servers.object_store_cluster.plan import KIND
+from sim.servers.planning.connections import stack_variables
 from sim.servers.protocol import ObjectAnswer
 from tests.unit.plan_sample import edited, plan
 
@@ -78,8 +78,10 @@ def test_last_attempt_is_read_although_one_node_lists_too_little() -> None:
 @pytest.fixture
 def run_without_image(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., Any]:
     """Runs the named scenarios up to the start of their stack; returns the run and the plan."""
-    monkeypatch.setattr("sim.runtime.engine.connect", Mock())
-    monkeypatch.setattr("sim.images.ensure.ensure_images", Mock(side_effect=RigError("No image.", next_step="get it")))
+    monkeypatch.setattr("sim.backends.containers.engine.connect", Mock())
+    monkeypatch.setattr(
+        "sim.backends.images.ensure.ensure_images", Mock(side_effect=RigError("No image.", next_step="get it"))
+    )
     monkeypatch.setattr(pipeline, "_on_one_stack", lambda run, _, planned, *__: (run, planned))
 
     def run(*names: str) -> Any:

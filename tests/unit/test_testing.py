@@ -11,12 +11,12 @@ import pytest
 
 import sim
 from sim.errors import BadInput
-from sim.plan.backing import with_one_broker_node
-from sim.plan.model import Plan
-from sim.plan.pods import build_plan
+from sim.servers.planning.pods import build_plan
 from sim.testing.keeper import Request
 from sim.testing.locks import lock, try_lock
 from sim.testing.marks import names_of, request_for
+from sim.topology.plan.backing import with_one_broker_node
+from sim.topology.plan.model import Plan
 from tests.unit.plan_sample import SUBNET, images, packaged
 
 

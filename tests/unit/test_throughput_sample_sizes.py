@@ -8,9 +8,9 @@ from scenarios.throughput.broker import BROKER
 from scenarios.throughput.mysql import MYSQL
 from scenarios.throughput.object_store import OBJECT_STORE
 from scenarios.throughput.redis import REDIS
+from sim.checks.statistics.thresholds import compare_share
+from sim.checks.statistics.warm_up import STABLE_SAMPLES
 from sim.scenario import Scenario
-from sim.statistics.thresholds import compare_share
-from sim.statistics.warm_up import STABLE_SAMPLES
 from sim.verdict import Status
 
 

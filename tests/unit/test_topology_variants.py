@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from scenarios import scenarios_for
-from sim.capacity.stations import deployments
+from sim.checks.capacity.stations import deployments
 from sim.errors import BadInput
 from sim.topology.names import chosen_environment
 from tests.unit import topology_variants as variants

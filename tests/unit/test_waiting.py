@@ -7,7 +7,7 @@ import itertools
 import pytest
 
 from sim.clock import SteppedClock
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 
 @pytest.mark.parametrize("deadline_s", [0.0, 0.01])

@@ -15,18 +15,18 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.preparing import StackOptions
+from sim.checks.judging import judge_run
+from sim.checks.operations import RIG_FAULT
 from sim.errors import BadInput
 from sim.history import read_history
-from sim.judging import judge_run
-from sim.operations import RIG_FAULT
-from sim.preparing import StackOptions
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, ScenarioResult, read_record
+from sim.run.workers.coordinator import Coordinator
+from sim.run.workers.messages import Assignment, RunScenario
+from sim.run.workers.worker import Worker, drop_partial_line, workers
 from sim.scenario import Scenario
 from sim.topology.load import topology_text
 from sim.verdict import Status
-from sim.workers.coordinator import Coordinator
-from sim.workers.messages import Assignment, RunScenario
-from sim.workers.worker import Worker, drop_partial_line, workers
 from tests.unit import worker_scenarios
 from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE

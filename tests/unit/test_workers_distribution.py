@@ -9,9 +9,9 @@ from dataclasses import dataclass, field, replace
 import pytest
 
 from sim.errors import RigError
+from sim.run.workers.distribution import Distribution, StackCondition, in_order
 from sim.scenario import Scenario
 from sim.verdict import passed
-from sim.workers.distribution import Distribution, StackCondition, in_order
 
 
 def _scenario(name: str, *, expected_duration_s: float = 0.0, **parameters: float) -> Scenario:

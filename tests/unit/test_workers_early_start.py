@@ -10,18 +10,18 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.preparing import StackOptions
+from sim.checks.judging import judge_run
+from sim.checks.operations import RIG_FAULT
 from sim.clock import SystemClock
 from sim.history import read_history
-from sim.judging import judge_run
-from sim.operations import RIG_FAULT
-from sim.preparing import StackOptions
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, read_record
+from sim.run.workers import coordinator
+from sim.run.workers.messages import Assignment
+from sim.run.workers.worker import Worker, workers
+from sim.support.waiting import poll
 from sim.topology.load import topology_text
 from sim.verdict import Status
-from sim.waiting import poll
-from sim.workers import coordinator
-from sim.workers.messages import Assignment
-from sim.workers.worker import Worker, workers
 from tests.unit import worker_scenarios
 from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE

@@ -9,17 +9,17 @@ from pathlib import Path
 import pytest
 
 from scenarios import SCENARIOS
-from sim.judging import judge_run
-from sim.plan.budget import budget
-from sim.plan.model import Plan
-from sim.preparing import StackOptions, TopologyFile, check_names
+from sim.backends.preparing import StackOptions, TopologyFile, check_names
+from sim.checks.judging import judge_run
 from sim.report.write import PAGE_FILE
-from sim.run import Keep, Output
-from sim.selection import needed_kinds, select
+from sim.run.execution import Keep, Output
+from sim.run.selection import needed_kinds, select
+from sim.run.workers.parallel_run import Parallel, default_jobs, run_parallel
+from sim.run.workers.sizing import sized_stacks, useful_stacks
+from sim.servers.planning.budget import budget
 from sim.topology.load import topology_text
+from sim.topology.plan.model import Plan
 from sim.verdict import Status
-from sim.workers.parallel_run import Parallel, default_jobs, run_parallel
-from sim.workers.sizing import sized_stacks, useful_stacks
 from tests.unit import worker_scenarios
 from tests.unit.plan_sample import packaged
 from tests.unit.worker_runs import SilentProgress, run_of
@@ -73,8 +73,10 @@ def test_by_default_small_stacks_start_only_if_they_fit(
 ) -> None:
     *small, (options, whole) = _sized(3, "edge", "secrets")
     needed_bytes = budget(whole, 0, 2, [plan for _, plan in small]).memory_bytes + 512 * 2**20
-    monkeypatch.setattr("sim.runtime.engine.connect", lambda: None)
-    monkeypatch.setattr("sim.runtime.host.available_memory_bytes", lambda _: (needed_bytes - short_bytes, 2))
+    monkeypatch.setattr("sim.backends.containers.engine.connect", lambda: None)
+    monkeypatch.setattr(
+        "sim.backends.containers.host.available_memory_bytes", lambda _: (needed_bytes - short_bytes, 2)
+    )
     document = TopologyFile(topology_text(), packaged())
     assert default_jobs(document, select(SCENARIOS, ["edge", "secrets"]), options, whole) == jobs
 

@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 from scenarios import scenarios_for
-from sim.capacity import scaling
-from sim.capacity.calibration import default_calibration
-from sim.capacity.forecast import Platform
-from sim.capacity.stations import deployments
-from sim.faults.table import budgets
-from sim.plan.pods import build_plan
-from sim.plan.zones import zones
+from sim.actions.faults.table import budgets
+from sim.backends.memory.images import fake_images
+from sim.checks.capacity import scaling
+from sim.checks.capacity.calibration import default_calibration
+from sim.checks.capacity.forecast import Platform
+from sim.checks.capacity.stations import deployments
+from sim.manifests.render.compose import render_compose
+from sim.manifests.render.contract_page import render_contract
+from sim.manifests.render.documented import documented_images
 from sim.record import ContradictionRow
-from sim.render.compose import render_compose
-from sim.render.contract_page import render_contract
-from sim.render.documented import documented_images
 from sim.report.charts.platform_diagram import platform_diagram
-from sim.runtime.fake.images import fake_images
 from sim.scenario import Evidence
+from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
+from sim.topology.plan.zones import zones
 from tests.unit.plan_sample import SUBNET, images, plan
 from tests.unit.report_sample import sample_record
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+from sim.backends.preparing import TopologyFile
 from sim.clock import ScaledClock
-from sim.preparing import TopologyFile
-from sim.run import Run
+from sim.run.execution import Run
 from sim.topology.load import topology_text
 from tests.unit.plan_sample import packaged
 from tests.unit.worker_scenarios import TABLE

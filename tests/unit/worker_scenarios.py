@@ -10,11 +10,11 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from sim.checks.operations import RIG_FAULT
 from sim.history import Outcome
-from sim.operations import RIG_FAULT
+from sim.run.workers.process import main
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.verdict import Verdict, failed, passed
-from sim.workers.process import main
 
 FOLDER = "LANES_TEST_FOLDER"
 """The environment variable that names the folder in which these scenarios create files."""

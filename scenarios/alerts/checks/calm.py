@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.alerted import FIRING, prometheus_names
 from sim.checks.findings import Findings
 from sim.history import Outcome, only

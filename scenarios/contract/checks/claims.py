@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import Fact, Judge, at_least, every, running, shown
 from sim.scenario import Evidence
 from sim.servers import exposition

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.alerted import judge_alerted
 from sim.checks.findings import Findings
 from sim.checks.recovery import lasted

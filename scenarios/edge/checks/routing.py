@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim import operations as ops
+from sim.backends.probing.model import Reach
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
-from sim.probing.model import Reach
 from sim.scenario import Evidence
 from sim.servers.traefik.answers import GATEWAY, REDIRECT
 from sim.verdict import Verdict

@@ -1,7 +1,7 @@
 """Checks a broker drill under load: no message lost, service restored, and all queue members back.
 
 Operations: ``publish`` and ``consume`` with an ``id``; ``arrival`` (a message sent over a new connection while the
-publisher got no answer); ``fault``; ``leader`` and ``election`` (:mod:`sim.leadership`); ``queue`` (its type and
+publisher got no answer); ``fault``; ``leader`` and ``election`` (:mod:`sim.checks.leadership`); ``queue`` (its type and
 members at a ``phase``); ``drain`` (OK when the queue was emptied); ``ready`` (how many messages each node reports after
 that); ``load`` and ``consumer`` (how the publisher and each consumer ended). The control records ``control-publish``,
 ``control-consume`` and ``control-drain``.
@@ -13,14 +13,14 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.known_contradiction import as_known_contradiction
+from sim.checks.leadership import leader_at, leader_terms
 from sim.checks.ledger import Ledger, ledger, named, rpo_s
 from sim.checks.outages import Outage, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, lasted
 from sim.history import Observation, Outcome, only
-from sim.leadership import leader_at, leader_terms
 from sim.scenario import Evidence
 from sim.verdict import Verdict
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.durability import EVERYSEC_LOSS_S
 from sim.checks.findings import Findings
 from sim.checks.ledger import balance, named, outcomes_by_id

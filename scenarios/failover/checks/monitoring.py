@@ -6,7 +6,7 @@ Operations: ``alert`` (fired at a ``phase``; the ``channels`` that received it),
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted

@@ -12,11 +12,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.leadership import OPS, leader_at, leader_terms
 from sim.checks.outages import Outage, outages
 from sim.history import Observation, Outcome, only
-from sim.leadership import OPS, leader_at, leader_terms
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
 

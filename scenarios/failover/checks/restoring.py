@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict

@@ -6,7 +6,7 @@ alone would count such a message as acknowledged and then as lost.
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.ledger import ledger, named
 from sim.history import Outcome, only

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TypeVar
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import first_and_count
 from sim.history import Observation, only
 from sim.scenario import Evidence

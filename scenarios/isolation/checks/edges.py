@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim import operations as ops
+from sim.backends.probing.model import NODE, Edge, Reach
+from sim.checks import operations as ops
 from sim.checks.findings import first_and_count
 from sim.history import Observation, only
-from sim.plan.policies import documented_policies, one_way
-from sim.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
-from sim.policy.verdict import ConnectionResult, oracle_of
-from sim.probing.model import NODE, Edge, Reach
-from sim.resolved_image import ResolvedImage
 from sim.scenario import Evidence
 from sim.servers.kinds import added_policies
 from sim.servers.object_store.plan import metrics_endpoint
 from sim.topology.model import Topology
 from sim.topology.names import server_names
+from sim.topology.plan.policies import documented_policies, one_way
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.topology.policy.verdict import ConnectionResult, oracle_of
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Verdict, failed, passed, unknown
 
 from .edge_observations import (

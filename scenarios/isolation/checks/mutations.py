@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.intents import is_owed
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence

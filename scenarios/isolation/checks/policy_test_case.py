@@ -12,10 +12,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Literal
 
-from sim.policy.loading import load_manifests
-from sim.policy.nftables import Established
-from sim.policy.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
-from sim.probing.model import Edge, Listener
+from sim.backends.probing.model import Edge, Listener
+from sim.topology.policy.loading import load_manifests
+from sim.topology.policy.nftables import Established
+from sim.topology.policy.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
 
 Extra = Literal["first packets", "flow", "loopback", "names"]
 """What a case tests besides new connections between all pods."""

@@ -7,7 +7,7 @@ pod: whether a token was ``mounted``, and where that was ``seen``.
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence

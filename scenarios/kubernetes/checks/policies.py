@@ -6,7 +6,7 @@ and the ``answer`` to a connection.
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import only
 from sim.scenario import Evidence

@@ -11,13 +11,13 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.known_contradiction import as_known_contradiction
 from sim.history import Outcome, only
-from sim.plan.model import ServerKind
 from sim.scenario import Evidence
 from sim.topology.model import EnvironmentName
+from sim.topology.plan.model import ServerKind
 from sim.verdict import Verdict
 
 ANSWERED_SHARE = 0.9

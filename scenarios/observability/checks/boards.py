@@ -7,12 +7,12 @@ not come out as empty, the run cannot see empty panels.
 
 from __future__ import annotations
 
-from sim import operations as ops
-from sim.boards.asking import filled
-from sim.boards.units import units_of
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
+from sim.topology.boards.asking import filled
+from sim.topology.boards.units import units_of
 from sim.verdict import Verdict, unknown
 
 CONTROL = "a misspelt metric"

@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import Final
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import outages
 from sim.history import Observation, Outcome, only

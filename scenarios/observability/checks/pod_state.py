@@ -9,7 +9,7 @@ fires for ``pod``; ``source`` is the host of kube-state-metrics.
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.alerted import BEFORE, DURING, prometheus_names
 from sim.checks.findings import Findings
 from sim.checks.outages import outages

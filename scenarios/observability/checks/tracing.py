@@ -8,11 +8,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.statistics.ratios import paired_ratio
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.ratios import paired_ratio
 from sim.verdict import Verdict, unknown
 
 from .delay import check_delay

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.sales import verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.facts import combine
 from sim.checks.journey import PROBLEM
 from sim.history import Observation, only

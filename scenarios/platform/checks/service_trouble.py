@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.sales import verdict_of
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence

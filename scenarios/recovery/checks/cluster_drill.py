@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.durability import DurabilityPromise, check_durability
 from sim.checks.findings import Findings
 from sim.checks.ledger import named

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Outcome, only
 from sim.scenario import Evidence

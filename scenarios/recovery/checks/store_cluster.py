@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from enum import Enum
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.durability import DurabilityPromise, check_control
 from sim.checks.findings import Findings
 from sim.checks.ledger import named

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.sales import faults_of, sales
 from sim.history import Observation, Outcome, only

@@ -6,13 +6,13 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.intents import is_owed
 from sim.history import Observation, Outcome, only
-from sim.plan.model import ServerKind
 from sim.scenario import Evidence
 from sim.servers.credentials import ACCEPTED
+from sim.topology.plan.model import ServerKind
 from sim.verdict import Verdict
 
 from .purchases import AFTER, BEFORE, BOTH, IMAGE, by_phase, check_purchases

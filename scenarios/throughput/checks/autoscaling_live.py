@@ -12,14 +12,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim import operations as ops
-from sim.autoscaling.controller import Controller, Decision
-from sim.autoscaling.model import CPU, MEMORY, Phase, Pod, Timing, Usage
-from sim.capacity.scaling import spec_of
-from sim.capacity.stations import row_of
+from sim.checks import operations as ops
+from sim.checks.capacity.scaling import spec_of
+from sim.checks.capacity.stations import row_of
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
+from sim.topology.autoscaling.controller import Controller, Decision
+from sim.topology.autoscaling.model import CPU, MEMORY, Phase, Pod, Timing, Usage
 from sim.topology.model import Autoscaler, Topology
 from sim.verdict import Verdict, failed, passed, unknown
 

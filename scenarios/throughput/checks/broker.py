@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.statistics.percentiles import Bounded, bounded_percentile, fewest_samples
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.percentiles import Bounded, bounded_percentile, fewest_samples
 from sim.verdict import Verdict
 
 from .stall_control import check_stall

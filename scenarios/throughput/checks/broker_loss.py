@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.statistics.error_budget import budget_spent, burn_rate
+from sim.checks.statistics.load_history import Load, Second, loads
+from sim.checks.statistics.load_steps import Promise, climb, kept
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.error_budget import budget_spent, burn_rate
-from sim.statistics.load_history import Load, Second, loads
-from sim.statistics.load_steps import Promise, climb, kept
 from sim.verdict import Verdict
 
 from .gateway import promised

@@ -1,13 +1,13 @@
 """Compares the knee that the capacity model predicts from measured costs with the knee that was found under load.
 
 Operations: the steps of :mod:`.knee` (``segment`` and ``interval``); ``level``, the costs of each step, with ``rest``,
-``machine`` (see ``sim.capacity.demands``) and ``limits``, one per deployment, ``{"deployment", "pods", "threads",
-"limit_cores"}``; ``clock`` once, how long short sleeps took, ``{"asked_s", "took_s"}``.
+``machine`` (see ``sim.checks.capacity.demands``) and ``limits``, one per deployment, ``{"deployment", "pods",
+"threads", "limit_cores"}``; ``clock`` once, how long short sleeps took, ``{"asked_s", "took_s"}``.
 
 Costs come from the rates up to two thirds of the one that broke, and from higher ones that were carried if a request
-cost less there (see ``sim.capacity.stack_model``); waits come from the lower ones alone. The predictions are for data
-that the model did not use: the knee, and, from the lower rates, CPU time and latency at the rates above. The true knee
-lies between the last rate that held and the first that did not; their geometric mean is used.
+cost less there (see ``sim.checks.capacity.stack_model``); waits come from the lower ones alone. The predictions are for
+data that the model did not use: the knee, and, from the lower rates, CPU time and latency at the rates above. The true
+knee lies between the last rate that held and the first that did not; their geometric mean is used.
 """
 
 from __future__ import annotations
@@ -15,15 +15,15 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from sim import operations as ops
-from sim.capacity.demands import Level, TooLittleError
-from sim.capacity.network import Network
-from sim.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
+from sim.checks import operations as ops
+from sim.checks.capacity.demands import Level, TooLittleError
+from sim.checks.capacity.network import Network
+from sim.checks.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
 from sim.checks.findings import Findings
+from sim.checks.statistics.load_history import Load, loads
+from sim.checks.statistics.load_steps import Climb, climb
 from sim.history import Observation, only
 from sim.scenario import Evidence
-from sim.statistics.load_history import Load, loads
-from sim.statistics.load_steps import Climb, climb
 from sim.verdict import Verdict, unknown
 
 from .gateway import promised

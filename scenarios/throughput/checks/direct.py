@@ -5,12 +5,12 @@ from __future__ import annotations
 import statistics
 from collections.abc import Callable, Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.histogram import Latencies
+from sim.checks.statistics.histogram import Latencies
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP, Load, loads
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP, Load, loads
 from sim.verdict import Verdict
 
 from .gateway import promised

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.checks.findings import Findings
+from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP, loads
+from sim.checks.statistics.load_steps import Promise
 from sim.scenario import Evidence
-from sim.statistics.load_history import CONTROL, MEASURED, WARM_UP, loads
-from sim.statistics.load_steps import Promise
 from sim.verdict import Verdict
 
 from .objectives import check_load

@@ -1,18 +1,18 @@
 """Checks a load that increases step by step: at which rate the objectives are missed, and which component limits it.
 
-``sim.statistics.load_steps`` decides which rates were carried, and so where the knee is.
+``sim.checks.statistics.load_steps`` decides which rates were carried, and so where the knee is.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from sim import operations as ops
+from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.statistics.load_history import Load, loads
+from sim.checks.statistics.load_steps import Climb, Promise, climb
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.load_history import Load, loads
-from sim.statistics.load_steps import Climb, Promise, climb
 from sim.verdict import Verdict
 
 from .gateway import promised

@@ -9,12 +9,12 @@ from __future__ import annotations
 import math
 
 from sim.checks.findings import Findings
-from sim.statistics.error_budget import FAST_BURN, burn_rate
-from sim.statistics.load_history import Load
-from sim.statistics.load_steps import Promise
-from sim.statistics.percentiles import percentile
-from sim.statistics.thresholds import ThresholdResult, compare_percentile, compare_share
-from sim.statistics.warm_up import TOLERANCE, settled_from
+from sim.checks.statistics.error_budget import FAST_BURN, burn_rate
+from sim.checks.statistics.load_history import Load
+from sim.checks.statistics.load_steps import Promise
+from sim.checks.statistics.percentiles import percentile
+from sim.checks.statistics.thresholds import ThresholdResult, compare_percentile, compare_share
+from sim.checks.statistics.warm_up import TOLERANCE, settled_from
 from sim.verdict import Status
 
 ALERT_S = 1.0

@@ -16,14 +16,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from statistics import median
 
-from sim import operations as ops
+from sim.checks import operations as ops
+from sim.checks.comparison.metrics import NEIGHBOUR
 from sim.checks.findings import Findings
-from sim.comparison.metrics import NEIGHBOUR
+from sim.checks.statistics.load_history import CPU_SHARE
+from sim.checks.statistics.percentiles import percentile
+from sim.checks.statistics.thresholds import compare_percentile, compare_share
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.statistics.load_history import CPU_SHARE
-from sim.statistics.percentiles import percentile
-from sim.statistics.thresholds import compare_percentile, compare_share
 from sim.verdict import Status, Verdict
 
 from .gateway import promised

@@ -17,9 +17,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim import operations as ops
+from sim.checks import operations as ops
+from sim.checks.statistics.load_history import Load
 from sim.history import Observation, Outcome, only
-from sim.statistics.load_history import Load
 from sim.topology.model import Topology
 
 MACHINE = "the machine"

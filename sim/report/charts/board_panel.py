@@ -10,10 +10,10 @@ from typing import Any
 
 from markupsafe import Markup
 
-from sim.boards.asking import is_bad, limit_of
-from sim.boards.time_series import TimeSeries
 from sim.report.charts.svg import drawing, element, line, text, ticks
 from sim.report.summary import number_text
+from sim.topology.boards.asking import is_bad, limit_of
+from sim.topology.boards.time_series import TimeSeries
 
 COLOURS = 8
 """How many colours the page's style has for series."""

@@ -9,15 +9,15 @@ from typing import Any
 
 from markupsafe import Markup
 
-from sim.capacity.demands import Level, TooLittleError, levels_of
-from sim.capacity.network import Network
-from sim.capacity.stack_model import build_stack_model
+from sim.checks.capacity.demands import Level, TooLittleError, levels_of
+from sim.checks.capacity.network import Network
+from sim.checks.capacity.stack_model import build_stack_model
+from sim.checks.statistics.load_history import loads
+from sim.checks.statistics.load_steps import Promise, climb
 from sim.history import Observation
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
 from sim.report.summary import number_text
-from sim.statistics.load_history import loads
-from sim.statistics.load_steps import Promise, climb
 
 _WIDTH, _HEIGHT = 900.0, 264.0
 _LEFT, _RIGHT = 56.0, 872.0

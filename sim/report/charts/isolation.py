@@ -15,8 +15,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.checks.operations import ATTEMPT, COUNTERS, DOCUMENTED, EDGES, LOGIN
 from sim.history import Observation
-from sim.operations import ATTEMPT, COUNTERS, DOCUMENTED, EDGES, LOGIN
 
 OPS = frozenset({DOCUMENTED, ATTEMPT, LOGIN, EDGES, COUNTERS})
 

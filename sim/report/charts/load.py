@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from sim.checks.operations import FAULT
+from sim.checks.statistics import load_history
+from sim.checks.statistics.load_steps import Promise, climb
 from sim.history import Observation
-from sim.operations import FAULT
 from sim.report.charts import latency, load_cpu, load_data, load_steps, load_timeline, operations
 from sim.report.charts.chart import Chart
-from sim.statistics import load_history
-from sim.statistics.load_steps import Promise, climb
 
 _FEWEST = 20
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from markupsafe import Markup
 
+from sim.checks.statistics.load_steps import STEP, rate_text
 from sim.report.charts.load_data import Use
 from sim.report.charts.svg import clipped, drawing, element, text
-from sim.statistics.load_steps import STEP, rate_text
 
 _WIDTH = 900.0
 _LEFT, _RIGHT, _TOP = 190.0, 884.0, 34.0

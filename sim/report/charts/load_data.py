@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from sim.checks.operations import CORES
+from sim.checks.statistics.load_history import Load
 from sim.history import Observation
-from sim.operations import CORES
-from sim.statistics.load_history import Load
 
 _MEASURED = ("measured", "loaded", "pipelined")
 

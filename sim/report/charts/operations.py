@@ -1,7 +1,7 @@
 """The operations of a scenario over time, with its faults and leaders.
 
 Read from observations of the operations in :data:`SERIES`, whose ``t_s`` is when the result was known; from ``fault``
-with ``detail`` ``{"name", "phase"}`` (``inject`` or ``heal``); and from the leaders (:mod:`sim.leadership`).
+with ``detail`` ``{"name", "phase"}`` (``inject`` or ``heal``); and from the leaders (:mod:`sim.checks.leadership`).
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from sim import leadership
+from sim.checks import leadership
+from sim.checks.operations import ARRIVAL, FAULT, PUBLISH, REQUESTED
 from sim.history import Observation, Outcome
-from sim.operations import ARRIVAL, FAULT, PUBLISH, REQUESTED
 from sim.report.charts.svg import clipped
 from sim.report.summary import number_text
 

@@ -8,8 +8,8 @@ from typing import Any
 
 from markupsafe import Markup
 
+from sim.checks.operations import SYNC
 from sim.history import Observation, only
-from sim.operations import SYNC
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, line, path, text, ticks
 from sim.report.summary import number_text

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from sim.checks.statistics.load_steps import Promise
 from sim.history import Observation
 from sim.report.charts import capacity_model, isolation, latency, operations, replicas
 from sim.report.charts.chart import Chart
 from sim.report.charts.isolation_matrix import isolation_matrix
 from sim.report.charts.load import load_charts
 from sim.report.charts.operations_timeline import operations_timeline
-from sim.statistics.load_steps import Promise
 
 _FEWEST_FOR_PERCENTILES = 20
 _FEWEST_FOR_A_SERIES = 2

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.acme_server.client import AcmeServer
 from sim.servers.connector import Connector
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> AcmeServer:

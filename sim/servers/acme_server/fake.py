@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
+from sim.topology.plan.model import ServerSpec
 
 
 class FakeAcmeServer:

@@ -8,13 +8,13 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from sim.plan.draft import Draft, pod_name, secret_name
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.pod_labels import OUTSIDE, operator_labels
 from sim.servers.traefik.acme import ACME_SERVER, AUTHORITY_SECRET, DIRECTORY_PORT, NAMESPACE, certified_host
 from sim.servers.traefik.plan import HTTP_PORT
 from sim.servers.traefik.plan import KIND as TRAEFIK
 from sim.topology.model import Resources
+from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import OUTSIDE, operator_labels
 
 VALID_S: Final = 120
 """Traefik renews such a certificate every minute. The rest is time for a late renewal."""

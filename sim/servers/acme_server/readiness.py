@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.acme_server.client import AcmeServer
 from sim.servers.readiness import PortLookup, Probe, reason_of
+from sim.topology.plan.model import ServerSpec
 
 
 def root_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.alert_sink.client import SinkServer
 from sim.servers.connector import Connector
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> SinkServer:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.plan.draft import Draft
-from sim.plan.model import PortSpec, ServerSpec
-from sim.plan.monitored import monitoring_server
 from sim.topology.model import Exporter, Resources
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import PortSpec, ServerSpec
+from sim.topology.plan.monitored import monitoring_server
 
 SINK = "alert-sink"
 HTTP_PORT = 8080

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.alertmanager.client import AlertmanagerServer
 from sim.servers.alertmanager.settings import AlertmanagerSettings
 from sim.servers.connector import Connector
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> AlertmanagerServer:

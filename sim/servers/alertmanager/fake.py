@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.documents import read_yaml
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Delivery
+from sim.topology.plan.model import ServerSpec
 from sim.topology.quantities import parse_duration_s
 
 _CHANNELS = {"email_configs": "email", "slack_configs": "slack", "webhook_configs": "webhook"}

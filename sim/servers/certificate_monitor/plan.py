@@ -8,12 +8,12 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from sim.plan.draft import Draft
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.monitored import monitoring_server
 from sim.servers.traefik import acme
 from sim.servers.traefik.plan import KIND as TRAEFIK
 from sim.topology.model import Resources
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.monitored import monitoring_server
 
 MONITOR: Final = "certificate-monitor"
 """Kind and name of the server."""

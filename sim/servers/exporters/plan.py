@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim.plan.draft import Draft
-from sim.plan.model import FileSpec, PortSpec, ServerKind, ServerSpec
-from sim.plan.monitored import http_check, monitoring_server
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.topology.model import Exporter
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import FileSpec, PortSpec, ServerKind, ServerSpec
+from sim.topology.plan.monitored import http_check, monitoring_server
 
 
 def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.fail2ban.client import Fail2BanServer
 from sim.servers.fail2ban.settings import Bans
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> Fail2BanServer:

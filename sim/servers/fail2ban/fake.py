@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterator, Mapping
 from configparser import ConfigParser
 from dataclasses import dataclass, field, replace
 
-from sim.plan.model import ServerSpec
 from sim.servers.fail2ban.plan import JAILS
 from sim.servers.fake.processes import FakeProcesses
+from sim.topology.plan.model import ServerSpec
 
 _OPTIONS = re.compile(r'(\w+)="([^"]*)"')
 # One polling interval for the log, and one for the bans that are due.

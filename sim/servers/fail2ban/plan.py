@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from sim.plan.cluster import node_address
-from sim.plan.draft import Draft, pod_name
-from sim.plan.model import FileSpec, Healthcheck, ServerSpec
-from sim.plan.pod_labels import operator_labels
 from sim.servers.traefik.access_log import REFUSED, SHARED
 from sim.servers.traefik.plan import FAIL2BAN, HTTP_PORT
 from sim.servers.traefik.plan import KIND as TRAEFIK
 from sim.topology.cluster import Ban
+from sim.topology.plan.cluster import node_address
+from sim.topology.plan.draft import Draft, pod_name
+from sim.topology.plan.model import FileSpec, Healthcheck, ServerSpec
+from sim.topology.plan.pod_labels import operator_labels
 
 FILTER: Final = "traefik-access"
 JAILS: Final = "/etc/fail2ban/jail.local"

@@ -9,8 +9,8 @@ from typing import Any
 
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
-from sim.plan.model import Plan, ServerSpec
 from sim.servers.fake.netfilter import FakeFilters
+from sim.topology.plan.model import Plan, ServerSpec
 
 _EXIT_CODES = {"SIGKILL": 137, "SIGTERM": 143, "SIGINT": 130}
 # A paused server accepts a connection and does not answer; the client gives up after its own time-out.

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from sim.plan.model import Plan
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.protocol import Servers
+from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:  # the models import this module
     from sim.servers.exporters.fake import FakeHost

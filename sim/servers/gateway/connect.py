@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.endpoint import Endpoint
 from sim.servers.gateway.client import GatewayClient
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> GatewayClient:

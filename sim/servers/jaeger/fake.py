@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.trace_protocol import Trace, TraceSpan
+from sim.topology.plan.model import ServerSpec
 
 _SPAN_S = 0.001
 

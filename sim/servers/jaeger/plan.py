@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.monitored import dump_yaml, http_check, monitoring_server
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.monitored import dump_yaml, http_check, monitoring_server
 
 KIND: Final = "jaeger"
 OTLP_PORT: Final = 4318

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft
-from sim.plan.model import PortSpec, ServerSpec
-from sim.plan.monitored import monitoring_server
 from sim.servers.alert_sink.plan import HTTP_PORT, SINK
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import PortSpec, ServerSpec
+from sim.topology.plan.monitored import monitoring_server
 
 KIND: Final = "kube-state-metrics"
 

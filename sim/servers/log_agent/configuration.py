@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft
 from sim.servers.log_protocol import LEVEL_PATTERNS, LEVELS, TRACE_PATTERNS
 from sim.topology.model import Cache
+from sim.topology.plan.draft import Draft
 
 STREAM: Final = "logs:"
 """Before the app's name, the key of its stream."""

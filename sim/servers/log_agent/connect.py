@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.log_agent.client import CollectedLogs
 from sim.servers.log_agent.configuration import STREAM
 from sim.servers.redis.client import RedisServer
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> CollectedLogs:

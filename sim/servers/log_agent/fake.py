@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcess, FakeProcesses
 from sim.servers.log_protocol import LogEntry, StreamSize, in_order, level_of, trace_of
+from sim.topology.plan.model import ServerSpec
 
 _CONTINUED: Final = re.compile(r"\s|\w+(Error|Exception):")
 

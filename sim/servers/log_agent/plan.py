@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.monitored import http_check, monitoring_server
 from sim.servers.log_agent.configuration import LOGS, STATE, configuration
 from sim.servers.redis.plan import PASSWORD_SECRET
 from sim.topology.names import server_names
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.monitored import http_check, monitoring_server
 
 KIND: Final = "log-agent"
 HEALTH: Final = "/cgi-bin/health"

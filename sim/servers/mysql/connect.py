@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from functools import partial
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.mysql.access import MySqlAccess
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.client import MySqlServer
 from sim.servers.mysql.driver import SocketAdmin
 from sim.servers.mysql.settings import MySqlSettings
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> MySqlServer:

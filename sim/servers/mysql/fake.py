@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.errors import Refused, RigError
-from sim.plan.model import ServerSpec
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocol import Account, Answer
+from sim.topology.plan.model import ServerSpec
 
 SYSTEM_SCHEMAS = ("information_schema", "mysql", "performance_schema", "sys")
 _NATIVE_PASSWORD_GONE = (8, 4)

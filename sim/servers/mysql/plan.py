@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim.plan.draft import Draft, pod_name, secret_name
-from sim.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
-from sim.plan.pod_labels import DATABASE, own_labels
-from sim.resolved_image import ResolvedImage
 from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
+from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import DATABASE, own_labels
+from sim.topology.resolved_image import ResolvedImage
 
 DATA_PATH = "/var/lib/mysql"
 """The data directory of the MySQL images, also of the locally built one with an initialised database."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.mysql.driver import mysql_login
 from sim.servers.readiness import PortLookup, Probe, greeting, login_result, staged
+from sim.topology.plan.model import ServerSpec
 
 
 def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:

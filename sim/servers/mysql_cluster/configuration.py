@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from sim.plan.draft import secret_name
 from sim.servers.mysql.plan import METADATA_SCHEMA
+from sim.topology.plan.draft import secret_name
 
 MEMBER, REPLICA = "member", "read-replica"
 GROUP_NAME: Final = "5c1d0b5e-7a31-4c0e-9d52-6f1b8a3e2c47"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql_cluster.client import MySqlCluster
@@ -12,6 +11,7 @@ from sim.servers.mysql_cluster.forming import form
 from sim.servers.mysql_cluster.node import Node
 from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, router: ServerSpec) -> MySqlCluster:

@@ -12,7 +12,7 @@ from sim.servers.mysql.dumping import MySqlDumpClient
 from sim.servers.mysql.replaying import statements_before
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.plan import APP
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _CATCH_UP_DEADLINE_S = 60.0
 

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 from sim.errors import Unreachable
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
 from sim.servers.mysql_cluster.plan import NODE_KIND
 from sim.servers.mysql_cluster.protocol import READ_ONLY
+from sim.topology.plan.model import ServerSpec
 
 _DETECTION_S = 5.0
 _CLIENT_TIMEOUT_S = 5.0

@@ -9,7 +9,7 @@ from sim.clock import Clock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.mysql_cluster.node import IS_JOINING, ONLINE, Node
 from sim.servers.mysql_cluster.router import metadata_sql
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
 
 _ONLINE_DEADLINE_S = 120.0
 

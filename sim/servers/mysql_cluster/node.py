@@ -7,11 +7,11 @@ from contextlib import closing
 from dataclasses import dataclass
 from typing import Any
 
-from sim.plan.model import ServerSpec
 from sim.servers.endpoint import Endpoint
 from sim.servers.mysql.admin import Administrator, quoted_text
 from sim.servers.mysql.driver import connect, fetch
 from sim.servers.mysql_cluster.configuration import ACCOUNT, GROUP_NAME
+from sim.topology.plan.model import ServerSpec
 
 ONLINE = "ONLINE"
 # A member that starts reports itself as offline until that thread has found the group, or has given up.

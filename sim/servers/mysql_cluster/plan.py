@@ -11,13 +11,13 @@ from dataclasses import replace
 from typing import Final
 
 from sim.errors import RigError
-from sim.plan.draft import Draft, pod_name, secret_name
-from sim.plan.model import FileSpec, Limits, PortSpec, ServerSpec
-from sim.plan.pod_labels import operator_labels
 from sim.servers.mysql.plan import DATA_PATH, INIT_FILE, NO_BINARY_LOG, schema_sql, server_flags
 from sim.servers.mysql_cluster import configuration, router
 from sim.servers.mysql_cluster.configuration import ACCOUNT_SECRET, MEMBER, REPLICA
 from sim.topology.model import DatabaseCluster
+from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, Limits, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import operator_labels
 from sim.topology.quantities import format_memory
 
 NODE_KIND: Final = "mysql-cluster"

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from sim.plan.pod_labels import APP
-from sim.policy.objects import (
+from sim.servers.mysql_cluster import plan
+from sim.servers.mysql_cluster.router import WRITE_PORT
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import main_namespace
+from sim.topology.plan.pod_labels import APP
+from sim.topology.policy.objects import (
     NAMESPACE_NAME_LABEL,
     Direction,
     LabelSelector,
@@ -16,10 +20,6 @@ from sim.policy.objects import (
     Requirement,
     Rule,
 )
-from sim.servers.mysql_cluster import plan
-from sim.servers.mysql_cluster.router import WRITE_PORT
-from sim.topology.model import EnvironmentName, Topology
-from sim.topology.names import main_namespace
 
 
 def router_policies(

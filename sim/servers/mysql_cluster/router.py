@@ -6,9 +6,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from sim.plan.model import FileSpec
 from sim.servers.mysql.plan import METADATA_SCHEMA
 from sim.servers.mysql_cluster.configuration import ACCOUNT, ACCOUNT_SECRET, GROUP_NAME
+from sim.topology.plan.model import FileSpec
 
 WRITE_PORT, READ_PORT = 6446, 6447
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from sim.plan.access import bucket_users
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.object_store.access import S3Access
 from sim.servers.object_store.access_keys import MinioKeys, SeaweedKeys
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.setup import set_up_buckets, set_up_users
 from sim.topology.model import Topology
+from sim.topology.plan.access import bucket_users
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> S3Server:

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
 from sim.servers.fake.processes import FakeProcesses
@@ -15,6 +14,7 @@ from sim.servers.ledger_store import LedgerStore
 from sim.servers.object_store.policies import EXPIRY_RULE, allowing, public_read
 from sim.servers.protocol import ObjectAnswer
 from sim.topology.model import ObjectStore as DocumentedStore
+from sim.topology.plan.model import ServerSpec
 
 _DENIED = ObjectAnswer(403, "AccessDenied")
 _NO_BUCKET = ObjectAnswer(404, "NoSuchBucket")

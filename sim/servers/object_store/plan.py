@@ -6,12 +6,12 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.plan.access import bucket_users
-from sim.plan.draft import Draft, open_port_check, pod_name, secret_name
-from sim.plan.model import FileSpec, Limits, PortSpec, ServerSpec
-from sim.plan.pod_labels import OBJECT_STORE, own_labels
-from sim.resolved_image import ResolvedImage
 from sim.topology.model import Topology
+from sim.topology.plan.access import bucket_users
+from sim.topology.plan.draft import Draft, open_port_check, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, Limits, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import OBJECT_STORE, own_labels
+from sim.topology.resolved_image import ResolvedImage
 
 ACCESS_KEY_SECRET = secret_name("minio", "access-key")
 SECRET_KEY_SECRET = secret_name("minio", "secret-key")

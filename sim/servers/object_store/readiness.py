@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.object_store.s3_connection import list_buckets
 from sim.servers.readiness import HTTP_HELLO, PortLookup, Probe, greeting, is_http, staged
+from sim.topology.plan.model import ServerSpec
 
 
 def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from sim.plan.access import BucketUser
 from sim.servers.object_store.policies import NONCURRENT_RULE, own_bucket, public_read
 from sim.topology.model import ObjectStore
+from sim.topology.plan.access import BucketUser
 
 if TYPE_CHECKING:
     from sim.servers.object_store.client import S3Server

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import LOOPBACK, ServerSpec
+from sim.topology.plan.model import LOOPBACK, ServerSpec
 
 
 def variables(server: ServerSpec, ports: Mapping[str, int], secrets: Mapping[str, str]) -> Mapping[str, str]:

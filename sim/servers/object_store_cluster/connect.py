@@ -6,15 +6,15 @@ from collections.abc import Sequence
 
 from sim.clock import Clock
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.object_store import connect as single_store
 from sim.servers.object_store_cluster.client import MinioNode
 from sim.servers.object_store_cluster.plan import KIND
 from sim.servers.object_store_cluster.protocol import StoreNode
 from sim.servers.readiness import reason_of
+from sim.support.waiting import wait_until
 from sim.topology.model import Topology
-from sim.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
 
 _CLUSTER_DEADLINE_S = 120.0
 

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from sim.errors import Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcess, FakeProcesses
 from sim.servers.object_store_cluster.plan import KIND, NO_PARITY
 from sim.servers.protocol import ObjectAnswer
+from sim.topology.plan.model import ServerSpec
 
 _WORK_S = 0.01
 _HEALS_AFTER_S = 10.0

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft, open_port_check
-from sim.plan.model import PortSpec, ServerSpec
-from sim.plan.pod_labels import OBJECT_STORE, own_labels
 from sim.servers.object_store.plan import DATA_PATH, credential_facts, minio_environment
 from sim.topology.model import ObjectStore
+from sim.topology.plan.draft import Draft, open_port_check
+from sim.topology.plan.model import PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import OBJECT_STORE, own_labels
 from sim.topology.software import software_of
 
 KIND: Final = "object-store-cluster"

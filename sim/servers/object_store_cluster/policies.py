@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from sim.plan.access import bucket_users
-from sim.plan.pod_labels import APP
-from sim.policy.objects import (
+from sim.servers.object_store_cluster.plan import cluster_name, node_names
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import main_namespace
+from sim.topology.plan.access import bucket_users
+from sim.topology.plan.pod_labels import APP
+from sim.topology.policy.objects import (
     NAMESPACE_NAME_LABEL,
     Direction,
     LabelSelector,
@@ -17,9 +20,6 @@ from sim.policy.objects import (
     Requirement,
     Rule,
 )
-from sim.servers.object_store_cluster.plan import cluster_name, node_names
-from sim.topology.model import EnvironmentName, Topology
-from sim.topology.names import main_namespace
 
 _NAME = "allow-store-cluster"
 _REASON = "the document plans a distributed object store, but no policy that lets its nodes and clients connect"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.object_store.variables import variables as store_variables
+from sim.topology.plan.model import ServerSpec
 
 
 def variables(server: ServerSpec, published: Callable[[str, int], int], secrets: Mapping[str, str]) -> dict[str, str]:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.plan.model import ServerSpec
 from sim.servers.exposition import samples
 from sim.servers.fake.documents import read_yaml
 from sim.servers.fake.processes import FakeProcesses
@@ -15,6 +14,7 @@ from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Courses, ScrapeTarget
 from sim.servers.prometheus.fake_promql import Evaluator
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
+from sim.topology.plan.model import ServerSpec
 from sim.topology.quantities import parse_duration_s
 
 MOST_RESTARTS = 2

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim.plan.model import Plan
 from sim.servers.alertmanager.fake import FakeAlertmanagerState, FakeOutbox
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.monitoring_protocol import Delivery
 from sim.servers.prometheus.fake import MOST_RESTARTS
 from sim.servers.rabbitmq.fake.queues import FakeBroker
+from sim.topology.plan.model import Plan
 
 _BACKLOG = 1000
 _SLOW_S = 1.0

@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from sim.plan.draft import Draft
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.monitored import dump_yaml, http_check, monitoring_server, replica_names
 from sim.servers.alert_sink.plan import HTTP_PORT, SINK, requested_state_metrics
 from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.object_store.plan import metrics_endpoint
@@ -15,6 +12,9 @@ from sim.servers.rabbitmq.plan import node_names
 from sim.servers.service.plan import ServicePod, service_pods
 from sim.servers.traefik.plan import KIND as TRAEFIK
 from sim.topology.model import AlertRule, ScrapeJob
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.monitored import dump_yaml, http_check, monitoring_server, replica_names
 from sim.topology.quantities import format_duration
 
 

@@ -26,7 +26,7 @@ from sim.servers.rabbitmq.raft import read_raft_log
 from sim.servers.rabbitmq.reader import ReconnectingConsumer
 from sim.servers.rabbitmq.settings import RabbitSettings
 from sim.servers.web import http_get
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _DIAL_TIMEOUT_S = 3.0
 _CALL_TIMEOUT_S = 10.0

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.rabbitmq.access import RabbitAccess
 from sim.servers.rabbitmq.amqp import AmqpLogin
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.settings import RabbitSettings
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> RabbitCluster:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.plan.access import COORDINATOR, exchange
 from sim.services.contract.queues import dead_letter_queue, service_queues
 from sim.topology.model import Topology
+from sim.topology.plan.access import COORDINATOR, exchange
 
 
 def declared_queues(topology: Topology, *, coordinated: bool) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:

@@ -12,9 +12,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.plan.access import literal, queues_pattern, unclaimed_queue
 from sim.services.contract.queues import dead_letter_queue
 from sim.topology.model import Broker, Topology
+from sim.topology.plan.access import literal, queues_pattern, unclaimed_queue
 
 _DEAD_LETTER_DELIVERY_LIMIT = 1_000_000_000
 """Practically unlimited. The value -1 means unlimited only from RabbitMQ 4.0 on; earlier releases refuse it."""

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from sim.clock import Clock
 from sim.errors import Unreachable
 from sim.servers.endpoint import Exec
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _DEADLINE_S = 30.0
 _RETRY_S = 0.25

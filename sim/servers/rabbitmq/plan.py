@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from sim.errors import BadInput
-from sim.plan.access import broker_users, unclaimed_exchange, unclaimed_queue
-from sim.plan.draft import Draft, open_port_check, secret_name
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.pod_labels import BROKER, operator_labels
 from sim.servers.rabbitmq.declared_queues import declared_queues
 from sim.servers.rabbitmq.documented_policies import broker_policies
 from sim.topology.model import Broker
+from sim.topology.plan.access import broker_users, unclaimed_exchange, unclaimed_queue
+from sim.topology.plan.draft import Draft, open_port_check, secret_name
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import BROKER, operator_labels
 
 USER_SECRET = secret_name("rabbitmq", "password")
 ADMIN_SECRET = secret_name("rabbitmq-admin", "password")

@@ -7,13 +7,13 @@ from typing import Protocol
 
 from sim.clock import Clock
 from sim.errors import Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.plan import imported_queues
 from sim.servers.readiness import PortLookup, Probe, greeting, reason_of, staged
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
 
 _TIMEOUT_S = 2.0
 _CLUSTER_DEADLINE_S = 90.0

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.redis.access import RedisAccess
 from sim.servers.redis.client import RedisServer
 from sim.servers.redis.settings import RedisSettings
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> RedisServer:

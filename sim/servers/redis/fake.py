@@ -8,12 +8,12 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from sim.errors import Refused
-from sim.plan.model import ServerSpec
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocol import Answer
+from sim.topology.plan.model import ServerSpec
 
 _DEFAULTS = {
     "appendonly": "no",

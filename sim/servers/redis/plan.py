@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.plan.access import cache_commands, cache_users
-from sim.plan.draft import Draft, pod_name, secret_name
-from sim.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
-from sim.plan.pod_labels import CACHE, own_labels
 from sim.servers.redis.arguments import PASSWORD, Arguments
 from sim.topology.model import Cache, Topology
+from sim.topology.plan.access import cache_commands, cache_users
+from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import CACHE, own_labels
 
 PASSWORD_SECRET = secret_name("redis", "password")
 _CONFIG = "/etc/redis/sim.conf"

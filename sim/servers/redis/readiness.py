@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.readiness import PortLookup, Probe, greeting, login_result, staged
 from sim.servers.redis.client import redis_ping
+from sim.topology.plan.model import ServerSpec
 
 _HELLO = b"PING\r\n"
 

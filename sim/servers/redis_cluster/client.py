@@ -11,13 +11,13 @@ from contextlib import suppress
 from typing import Any
 
 from sim.errors import Refused, RigError, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.redis.client import client_of, map_driver_errors
 from sim.servers.redis_cluster import membership
 from sim.servers.redis_cluster.ledger_store import ClusterLedgerStore, WriteMode
 from sim.servers.redis_cluster.membership import NodeReport, Shard
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
 
 _JOINED_S = 90.0
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.clock import Clock
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.redis_cluster.client import RedisCluster
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> RedisCluster:

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis_cluster.ledger_store import WriteMode
 from sim.servers.redis_cluster.membership import Shard, slot_of, slot_ranges
 from sim.servers.redis_cluster.plan import NODE_TIMEOUT_S
-from sim.waiting import wait_until
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
 
 _JOINED_S = 90.0
 

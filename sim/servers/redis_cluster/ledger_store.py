@@ -13,7 +13,7 @@ from sim.history import Outcome
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis.client import map_driver_errors
 from sim.servers.redis_cluster.membership import Shard, slot_of
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _WAIT_MS = 1000
 

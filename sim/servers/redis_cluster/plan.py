@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from sim.plan.draft import Draft
-from sim.plan.model import PortSpec, ServerSpec
-from sim.plan.pod_labels import CACHE, own_labels
 from sim.servers.redis.plan import PASSWORD_SECRET, redis_server
 from sim.topology.model import Cache
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import CACHE, own_labels
 
 KIND: Final = "redis-cluster"
 NODE_TIMEOUT_S: Final = 3

@@ -4,12 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Container
 
-from sim.plan.access import cache_users
-from sim.plan.pod_labels import APP
-from sim.policy.objects import Direction, LabelSelector, NetworkPolicy, Operator, Peer, PortRule, Requirement, Rule
 from sim.servers.redis_cluster.plan import bus_port, cluster_name, node_names
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import main_namespace
+from sim.topology.plan.access import cache_users
+from sim.topology.plan.pod_labels import APP
+from sim.topology.policy.objects import (
+    Direction,
+    LabelSelector,
+    NetworkPolicy,
+    Operator,
+    Peer,
+    PortRule,
+    Requirement,
+    Rule,
+)
 
 _REASON = "the document plans a Redis cluster, but no policy that lets its nodes and clients connect"
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.redis.terminal import terminal as single_terminal
+from sim.topology.plan.model import ServerSpec
 
 
 def terminal(

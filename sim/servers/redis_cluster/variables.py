@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from sim.plan.model import LOOPBACK, ServerSpec
+from sim.topology.plan.model import LOOPBACK, ServerSpec
 
 
 def variables(server: ServerSpec, published: Callable[[str, int], int], secrets: Mapping[str, str]) -> dict[str, str]:

@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from sim.errors import BadInput
-from sim.plan.draft import Draft
 from sim.servers.mysql_cluster import plan as mysql_cluster
 from sim.servers.mysql_cluster.router import WRITE_PORT
 from sim.servers.object_store_cluster import plan as store_cluster
 from sim.servers.redis_cluster import plan as redis_cluster
 from sim.topology.model import ClusterName, Service
+from sim.topology.plan.draft import Draft
 
 
 class ClusterUse(NamedTuple):

@@ -5,8 +5,6 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable, Mapping
 
-from sim.plan.access import broker_secret, bucket_users, cache_users, exchange
-from sim.plan.draft import Draft, secret_name
 from sim.servers.jaeger.plan import otlp_endpoint
 from sim.servers.rabbitmq.plan import node_host, node_names
 from sim.services.contract.environment import (
@@ -24,6 +22,8 @@ from sim.services.contract.environment import (
 )
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.names import cache_of, service_fqdn
+from sim.topology.plan.access import broker_secret, bucket_users, cache_users, exchange
+from sim.topology.plan.draft import Draft, secret_name
 
 AUTH = "auth"
 """Key of the service that signs tokens and creates the first administrator."""

@@ -6,11 +6,6 @@ from collections.abc import Mapping
 from itertools import chain
 from typing import NamedTuple
 
-from sim.plan.access import COORDINATOR
-from sim.plan.draft import Draft, pod_name
-from sim.plan.model import Healthcheck, Limits, PortSpec, ServerKind, ServerSpec
-from sim.plan.pod_labels import GATEWAY, MICROSERVICE, own_labels
-from sim.resolved_image import ResolvedImage
 from sim.servers.rabbitmq.plan import node_names
 from sim.servers.service.clusters import add_cluster_deviations, clusters_used
 from sim.servers.service.environment import (
@@ -25,7 +20,12 @@ from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.message import GATEWAY as GATEWAY_NAME
 from sim.topology.model import REPLACED_KINDS, Gateway, Service, Topology
 from sim.topology.names import cache_names, pod_names
+from sim.topology.plan.access import COORDINATOR
+from sim.topology.plan.draft import Draft, pod_name
+from sim.topology.plan.model import Healthcheck, Limits, PortSpec, ServerKind, ServerSpec
+from sim.topology.plan.pod_labels import GATEWAY, MICROSERVICE, own_labels
 from sim.topology.quantities import format_cpu
+from sim.topology.resolved_image import ResolvedImage
 
 COMPONENT = "service"
 """The image that all stand-ins share."""

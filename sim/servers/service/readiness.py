@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
 from sim.servers.readiness import HTTP_TIMEOUT_S, PortLookup, Probe, greeting, is_http, staged
 from sim.servers.web import HttpAnswer, http_get
+from sim.topology.plan.model import ServerSpec
 
 _READY_PATH = "/health/ready"
 _LIVE_HELLO = b"GET /health/live HTTP/1.0\r\n\r\n"

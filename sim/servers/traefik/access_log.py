@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from sim.plan.model import FileSpec
+from sim.topology.plan.model import FileSpec
 
 SHARED: Final = "/var/log/traefik"
 REFUSED: Final = f"{SHARED}/refused.log"

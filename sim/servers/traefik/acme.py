@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from sim.plan.draft import Draft, secret_name
-from sim.plan.model import FileSpec
 from sim.servers.traefik.routing import PLAIN
 from sim.topology.model import Environment
+from sim.topology.plan.draft import Draft, secret_name
+from sim.topology.plan.model import FileSpec
 
 ACME_SERVER: Final = "acme-server"
 """Kind and name of the server, which only some stacks have."""

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.traefik.acme import STORAGE
 from sim.servers.traefik.certificate import authority_of
 from sim.servers.traefik.client import TraefikServer
+from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> TraefikServer:

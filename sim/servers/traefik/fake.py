@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 from urllib.parse import urlsplit
 
 from sim.errors import Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.http_protocol import SILENCE, HttpReply
@@ -24,6 +23,7 @@ from sim.servers.traefik.answers import (
 )
 from sim.servers.traefik.fake_acme import FakeAcmeSite
 from sim.topology.model import Ingress
+from sim.topology.plan.model import ServerSpec
 
 AskGateway = Callable[[str, str, str, Mapping[str, str], bytes], HttpReply]
 """(gateway pod, method, path, headers, body) → its answer."""

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.plan.model import Plan
 from sim.servers.acme_server.fake import FakeAcmeServer
 from sim.servers.acme_server.plan import VALID_S
 from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
@@ -14,6 +13,7 @@ from sim.servers.fake.processes import FakeProcesses
 from sim.servers.http_protocol import SILENCE, HttpReply
 from sim.servers.ingress_protocol import Handshake, IngressServer, StoredCertificate, Visitor
 from sim.servers.traefik.acme import ACME_SERVER
+from sim.topology.plan.model import Plan
 
 _CHECKED_S = 60.0
 _REQUEST_TIMEOUT_S = 30.0

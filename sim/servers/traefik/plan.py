@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.plan.cluster import node_address
-from sim.plan.draft import Draft, pod_name, secret_name
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.monitored import dump_yaml, http_check
-from sim.plan.pod_labels import operator_labels
 from sim.servers.service.plan import pod_fqdn
 from sim.servers.traefik import access_log, acme
 from sim.servers.traefik.routing import PLAIN, SECURE, TLS_OPTIONS, entrances, middlewares, routing_rule
 from sim.topology.model import Ingress
 from sim.topology.names import pod_names
+from sim.topology.plan.cluster import node_address
+from sim.topology.plan.draft import Draft, pod_name, secret_name
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.monitored import dump_yaml, http_check
+from sim.topology.plan.pod_labels import operator_labels
 
 KIND = "traefik"
 FAIL2BAN = "fail2ban"

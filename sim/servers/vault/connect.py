@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from sim.errors import RigError
-from sim.plan.model import ServerSpec
 from sim.servers.connector import Connector
 from sim.servers.vault import setup
 from sim.servers.vault.client import VaultServer
 from sim.servers.vault.plan import KEY_FILE
 from sim.servers.web import HttpAnswer, http_request
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerSpec
 
 _TIMEOUT_S = 15.0
 _KEEP = f'umask 077 && printf \'{{"key": "%s"}}\' "$KEY" > {KEY_FILE}'

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from sim.plan.access import broker_users, bucket_users, cache_users
-from sim.plan.draft import secret_name
-from sim.plan.model import PLACEHOLDER
 from sim.servers.service.environment import ADMIN_EMAIL, AUTH, TOKEN_SECRET, admin_secret
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
+from sim.topology.plan.access import broker_users, bucket_users, cache_users
+from sim.topology.plan.draft import secret_name
+from sim.topology.plan.model import PLACEHOLDER
 
 
 class Entry(NamedTuple):

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.vault.client import ENTRIES, LOGIN, VaultServer
 from sim.servers.web import HttpAnswer
+from sim.topology.plan.model import ServerSpec
 
 _RULE = re.compile(r'path "([^"]+)"')
 _DATA, _FOLDERS = f"{ENTRIES}/data/", f"{ENTRIES}/metadata/"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.plan.draft import Draft, pod_name
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.pod_labels import operator_labels
 from sim.servers.vault.entries import operator_secret, secrets_in
+from sim.topology.plan.draft import Draft, pod_name
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import operator_labels
 
 KIND: Final = "vault"
 NAMESPACE: Final = "vault"

@@ -8,9 +8,9 @@ from sim.clock import Clock
 from sim.errors import Refused
 from sim.servers.vault.client import ENTRIES, VaultServer, VaultSession
 from sim.servers.vault.entries import all_entries, login_secret, operator_secret
+from sim.support.waiting import wait_until
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
-from sim.waiting import wait_until
 
 _ANSWERS_S = 15.0
 

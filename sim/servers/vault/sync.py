@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from sim.errors import BadInput, Refused, Unreachable
-from sim.plan.model import ServerSpec
 from sim.servers.secrets_protocol import SecretsSession
 from sim.servers.vault.entries import entries
 from sim.topology.model import Topology
+from sim.topology.plan.model import ServerSpec
 
 SYNCED: Final = "SecretSynced"
 SYNC_ERROR: Final = "SecretSyncedError"

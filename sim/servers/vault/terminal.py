@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import ServerSpec
+from sim.topology.plan.model import ServerSpec
 
 
 def terminal(

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from tests.docker.kept import kept_stack
 
 

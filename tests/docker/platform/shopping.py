@@ -18,8 +18,8 @@ import msgspec
 import pika
 import requests
 
-from sim.runtime.pod_containers import filled
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.pod_containers import filled
+from sim.backends.containers.stack import LiveStack
 from sim.services.contract import message
 from sim.services.contract.route import Route
 from sim.services.framework.database import Database

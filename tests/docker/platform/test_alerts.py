@@ -6,8 +6,8 @@ import json
 import subprocess
 import sys
 
-from sim.runtime.stack import LiveStack
-from sim.waiting import poll
+from sim.backends.containers.stack import LiveStack
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
 _ALERT = "RabbitMQBacklog"

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from sim.runtime import labels
-from sim.runtime.stack import LiveStack
+from sim.backends.containers import labels
+from sim.backends.containers.stack import LiveStack
 
 _MANUAL = Path(__file__).parents[3] / "sim" / "services" / "README.md"
 _TIMEOUT_S = 600

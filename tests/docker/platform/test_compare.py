@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from sim.comparison.judgement import FEWEST_REPEATS
-from sim.comparison.model import Call
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
+from sim.checks.comparison.judgement import FEWEST_REPEATS
+from sim.checks.comparison.model import Call
 from sim.verdict import Status
 from tests.bench.compare import SERVICE, in_turns, told, variant
 

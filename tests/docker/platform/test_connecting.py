@@ -13,8 +13,8 @@ import pymysql
 import redis
 import requests
 
-from sim.runtime.stack import LiveStack
-from sim.waiting import poll
+from sim.backends.containers.stack import LiveStack
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
 

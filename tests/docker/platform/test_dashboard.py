@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import requests
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from tests.docker.deadlines import DEADLINE_S
 
 _PARTS = (

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from tests.docker.platform.browser import ENTER, ESCAPE, TAB, Browser, headless_chromium
 from tests.docker.platform.test_dashboard import _page
 

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
+from sim.backends.containers.stack import LiveStack
 from sim.cli.welcome import welcome
-from sim.runtime.stack import LiveStack
 from sim.servers.traefik.certificate import authority_of
-from sim.waiting import poll
+from sim.support.waiting import poll
 
 _UNTRUSTED = 60  # curl's exit code for a certificate that it does not trust
 

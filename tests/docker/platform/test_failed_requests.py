@@ -9,15 +9,15 @@ import pytest
 
 from scenarios import SCENARIOS
 from scenarios.observability import tracing
+from sim.actions.failed_requests.evidence import read_failures, read_signals
+from sim.actions.failed_requests.monitoring import record_signals
+from sim.backends.containers.stack import LiveStack
+from sim.checks.judging import judge
+from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SystemClock
-from sim.failed_requests.evidence import read_failures, read_signals
-from sim.failed_requests.monitoring import record_signals
 from sim.history import History
-from sim.judging import judge
-from sim.operations import FAILED_REQUESTS
-from sim.runtime.stack import LiveStack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S

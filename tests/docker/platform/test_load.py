@@ -10,16 +10,16 @@ import pytest
 
 from scenarios.limits.table import SCENARIOS as LIMITS
 from scenarios.throughput.knee import Ladder, knee
+from sim.backends.containers import labels
+from sim.backends.containers.stack import LiveStack
+from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History, Observation
-from sim.judging import judge
 from sim.record import ScenarioResult
-from sim.resolved_image import ResolvedImage
-from sim.runtime import labels
-from sim.runtime.stack import LiveStack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
 

@@ -10,9 +10,9 @@ import pytest
 
 from scenarios.observability.checks import logs as log_checks
 from scenarios.observability.logs import SCENARIOS
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
+from sim.support.waiting import poll
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.test_order_controls import _played
 

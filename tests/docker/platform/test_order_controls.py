@@ -12,17 +12,17 @@ from pathlib import Path
 import pytest
 
 from scenarios.failover import shop_drills
+from sim.backends.containers.stack import LiveStack
+from sim.backends.images.recipe import context_tar
 from sim.checks.blast_radius import BlastLimits
+from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History
-from sim.images.recipe import context_tar
-from sim.judging import judge
 from sim.record import ScenarioResult
-from sim.resolved_image import ResolvedImage
-from sim.runtime.stack import LiveStack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 
 _CONTROLS = Path(__file__).parent / "controls"
@@ -34,7 +34,7 @@ def _started_as(platform: LiveStack, server: str, control: str) -> Iterator[None
     """The server from an image that also has ``control`` in it, until the block is left; then its own again."""
     client, tag = platform.engine.client, f"sim-control/{control.replace('_', '-')}:{platform.id}"
     spec = platform.plan.server(server)
-    recipe = f"FROM {spec.image.reference}\nLABEL sim.control={control}\nCOPY sitecustomize.py /srv/\n"
+    recipe = f"FROM {spec.image.reference}\nLABEL sim.backends.control={control}\nCOPY sitecustomize.py /srv/\n"
     with context_tar({"sitecustomize.py": _CONTROLS / f"{control}.py"}, {"Dockerfile": recipe}) as context:
         client.images.build(fileobj=context, custom_context=True, tag=tag, rm=True, forcerm=True)
     try:

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from sim.services.contract.events import (
     Line,
     OrderCancelled,

@@ -21,15 +21,15 @@ from scenarios.platform.bad_messages import bad_messages
 from scenarios.platform.commit_kills import orders_killed_at_commit
 from scenarios.platform.last_items import last_items
 from scenarios.secrets import table as secrets
+from sim.backends.containers.stack import LiveStack
+from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History
-from sim.judging import judge
 from sim.record import ScenarioResult
-from sim.resolved_image import ResolvedImage
-from sim.runtime.stack import LiveStack
+from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.scenario_runner import ScenarioRunner
 from sim.topology.load import parse_topology
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
 

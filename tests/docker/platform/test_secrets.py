@@ -15,16 +15,16 @@ import pytest
 from scenarios.secrets.checks.rotation import ALL_SERVERS
 from scenarios.secrets.credentials import Rotation
 from scenarios.secrets.sessions import as_operator, secret_sync
+from sim.backends.containers import active_faults, labels, state
+from sim.backends.containers.stack import LiveStack
+from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock
 from sim.history import History
-from sim.runtime import active_faults, labels, state
-from sim.runtime.stack import LiveStack
 from sim.scenario import ScenarioContext
 from sim.servers.credentials import ACCEPTED
 from sim.servers.vault.entries import login_secret
+from sim.support.waiting import poll
 from sim.topology.load import parse_topology
-from sim.undo import ActiveFault
-from sim.waiting import poll
 
 _REPOSITORY = Path(__file__).parents[3]
 _SEARCH = 'printf %s "$PATTERNS" > /canary && find / -xdev -type f -exec grep -lFf /canary {} + ; true'

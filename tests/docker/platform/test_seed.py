@@ -9,8 +9,8 @@ import sys
 
 import pytest
 
-from sim.runtime.stack import LiveStack
-from sim.seeding.generate import generate
+from sim.actions.seeding.generate import generate
+from sim.backends.containers.stack import LiveStack
 from tests.docker.platform.shopping import Shop
 
 _TIMEOUT_S = 180

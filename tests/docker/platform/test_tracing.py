@@ -12,9 +12,9 @@ import requests
 from scenarios.observability import tracing
 from scenarios.observability.checks import tracing as tracing_checks
 from scenarios.observability.table import SCENARIOS
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
+from sim.support.waiting import poll
 from sim.verdict import Status
-from sim.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.test_order_controls import _played, _started_as
 

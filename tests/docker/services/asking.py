@@ -17,7 +17,7 @@ import pika
 import pymysql
 import requests
 
-from sim.runtime.stack import LiveStack
+from sim.backends.containers.stack import LiveStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 

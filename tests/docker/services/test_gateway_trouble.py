@@ -14,7 +14,7 @@ import pytest
 import requests
 
 from sim.clock import SystemClock
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.services.gateway_stand import Asked, Broker, Gateway, broker, eventually, gateway, service, token
 

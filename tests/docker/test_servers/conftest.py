@@ -16,10 +16,10 @@ import docker
 import pytest
 from docker.errors import DockerException
 
-from sim.images.ensure import ensure_images
-from sim.plan.model import Limits, ServerSpec
-from sim.resolved_image import ResolvedImage
+from sim.backends.images.ensure import ensure_images
 from sim.servers.endpoint import Endpoint
+from sim.topology.plan.model import Limits, ServerSpec
+from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 from tests.docker.loose import marks
 

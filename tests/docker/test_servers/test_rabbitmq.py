@@ -26,7 +26,7 @@ from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.publisher import ConfirmedPublisher
 from sim.servers.rabbitmq.readiness import cluster_probe
 from sim.servers.readiness import ready_probe
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.loose import marks
 from tests.docker.test_servers.conftest import Running, container, server_spec

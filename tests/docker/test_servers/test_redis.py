@@ -13,7 +13,7 @@ from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import ready_probe
 from sim.servers.redis.client import RedisServer
-from sim.waiting import poll
+from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, server_spec
 

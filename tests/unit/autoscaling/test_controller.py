@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.autoscaling.controller import Controller
-from sim.autoscaling.limits import Change
-from sim.autoscaling.model import CPU, MEMORY, Behaviour, Pod, Rules, Spec, Target, Timing, Usage
+from sim.topology.autoscaling.controller import Controller
+from sim.topology.autoscaling.limits import Change
+from sim.topology.autoscaling.model import CPU, MEMORY, Behaviour, Pod, Rules, Spec, Target, Timing, Usage
 
 _MINUTE = 60.0
 

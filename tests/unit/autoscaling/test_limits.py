@@ -10,8 +10,15 @@ from dataclasses import dataclass
 
 import pytest
 
-from sim.autoscaling.limits import Change, Log, down_limit, limited_by_behavior, limited_without_behavior, up_limit
-from sim.autoscaling.model import DEFAULT_SCALE_DOWN, DEFAULT_SCALE_UP, Behaviour, Policy, Rules, Select, Spec
+from sim.topology.autoscaling.limits import (
+    Change,
+    Log,
+    down_limit,
+    limited_by_behavior,
+    limited_without_behavior,
+    up_limit,
+)
+from sim.topology.autoscaling.model import DEFAULT_SCALE_DOWN, DEFAULT_SCALE_UP, Behaviour, Policy, Rules, Select, Spec
 
 _NOW_S = 10_000.0
 

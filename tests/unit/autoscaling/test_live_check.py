@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from scenarios.throughput.checks.autoscaling_live import LOAD, controller_for, judge_autoscaling, seen_by
+from sim.checks.operations import CONDITIONS, INTERVAL, POD, SEGMENT, SYNC
 from sim.history import Observation, Outcome
-from sim.operations import CONDITIONS, INTERVAL, POD, SEGMENT, SYNC
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict

@@ -13,8 +13,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.autoscaling.model import CPU, MEMORY, MetricUnavailable, Phase, Pod, Target, Timing, Usage
-from sim.autoscaling.replicas import Grouped, group, propose
+from sim.topology.autoscaling.model import CPU, MEMORY, MetricUnavailable, Phase, Pod, Target, Timing, Usage
+from sim.topology.autoscaling.replicas import Grouped, group, propose
 
 _NOW_S = 100_000.0
 _TIMING = Timing(cpu_initialisation_s=120.0, initial_readiness_delay_s=10.0)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.capacity.calibration import Calibration, Latency, Visit
+from sim.checks.capacity.calibration import Calibration, Latency, Visit
 
 
 def calibration(cpu_s: Mapping[str, float], *, think_s: float = 4.0, memory_bytes: int = 50 * 2**20) -> Calibration:

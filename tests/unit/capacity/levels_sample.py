@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from sim.checks.operations import LEVEL, LIMITS, MACHINE, MIX, REST
 from sim.history import Observation, Outcome
-from sim.operations import LEVEL, LIMITS, MACHINE, MIX, REST
 
 SERVERS: Mapping[str, tuple[str, float, float]] = {
     "gw": ("api-gateway", 0.01, 0.015),

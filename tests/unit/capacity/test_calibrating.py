@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from sim.capacity.calibration import read_calibration
-from sim.capacity.run_calibration import model_error
+from sim.backends.containers.calibrations import latest_calibration, save_calibration
+from sim.checks.capacity.calibration import read_calibration
+from sim.checks.capacity.run_calibration import model_error
+from sim.checks.operations import RIG_FAULT
 from sim.cli.calibrating import measured_calibration
 from sim.errors import RigError
 from sim.history import Observation, Outcome
-from sim.operations import RIG_FAULT
 from sim.record import Host
-from sim.runtime.calibrations import latest_calibration, save_calibration
 from tests.unit.capacity.levels_sample import at_rest, level, limits
 
 _SEEN = (*at_rest(), *limits(), level(4), level(8), level(20))

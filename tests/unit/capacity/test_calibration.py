@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sim.capacity.calibration import default_calibration, parse_calibration, read_calibration
+from sim.checks.capacity.calibration import default_calibration, parse_calibration, read_calibration
 from sim.errors import BadInput
 from tests.unit.capacity.costs_sample import calibration
 

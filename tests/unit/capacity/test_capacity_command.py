@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from sim.capacity.calibration import default_calibration
-from sim.capacity.run_calibration import SCENARIO
+from sim.checks.capacity.calibration import default_calibration
+from sim.checks.capacity.run_calibration import SCENARIO
 from sim.cli.capacity import capacity
 from sim.errors import BadInput
 from sim.history import History

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from scenarios.throughput.checks.capacity_model import judge_capacity_model
+from sim.checks.operations import CLOCK
 from sim.history import Observation
-from sim.operations import CLOCK
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict

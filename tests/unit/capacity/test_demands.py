@@ -6,8 +6,8 @@ import math
 
 import pytest
 
-from sim.capacity.demands import BEYOND, TooLittleError, demands_of, levels_of
-from sim.capacity.stack_model import MOST_UNEVEN, THE_MACHINE, build_stack_model, calibration_from_history
+from sim.checks.capacity.demands import BEYOND, TooLittleError, demands_of, levels_of
+from sim.checks.capacity.stack_model import MOST_UNEVEN, THE_MACHINE, build_stack_model, calibration_from_history
 from sim.history import Observation
 from tests.unit.capacity.levels_sample import (
     GENERATOR_CPU_S,

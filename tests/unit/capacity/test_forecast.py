@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.capacity.findings import Finding, Kind, findings
-from sim.capacity.forecast import Platform
-from sim.capacity.stations import Station, deployments
+from sim.checks.capacity.findings import Finding, Kind, findings
+from sim.checks.capacity.forecast import Platform
+from sim.checks.capacity.stations import Station, deployments
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName
 from tests.unit.capacity.costs_sample import calibration

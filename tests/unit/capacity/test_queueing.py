@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.capacity.queueing import ENDLESS, NO_WAIT, WaitingTime, erlang_c, quantile_s, total, waiting
+from sim.checks.capacity.queueing import ENDLESS, NO_WAIT, WaitingTime, erlang_c, quantile_s, total, waiting
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from sim.comparison.runs import Build, Repeat
+from sim.checks.comparison.runs import Build, Repeat
 from sim.record import RECORD_FILE, Host, Record, ScenarioResult
 from sim.verdict import Fidelity, Status
 

@@ -9,13 +9,13 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
+from sim.checks.comparison.judgement import compare
+from sim.checks.comparison.model import Question
+from sim.checks.statistics import ratios
 from sim.cli.compare import compare_runs
-from sim.comparison.judgement import compare
-from sim.comparison.model import Question
 from sim.errors import BadInput
 from sim.record import RECORD_FILE
 from sim.report.comparison_page import render_comparison_html
-from sim.statistics import ratios
 from tests.unit.comparison.builds import build, interleaved_builds, write_build
 
 

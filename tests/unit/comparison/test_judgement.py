@@ -11,15 +11,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.comparison.judgement import compare
-from sim.comparison.metrics import Better, merit
-from sim.comparison.model import Call, Change, Comparison, Question
-from sim.comparison.runs import Build, differing_conditions, interleaved
+from sim.checks.comparison.judgement import compare
+from sim.checks.comparison.metrics import Better, merit
+from sim.checks.comparison.model import Call, Change, Comparison, Question
+from sim.checks.comparison.runs import Build, differing_conditions, interleaved
+from sim.checks.statistics import ratios
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
 from sim.record import HISTORY_FILE
 from sim.report.comparison import heads
-from sim.statistics import ratios
 from sim.verdict import Status
 from tests.unit.comparison.builds import BROKER, build, interleaved_builds, repeat
 

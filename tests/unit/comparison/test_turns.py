@@ -10,18 +10,18 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios.throughput.requests import requests_of
+from sim.backends.memory.platform import FakePlatform
+from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.checks.comparison.judgement import compare
+from sim.checks.comparison.model import Call, Comparison, Question
+from sim.checks.comparison.runs import interleaved, read_build
+from sim.checks.statistics import ratios
 from sim.cli.compare import compare_runs
 from sim.cli.compare_builds import is_build, parse_build
 from sim.clock import SteppedClock
-from sim.comparison.judgement import compare
-from sim.comparison.model import Call, Comparison, Question
-from sim.comparison.runs import interleaved, read_build
 from sim.errors import BadInput
-from sim.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
-from sim.preparing import StackOptions, TopologyFile, fake_stack
-from sim.run import Run
-from sim.runtime.fake.platform import FakePlatform
-from sim.statistics import ratios
+from sim.run.execution import Run
+from sim.run.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
 from sim.topology.load import parse_topology, topology_text
 from sim.verdict import Status
 

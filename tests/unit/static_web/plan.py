@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.plan.draft import Draft, pod_name
-from sim.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.plan.pod_labels import own_labels
+from sim.topology.plan.draft import Draft, pod_name
+from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
+from sim.topology.plan.pod_labels import own_labels
 
 KIND = "static-web"
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.statistics.error_budget import PERIOD_S, budget_spent, burn_rate
+from sim.checks.statistics.error_budget import PERIOD_S, budget_spent, burn_rate
 
 _OBJECTIVE = 0.999
 

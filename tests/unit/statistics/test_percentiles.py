@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.statistics.binomial import at_most
-from sim.statistics.percentiles import bounded_percentile, bounding_ranks, fewest_samples, percentile
+from sim.checks.statistics.binomial import at_most
+from sim.checks.statistics.percentiles import bounded_percentile, bounding_ranks, fewest_samples, percentile
 
 _SHARES = st.sampled_from([Fraction(1, 2), Fraction(9, 10), Fraction(19, 20), Fraction(99, 100)])
 

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.statistics import ratios
-from sim.statistics.percentiles import percentile
-from sim.statistics.student import quantile, two_sided
+from sim.checks.statistics import ratios
+from sim.checks.statistics.percentiles import percentile
+from sim.checks.statistics.student import quantile, two_sided
 
 _TRUE = 1.2
 

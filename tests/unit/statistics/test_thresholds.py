@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.statistics.shares import bounded_share
-from sim.statistics.thresholds import ThresholdResult, compare_percentile, compare_share
+from sim.checks.statistics.shares import bounded_share
+from sim.checks.statistics.thresholds import ThresholdResult, compare_percentile, compare_share
 from sim.verdict import Status
 
 

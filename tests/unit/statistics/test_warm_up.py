@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.statistics.warm_up import is_stable, settled_from
+from sim.checks.statistics.warm_up import is_stable, settled_from
 
 
 def test_ramp_before_the_plateau_is_warm_up() -> None:

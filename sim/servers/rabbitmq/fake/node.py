@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.plan.model import ServerSpec
+from sim.topology.plan.model import ServerSpec
 
 
 @dataclass(slots=True)

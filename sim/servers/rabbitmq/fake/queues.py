@@ -8,12 +8,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.plan.model import ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.rabbitmq.fake.bindings import FakeBinding, matches
 from sim.servers.rabbitmq.fake.node import boot_node, planned_file
 from sim.servers.rabbitmq.fake.partitions import FakePartitions
 from sim.servers.rabbitmq.policies import AT_LEAST_ONCE, dead_letter_strategy, policy_in_force
+from sim.topology.plan.model import ServerSpec
 
 # Ra suspects a silent node only after a while; a node that closed its sockets counts as dead at once.
 _SUSPICION_S = 3.0

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.plan.model import Plan, ServerSpec
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.mysql.fake import FakeMySqlState
 from sim.servers.rabbitmq.fake.queues import FakeBroker
@@ -15,6 +14,7 @@ from sim.services.contract.route import Route
 from sim.services.products.api import PUT_IMAGE
 from sim.topology.model import Topology
 from sim.topology.names import cache_names
+from sim.topology.plan.model import Plan, ServerSpec
 
 
 class Availability:

@@ -8,7 +8,6 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from sim.errors import Unreachable
-from sim.plan.model import Plan
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.http_protocol import SILENCE, HttpReply
 from sim.servers.mysql.fake import FakeMySqlState
@@ -31,6 +30,7 @@ from sim.services.contract.problem import Problem, unavailable
 from sim.services.contract.route import PUBLIC, Route
 from sim.services.gateway.published import own_routes
 from sim.topology.model import Topology
+from sim.topology.plan.model import Plan
 
 _PING = "ping"
 _FAILURE = 500

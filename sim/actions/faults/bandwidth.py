@@ -1,0 +1,52 @@
+"""Bandwidth limit: packets above a rate are dropped in both directions, and TCP slows down to that rate."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.actions.faults import netfilter
+from sim.actions.faults.fault import ActiveFaultHandle
+from sim.actions.faults.netfilter import Rule
+from sim.actions.faults.packet_drop import dropping
+from sim.scenario import ScenarioContext
+
+_BURST_SHARE = 0.25
+_LEAST_BURST_BYTES = 4096
+
+
+@dataclass(frozen=True, slots=True)
+class Bandwidth:
+    """Limits the traffic of every pod of ``servers`` to ``bytes_per_s`` in each direction.
+
+    Applies to traffic with its ``peers``, or with everyone when none are named. Packets above the rate are dropped
+    (policing), never queued (shaping).
+    """
+
+    servers: tuple[str, ...]
+    bytes_per_s: int
+    peers: tuple[str, ...] = ()
+    name: str = "bandwidth"
+
+    @property
+    def target(self) -> str:
+        return ",".join(self.servers)
+
+    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+        burst_bytes = max(_LEAST_BURST_BYTES, round(self.bytes_per_s * _BURST_SHARE))
+        what = f"limit rate over {self.bytes_per_s} bytes/second burst {burst_bytes} bytes counter drop"
+
+        def rules(server: str) -> tuple[Rule, ...]:
+            found = netfilter.addresses(stage, tuple(peer for peer in self.peers if peer != server))
+            return Rule("input", found, what), Rule("output", found, what)
+
+        enough = 2 + 2 * (burst_bytes + self.bytes_per_s) // 1000
+        return dropping(
+            stage,
+            self.name,
+            self.servers,
+            rules,
+            peers=self.peers,
+            detail={"bytes_per_s": self.bytes_per_s},
+            datagrams=min(enough, 20_000),
+            size_bytes=1000,
+        )

@@ -1,0 +1,52 @@
+"""CPU limit: the server runs on a small fraction of a core, as next to a noisy neighbour or under a low limit."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.backends.control import Control
+from sim.backends.undo import UndoStep
+from sim.scenario import ScenarioContext
+
+
+@dataclass(frozen=True, slots=True)
+class CpuSqueeze:
+    """Lowers the limit to ``cores`` and restores the earlier one.
+
+    The healing's record has the number of throttled periods.
+    """
+
+    target: str
+    cores: float = 0.05
+    name: str = "CPU squeeze"
+
+    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+        before = stage.control.state(self.target).cpu_limit_cores
+        throttled: list[int] = []
+        undo_steps = (UndoStep("limit", self.target, cpu_cores=before),)
+
+        def squeeze(control: Control) -> None:
+            throttled.append(control.usage(self.target).throttled_periods)
+            control.limit(self.target, cpu_cores=self.cores)
+
+        def squeezed(control: Control) -> EffectCheck:
+            now = control.state(self.target).cpu_limit_cores
+            return EffectCheck(now == self.cores, f"limited to {now:g} cores, before that {_described(before)}")
+
+        def released(control: Control) -> EffectCheck:
+            now = control.state(self.target).cpu_limit_cores
+            held = control.usage(self.target).throttled_periods - (throttled[0] if throttled else 0)
+            return EffectCheck(
+                now == before if before else now != self.cores,
+                f"limited to {now:g} cores again; held back in {held} periods meanwhile",
+                {"throttled_periods": held},
+            )
+
+        return fault_handle(
+            stage, self.name, self.target, Step(squeeze, squeezed), heal_by(undo_steps, released), undo_steps
+        )
+
+
+def _described(cores: float) -> str:
+    return f"{cores:g}" if cores else "unlimited"

@@ -1,0 +1,188 @@
+"""The base of every fault: injects it, verifies its effect, always heals it, and records each step."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from types import TracebackType
+from typing import Any, Protocol
+
+from sim.backends.control import Control
+from sim.backends.undo import ActiveFault, UndoStep, apply_all
+from sim.checks.operations import FAULT
+from sim.errors import RigError, SimError
+from sim.history import Outcome
+from sim.scenario import ScenarioContext
+from sim.support.waiting import poll
+
+INJECT = "inject"
+HEAL = "heal"
+
+_POLL_S = 0.05
+_EFFECT_DEADLINE_S = 5.0
+
+
+class Handle(Protocol):
+    """The fault is active inside the ``with`` block and is healed on any exit.
+
+    Entering returns whether it took effect.
+    """
+
+    def __enter__(self) -> bool: ...
+    def __exit__(
+        self,
+        exc_type: type[BaseException] | None,
+        exc_value: BaseException | None,
+        traceback: TracebackType | None,
+        /,
+    ) -> None: ...
+    def leave(self, options: str = "") -> None:
+        """Keep the fault active after this process ends, until it is healed by hand."""
+        ...
+
+
+class Fault(Protocol):
+    """One way to break one or several servers."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def target(self) -> str: ...
+
+    def inject(self, stage: ScenarioContext) -> Handle:
+        """Prepare the fault; it starts when the handle is entered.
+
+        Records two observations of the operation ``fault``, for the injection and for the healing: OK when its effect
+        was verified, FAILED otherwise. Raises RigError when the fault could not be healed.
+        """
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class EffectCheck:
+    """Whether an expected state was observed, with the evidence.
+
+    ``detail`` is added to the history next to the evidence.
+    """
+
+    seen: bool
+    evidence: str
+    detail: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One half of a fault, injection or healing: the action, and a check that it took effect within ``deadline_s``."""
+
+    act: Callable[[Control], None]
+    check: Callable[[Control], EffectCheck]
+    deadline_s: float = _EFFECT_DEADLINE_S
+
+
+class ActiveFaultHandle(AbstractContextManager[bool]):
+    """Returned by every fault's ``inject``.
+
+    Its undo steps are stored from before the injection until it is healed, so that another process can apply them.
+    """
+
+    def __init__(
+        self,
+        stage: ScenarioContext,
+        name: str,
+        target: str,
+        halves: tuple[Step, Step],
+        undo_steps: Sequence[UndoStep],
+    ) -> None:
+        self._stage = stage
+        self._name = name
+        self._target = target
+        self._break_it, self._mend_it = halves
+        self._fault = ActiveFault(
+            fault=name,
+            targets=tuple(target.split(",")),
+            undo_steps=tuple(undo_steps),
+            began_at=datetime.now(UTC).isoformat(timespec="milliseconds"),
+        )
+
+    def __enter__(self) -> bool:
+        self._stage.control.record_fault(self._fault)
+        try:
+            return self._take(self._break_it, INJECT).seen
+        except BaseException:
+            self._heal()  # for example an interrupt between the action and the check
+            raise
+
+    def __exit__(
+        self,
+        exc_type: type[BaseException] | None,
+        exc_value: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        self._heal()
+
+    def leave(self, options: str = "") -> None:
+        control = self._stage.control
+        kept = self._fault
+        control.clear_fault(kept)
+        control.record_fault(
+            ActiveFault(kept.fault, kept.targets, kept.undo_steps, kept.began_at, by_hand=True, options=options)
+        )
+
+    def _heal(self) -> None:
+        mended = self._take(self._mend_it, HEAL)
+        if not mended.seen:
+            raise RigError(
+                f"{self._target} did not come back within {self._mend_it.deadline_s:g} s after {self._name}.",
+                evidence=mended.evidence,
+                next_step=f"sim logs {self._target.partition(',')[0]}",
+            )
+        self._stage.control.clear_fault(self._fault)
+
+    def _take(self, step: Step, phase: str) -> EffectCheck:
+        """Run the action and wait for its effect; record both with the time of the action."""
+        stage = self._stage
+        began_s = stage.clock.now_s()
+        try:
+            step.act(stage.control)
+            check = _wait(stage, step)
+        except SimError as error:
+            check = EffectCheck(seen=False, evidence=str(error))
+        stage.record_at(
+            began_s,
+            FAULT,
+            self._target,
+            Outcome.OK if check.seen else Outcome.FAILED,
+            actor="fault",
+            **{
+                **check.detail,
+                "name": self._name,
+                "phase": phase,
+                "evidence": check.evidence,
+                "effect_after_s": round(stage.clock.now_s() - began_s, 4),
+            },
+        )
+        return check
+
+
+def fault_handle(  # noqa: PLR0917 - each argument is one part of a fault: context, name, target, injection, healing
+    stage: ScenarioContext, name: str, target: str, break_it: Step, mend_it: Step, undo_steps: Sequence[UndoStep] = ()
+) -> ActiveFaultHandle:
+    """The handle of one fault. ``target`` is a server name, or several separated by commas."""
+    return ActiveFaultHandle(stage, name, target, (break_it, mend_it), undo_steps)
+
+
+def heal_by(undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectCheck], deadline_s: float = 10.0) -> Step:
+    """The healing step of a fault that can be undone by stored undo steps alone."""
+    return Step(lambda control: apply_all(undo_steps, control), check, deadline_s)
+
+
+def _wait(stage: ScenarioContext, step: Step) -> EffectCheck:
+    return poll(
+        lambda: step.check(stage.control),
+        stage.clock,
+        deadline_s=step.deadline_s,
+        satisfied=lambda check: check.seen,
+        poll_s=_POLL_S,
+    )

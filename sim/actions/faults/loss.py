@@ -1,0 +1,42 @@
+"""Packet loss: drops each incoming or outgoing packet with a given probability, so TCP must retransmit."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.actions.faults import netfilter
+from sim.actions.faults.fault import ActiveFaultHandle
+from sim.actions.faults.netfilter import Rule
+from sim.actions.faults.packet_drop import dropping
+from sim.scenario import ScenarioContext
+
+_PARTS = 10_000
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """Drops ``percent`` of the packets in each direction between the pods of ``servers`` and their ``peers``.
+
+    Applies to traffic with everyone when no peers are named.
+    """
+
+    servers: tuple[str, ...]
+    percent: float
+    peers: tuple[str, ...] = ()
+    name: str = "packet loss"
+
+    @property
+    def target(self) -> str:
+        return ",".join(self.servers)
+
+    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+        what = f"numgen random mod {_PARTS} < {round(self.percent / 100 * _PARTS)} counter drop"
+
+        def rules(server: str) -> tuple[Rule, ...]:
+            others = tuple(peer for peer in self.peers if peer != server)
+            found = netfilter.addresses(stage, others)
+            return Rule("input", found, what), Rule("output", found, what)
+
+        return dropping(
+            stage, self.name, self.servers, rules, peers=self.peers, detail={"percent": self.percent}, datagrams=200
+        )

@@ -1,0 +1,59 @@
+"""Shared by packet loss and bandwidth limit: nftables rules that drop some packets, verified by their counters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from sim.actions.faults import netfilter
+from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.actions.faults.netfilter import Rule
+from sim.backends.control import Control
+from sim.scenario import ScenarioContext
+
+_EFFECT_DEADLINE_S = 15.0
+
+
+def dropping(
+    stage: ScenarioContext,
+    name: str,
+    servers: Sequence[str],
+    rules: Callable[[str], Sequence[Rule]],
+    *,
+    peers: Sequence[str],
+    detail: Mapping[str, Any],
+    datagrams: int,
+    size_bytes: int = 8,
+) -> ActiveFaultHandle:
+    """Apply the rules to each of ``servers``. An idle pod sends ``datagrams`` so that its counters show an effect."""
+    table = netfilter.table_name(stage)
+    undo_steps = [netfilter.undo_step(server, table) for server in servers]
+    others = {
+        server: next((p for p in (*peers, *(s.name for s in stage.plan.pods)) if p != server), server)
+        for server in servers
+    }
+
+    def break_it(control: Control) -> None:
+        for server in servers:
+            netfilter.apply_script(control, server, netfilter.creation_script(table, rules(server)))
+
+    def look(control: Control) -> EffectCheck:
+        for server in servers:
+            address = stage.plan.server(others[server]).address
+            netfilter.send_datagrams(control, server, address, datagrams=datagrams, size_bytes=size_bytes)
+        counts = {server: netfilter.dropped_packets(control, server, table) for server in servers}
+        told = ", ".join(f"{server} {'no rules' if count is None else count}" for server, count in counts.items())
+        return EffectCheck(all(counts.values()), f"packets dropped: {told}", detail)
+
+    def mended(control: Control) -> EffectCheck:
+        left = [server for server in servers if netfilter.dropped_packets(control, server, table) is not None]
+        return EffectCheck(not left, f"rules left on {', '.join(left)}" if left else "no rules left")
+
+    return fault_handle(
+        stage,
+        name,
+        ",".join(servers),
+        Step(break_it, look, _EFFECT_DEADLINE_S),
+        heal_by(undo_steps, mended),
+        undo_steps,
+    )

@@ -1,0 +1,45 @@
+"""Shared by faults that stop a server: it is down when its container exited, and back when it runs and serves."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from sim.actions.faults.fault import EffectCheck, Step
+from sim.backends.control import Control
+from sim.backends.undo import UndoStep, apply_all
+from sim.errors import SimError
+
+
+def started(target: str, ready: Callable[[], bool], deadline_s: float) -> Step:
+    """The healing step: start the server if it is down, and wait until it answers by its own protocol."""
+    step = UndoStep("start", target)
+    return Step(
+        lambda control: apply_all((step,), control), lambda control: serving(control, target, ready), deadline_s
+    )
+
+
+def serving(control: Control, target: str, ready: Callable[[], bool]) -> EffectCheck:
+    state = control.state(target).state
+    if state != "running":
+        return EffectCheck(seen=False, evidence=f"container {state}")
+    try:
+        serves = ready()
+    except SimError as error:
+        return EffectCheck(seen=False, evidence=f"container running, {error.what}")
+    return EffectCheck(serves, "container running, serving" if serves else "container running, not serving yet")
+
+
+def all_serving(control: Control, targets: Sequence[str], ready: Callable[[str], bool]) -> EffectCheck:
+    """The first server that is not back yet, or that all are."""
+    for target in targets:
+        check = serving(control, target, partial(ready, target))
+        if not check.seen:
+            return EffectCheck(seen=False, evidence=f"{target}: {check.evidence}")
+    return EffectCheck(seen=True, evidence=f"{len(targets)} servers running, serving")
+
+
+def exited(control: Control, target: str, exit_code: int | None = None) -> EffectCheck:
+    state = control.state(target)
+    seen = state.state == "exited" and exit_code in {None, state.exit_code}
+    return EffectCheck(seen, f"container {state.state}, exit code {state.exit_code}")

@@ -1,0 +1,111 @@
+"""Rolling restart and rolling image change: one server at a time, the next only when the previous one serves again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.actions.faults.recovery import all_serving, serving
+from sim.backends.control import Control
+from sim.backends.undo import UndoStep, apply_all
+from sim.checks.operations import ROLLED
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.scenario import ScenarioContext
+from sim.support.waiting import wait_until
+
+
+@dataclass(frozen=True, slots=True)
+class Rolling:
+    """Restarts ``servers`` in that order before the block begins. ``ready`` returns whether one serves.
+
+    ``may_stop`` is checked before each stop, and the server is stopped only once it returns True (RabbitMQ's
+    ``check_if_node_is_quorum_critical``). With ``change_image`` each server gets an image with the same content and
+    another digest, and healing returns it to the plan's image.
+    """
+
+    servers: tuple[str, ...]
+    ready: Callable[[str], bool]
+    may_stop: Callable[[str], bool] = lambda _: True
+    change_image: bool = False
+    deadline_s: float = 90.0
+    name: str = "rolling restart"
+    _before: dict[str, tuple[str, str]] = field(default_factory=dict, compare=False)
+
+    @property
+    def target(self) -> str:
+        return ",".join(self.servers)
+
+    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+        verb = "image" if self.change_image else "start"
+        undo_steps = [UndoStep(verb, server) for server in self.servers]  # type: ignore[arg-type]
+        return fault_handle(
+            stage,
+            self.name,
+            self.target,
+            Step(lambda control: self._roll(stage, control), self._rolled),
+            Step(lambda control: self._back(stage, control), self._restored, self.deadline_s),
+            undo_steps,
+        )
+
+    def _roll(self, stage: ScenarioContext, control: Control) -> None:
+        for server in self.servers:
+            state = control.state(server)
+            self._before[server] = (state.started_at, state.image_digest)
+        for server in self.servers:
+            began_s = stage.clock.now_s()
+            self._until(stage, partial(self.may_stop, server), f"{server} may be stopped")
+            down_s = stage.clock.now_s()
+            if self.change_image:
+                variant = control.retag_image(server)
+                control.stop(server)
+                control.replace(server, variant)
+            else:
+                control.stop(server)
+                control.start(server)
+            self._until(stage, partial(self._serves, control, server), f"{server} serves again")
+            stage.record_at(
+                down_s,
+                ROLLED,
+                server,
+                Outcome.OK,
+                actor="fault",
+                gate_s=round(down_s - began_s, 3),
+                down_s=round(stage.clock.now_s() - down_s, 3),
+            )
+
+    def _until(self, stage: ScenarioContext, condition: Callable[[], bool], what: str) -> None:
+        def evidence() -> str | None:
+            try:
+                return None if condition() else "not yet"
+            except SimError as error:  # a starting server may not answer yet
+                return str(error)
+
+        wait_until(evidence, what, stage.clock, deadline_s=self.deadline_s)
+
+    def _rolled(self, control: Control) -> EffectCheck:
+        fresh = [server for server in self.servers if self._is_new(control, server)]
+        kind = "on another image" if self.change_image else "started anew"
+        return EffectCheck(len(fresh) == len(self.servers), f"{len(fresh)} of {len(self.servers)} {kind}")
+
+    def _is_new(self, control: Control, server: str) -> bool:
+        state, before = control.state(server), self._before.get(server)
+        if before is None or state.state != "running":
+            return False
+        return state.image_digest != before[1] if self.change_image else state.started_at != before[0]
+
+    def _back(self, stage: ScenarioContext, control: Control) -> None:
+        for server in self.servers:
+            if not self.change_image:
+                apply_all((UndoStep("start", server),), control)
+            elif control.state(server).image_digest != self._before.get(server, ("", ""))[1]:
+                apply_all((UndoStep("image", server),), control)
+                self._until(stage, partial(self._serves, control, server), f"{server} serves again")
+
+    def _restored(self, control: Control) -> EffectCheck:
+        return all_serving(control, self.servers, self.ready)
+
+    def _serves(self, control: Control, server: str) -> bool:
+        return serving(control, server, partial(self.ready, server)).seen

@@ -1,0 +1,25 @@
+"""The context for faults that are injected by hand, outside of any scenario; the caller reads their history."""
+
+from __future__ import annotations
+
+import random
+
+from sim.backends.stack_under_test import StackUnderTest
+from sim.clock import Clock
+from sim.history import History
+from sim.scenario import ScenarioContext
+from sim.topology.model import Topology
+
+
+def stage_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> ScenarioContext:
+    return ScenarioContext(
+        scenario="by-hand",
+        topology=topology,
+        plan=stack.plan,
+        servers=stack.servers,
+        control=stack.control,
+        clock=clock,
+        rng=random.SystemRandom(),
+        history=History(),
+        origin_s=clock.now_s(),
+    )

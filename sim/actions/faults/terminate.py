@@ -1,0 +1,31 @@
+"""SIGTERM: the server may finish its current work, and is killed when its grace period is over."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from sim.actions.faults.fault import ActiveFaultHandle, Step, fault_handle
+from sim.actions.faults.recovery import exited, started
+from sim.backends.undo import UndoStep
+from sim.scenario import ScenarioContext
+
+
+@dataclass(frozen=True, slots=True)
+class Terminate:
+    """``ready`` returns whether the server answers by its protocol; healing starts the server and waits for that."""
+
+    target: str
+    ready: Callable[[], bool]
+    ready_deadline_s: float = 90.0
+    name: str = "SIGTERM"
+
+    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+        return fault_handle(
+            stage,
+            self.name,
+            self.target,
+            Step(lambda control: control.stop(self.target), lambda control: exited(control, self.target)),
+            started(self.target, self.ready, self.ready_deadline_s),
+            (UndoStep("start", self.target),),
+        )

@@ -1,0 +1,1 @@
+"""A Compose project that is already up, as a stack under test."""

@@ -1,0 +1,75 @@
+"""Records what a stack contained when it came up, and whether a reset was started but not finished.
+
+The folder is readable only by its owner: RabbitMQ definitions and database rows contain password hashes.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from sim.backends.containers import state
+from sim.errors import RigError
+from sim.servers.data_parts import RecordedContents
+
+_FILE = "fresh.json"
+_BEGUN = "reset-begun"
+_FRESH = TypeAdapter(RecordedContents)
+
+
+def save(stack_id: str, fresh: RecordedContents) -> None:
+    """Write atomically; readable only by the owner."""
+    place = state.folder(stack_id)
+    draft = place / f"{_FILE}.new"
+    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(_FRESH.dump_json(fresh))
+    draft.replace(place / _FILE)
+
+
+def load(stack_id: str) -> RecordedContents:
+    """Raises RigError when nothing was recorded, or the file cannot be read."""
+    again = f"sim down --stack {stack_id}, then sim up"
+    try:
+        return _FRESH.validate_json((state.folder(stack_id) / _FILE).read_bytes())
+    except FileNotFoundError:
+        raise RigError(
+            f"The initial contents of stack {stack_id} were not recorded.",
+            evidence="it was started by an earlier sim, or its startup did not finish",
+            next_step=again,
+        ) from None
+    except (ValidationError, json.JSONDecodeError, OSError) as error:
+        raise RigError(
+            f"The recorded initial contents of stack {stack_id} cannot be read.",
+            evidence=str(error)[:300],
+            next_step=again,
+        ) from error
+
+
+def begin(stack_id: str) -> None:
+    """Mark the stack as half reset until :func:`end` is called."""
+    _mark(stack_id).touch(mode=0o600)
+
+
+def end(stack_id: str) -> None:
+    _mark(stack_id).unlink(missing_ok=True)
+
+
+def is_half_reset(stack_id: str) -> bool:
+    return _mark(stack_id).exists()
+
+
+def refuse_half_reset(stack_id: str) -> None:
+    """Raises RigError for a half-reset stack: no verdict on it would be valid."""
+    if is_half_reset(stack_id):
+        raise RigError(
+            f"The last reset of stack {stack_id} was interrupted.",
+            next_step=f"sim reset --stack {stack_id}",
+        )
+
+
+def _mark(stack_id: str) -> Path:
+    return state.folder(stack_id) / _BEGUN

@@ -1,0 +1,65 @@
+"""Which stack is meant, the states of its containers, and its published ports; one call to the engine for each answer.
+
+Imports no driver and nothing that starts pods, so that ``sim ls`` and ``sim env`` answer quickly.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from sim.backends.containers import cluster_state, labels, state
+from sim.errors import BadInput, RigError
+from sim.topology.plan.model import Plan
+
+if TYPE_CHECKING:
+    import docker
+
+
+def meant_cluster(stack: str | None) -> str | None:
+    """The cluster of that name; without a name, the only one while no stack is up."""
+    clusters = cluster_state.remembered()
+    if stack:
+        return stack if stack in clusters else None
+    return clusters[0] if len(clusters) == 1 and not state.remembered() else None
+
+
+def resolve_stack_id(stack: str | None) -> str:
+    """The named stack, or the only one. Raises BadInput when there is none, or several to choose from."""
+    known = state.remembered()
+    if cluster := meant_cluster(stack):
+        raise BadInput(
+            f"{cluster!r} is a Kubernetes cluster, and this command is for stacks of plain containers.",
+            next_step="kubectl logs, exec or port-forward (sim cluster kubeconfig); "
+            f"sim status --stack {cluster} [--secrets]; sim run --on kubernetes --reuse",
+        )
+    if stack:
+        if stack not in known:
+            raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step="sim up")
+        return stack
+    if not known:
+        raise BadInput("No stack is up.", next_step="sim up")
+    if len(known) > 1:
+        raise BadInput(f"Several stacks are up: {', '.join(known)}.", next_step=f"--stack {known[-1]}")
+    return known[0]
+
+
+def server_states(client: docker.DockerClient, stack_id: str, plan: Plan) -> dict[str, str]:
+    """Server → state of its main container (running, exited, paused, …, missing). Raises RigError without an answer."""
+    try:
+        found = client.api.containers(all=True, filters=_with_role(stack_id, labels.ROLE_SERVER))
+    except OSError as error:  # the engine's API errors are OSErrors, too
+        raise RigError("The engine does not answer.", evidence=str(error)[:500], next_step="sim doctor") from error
+    seen = {container["Labels"][labels.SERVER]: container["State"] for container in found}
+    return {server.name: seen.get(server.name, "missing") for server in plan.servers}
+
+
+def published_ports(client: docker.DockerClient, stack_id: str) -> dict[str, dict[int, int]]:
+    """Running pod → container port → port on loopback. Raises OSError when the engine does not answer."""
+    return {
+        pause["Labels"][labels.SERVER]: {p["PrivatePort"]: p["PublicPort"] for p in pause["Ports"] if "PublicPort" in p}
+        for pause in client.api.containers(filters=_with_role(stack_id, labels.ROLE_PAUSE))
+    }
+
+
+def _with_role(stack_id: str, role: str) -> dict[str, list[str]]:
+    return {"label": [f"{labels.STACK}={stack_id}", f"{labels.ROLE}={role}"]}

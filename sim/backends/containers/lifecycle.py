@@ -1,0 +1,143 @@
+"""Starts a new stack of real servers for a ``with`` block, and removes or keeps it afterwards."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import random
+import secrets as token
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from sim.backends.containers import cluster_state, freshness, secrets, state
+from sim.backends.containers.owning import watched_ownership
+from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.resetting import record_contents
+from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.startup import Progress, Starter
+from sim.backends.containers.state import StackState
+from sim.backends.containers.subnets import choose_subnet
+from sim.backends.containers.sweeping import sweep
+from sim.backends.containers.watchdog import WatchdogHandle
+from sim.errors import BadInput, RigError, Unreachable
+from sim.support.waiting import poll
+from sim.topology.plan.model import Plan
+
+if TYPE_CHECKING:
+    import docker
+
+_SUBNET_ATTEMPTS = 3
+_RECORDING_DEADLINE_S = 60.0
+
+
+@dataclass(frozen=True, slots=True)
+class StackSpec:
+    """What to start. ``plan_on`` creates the plan for a chosen subnet; ``topology`` is the topology file's text.
+
+    A restored stack brings its ``secrets``, and puts its data in place ``before_start``.
+    """
+
+    name: str
+    topology: str
+    plan_on: Callable[[str], Plan]
+    enforce_limits: bool = True
+    enforce_policies: bool = True
+    secrets: Mapping[str, str] | None = None
+    before_start: Callable[[LiveStack], None] | None = None
+
+    def configuration(self, plan: Plan) -> str:
+        """A hash that is equal for two specs that would start the same stack. ``plan`` is this spec's on any subnet."""
+        images = [server.image.digest for server in plan.servers]
+        policies = repr(plan.policies) if self.enforce_policies else ""
+        if plan.audit_policies:
+            policies = f"audited: {policies}"
+        names = [s.name for s in plan.servers]
+        seed = json.dumps([self.topology, plan.environment, names, images, self.enforce_limits, policies])
+        return hashlib.sha256(seed.encode()).hexdigest()[:16]
+
+
+@contextmanager
+def start_stack(
+    client: docker.DockerClient, spec: StackSpec, progress: Progress, *, keep_on_failure: bool = False
+) -> Iterator[LiveStack]:
+    """Start a stack; on leaving the block, remove it unless ``stack.keep`` was set.
+
+    If startup fails, the partial stack is removed, or kept for inspection with ``keep_on_failure``. If this process
+    dies, the watchdog removes it.
+    """
+    stack_id = spec.name or token.token_hex(4)
+    if stack_id in state.remembered():
+        raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
+    cluster_state.require_no_cluster(stack_id)
+    with watched_ownership(stack_id) as watchdog:
+        stack: LiveStack | None = None
+        try:
+            stack = _create(client, spec, stack_id)
+            if spec.before_start is not None:
+                spec.before_start(stack)
+            _start_servers(stack, progress)
+            yield stack
+        except BaseException:
+            if stack is not None and keep_on_failure:
+                stack.keep = True
+            raise
+        finally:
+            _keep_or_remove(client, stack_id, watchdog, keep=stack is not None and stack.keep)
+
+
+def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> LiveStack:
+    """Create plan, secrets and pod network. Retries with another subnet when a second stack took the same one."""
+    for attempt in range(1, _SUBNET_ATTEMPTS + 1):
+        plan = spec.plan_on(choose_subnet(client, random.SystemRandom()))
+        saved = StackState(
+            id=stack_id,
+            created_at=datetime.now(UTC).isoformat(timespec="seconds"),
+            kept=False,
+            ready=False,
+            configuration=spec.configuration(plan),
+            topology=spec.topology,
+            plan=plan,
+            secrets=spec.secrets or secrets.stack_secrets(plan),
+            enforce_limits=spec.enforce_limits,
+            enforce_policies=spec.enforce_policies,
+        )
+        engine = PodEngine(client, plan, pod_settings(saved))
+        state.save(saved)
+        state.save_authority(saved)
+        try:
+            engine.create_network()
+        except RigError:
+            if attempt == _SUBNET_ATTEMPTS:
+                raise
+            continue
+        return LiveStack(saved, engine)
+    raise AssertionError("unreachable: the last attempt returns or raises")
+
+
+def _start_servers(stack: LiveStack, progress: Progress) -> None:
+    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress)
+    spans = starter.start_all(stack.plan)
+    stack.engine.write_pod_names()
+    stack.wait_for_cluster()
+    # On a busy machine one read can time out although its server is ready.
+    contents = poll(
+        lambda: record_contents(stack.servers, stack.plan, stack.set_up),
+        stack.clock,
+        deadline_s=_RECORDING_DEADLINE_S,
+        retry=Unreachable,
+    )
+    freshness.save(stack.id, contents)
+    stack.saved = replace(stack.saved, spans=spans, ready=True)
+    state.save(stack.saved)
+
+
+def _keep_or_remove(client: docker.DockerClient, stack_id: str, watchdog: WatchdogHandle, *, keep: bool) -> None:
+    """Remove or keep the stack, then release the watchdog. If this is interrupted, the watchdog takes over."""
+    if keep:
+        state.mark(stack_id, kept=True)
+    else:
+        sweep(client, stack_id)
+    watchdog.release()

@@ -1,0 +1,191 @@
+"""A running stack of real servers, and how a command finds and opens one. :mod:`.lifecycle` starts new ones."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING
+
+from sim.backends.containers import active_faults, cluster_state, state
+from sim.backends.containers.host import describe
+from sim.backends.containers.pod_containers import PodSettings
+from sim.backends.containers.pods import PodEngine
+from sim.backends.containers.resetting import Resetter
+from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
+from sim.backends.containers.state import Span, StackState
+from sim.backends.containers.sweeping import orphans, stacks_present, sweep
+from sim.backends.reset_report import Reset
+from sim.backends.undo import ActiveFault
+from sim.clock import Clock, SystemClock
+from sim.errors import RigError
+from sim.record import Host, ServerRow, StartupSpan
+from sim.servers.clients import LiveServers
+from sim.servers.kinds import KINDS
+from sim.servers.readiness import Probe, ready_probe
+from sim.support.waiting import wait_until
+from sim.topology.load import parse_topology
+from sim.topology.plan.model import Plan, ServerSpec
+
+if TYPE_CHECKING:
+    import docker
+
+
+@dataclass(slots=True)
+class LiveStack:
+    """A running stack: its plan, its typed clients, and the engine that runs its pods."""
+
+    saved: StackState
+    engine: PodEngine
+    clock: Clock = field(default_factory=SystemClock)
+    keep: bool = False
+    servers: LiveServers = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.servers = LiveServers(
+            self.plan,
+            self.engine.endpoint,
+            self.saved.secrets,
+            self.engine.execute,
+            self.engine.stream,
+            files=self.engine.files,
+        )
+
+    @property
+    def id(self) -> str:
+        return self.saved.id
+
+    @property
+    def plan(self) -> Plan:
+        return self.saved.plan
+
+    @property
+    def spans(self) -> tuple[Span, ...]:
+        return self.saved.spans
+
+    @property
+    def control(self) -> PodEngine:
+        return self.engine
+
+    @property
+    def secrets(self) -> Mapping[str, str]:
+        return self.saved.secrets
+
+    def probe(self, server: ServerSpec) -> Probe:
+        """The server's readiness probe, by its own protocol."""
+        return ready_probe(server, partial(self.engine.endpoint, server.name), self.saved.secrets, self.engine.execute)
+
+    def logs(self, server: str) -> str:
+        return self.engine.logs(server)
+
+    def machine(self) -> Host:
+        return describe(self.engine.client)
+
+    def timeline(self) -> tuple[StartupSpan, ...]:
+        return tuple(StartupSpan(s.server, s.create_s, s.start_s, s.ready_s) for s in self.spans)
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        """Each server's current state: ``ready``, ``starting``, or the container's state as the engine reports it."""
+        states = self.engine.states()
+        with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
+            return tuple(pool.map(lambda server: self.row(server, states[server.name]), self.plan.servers))
+
+    def row(self, server: ServerSpec, state: str) -> ServerRow:
+        """One server's current state. ``state`` is its container's; a running one is probed."""
+        ready_s = next((span.ready_s for span in self.spans if span.server == server.name), None)
+        return server_row(server, state, partial(self.engine.endpoints, server.name), self.probe(server), ready_s)
+
+    def wait_ready(self, server: str, *, deadline_s: float | None = None) -> float:
+        """After a restart, wait until the server answers its protocol again. Returns the seconds waited.
+
+        Without ``deadline_s`` it has as long as at its first start.
+        """
+        spec = self.plan.server(server)
+        deadline_s = spec.ready_timeout_s if deadline_s is None else deadline_s
+        return wait_until(self.probe(spec), f"{server} ready again", self.clock, deadline_s=deadline_s)
+
+    def reset(self) -> Reset:
+        """Restore the state just after startup. Raises SimError when the reset could not be attempted at all."""
+        return Resetter(
+            self.id,
+            self.plan,
+            self.engine,
+            self.servers,
+            self.clock,
+            self.probe,
+            self.set_up,
+            enforce_limits=self.saved.enforce_limits,
+        ).run()
+
+    def set_up(self, server: ServerSpec) -> None:
+        """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""
+        if part := KINDS[server.kind].set_up:
+            part.load()(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
+
+    def wait_for_cluster(self) -> None:
+        """Wait until the servers of each clustered kind have formed their cluster."""
+        for kind, row in KINDS.items():
+            if row.wait_for_cluster and (nodes := self.plan.of_kind(kind)):
+                row.wait_for_cluster.load()(self.servers.client(nodes[0].name), nodes, self.clock)
+
+
+def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:
+    """Heal the faults that a dead sim process left on a kept stack; faults injected by hand stay.
+
+    The caller holds the stack's lock.
+    """
+    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))):
+        return ()
+    return active_faults.heal(stack_id, open_stack(client, stack_id).engine, active_faults.is_orphaned)
+
+
+def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> LiveStack:
+    """Open an existing stack after healing faults that a dead sim process left.
+
+    Raises BadInput when there is no such stack.
+    """
+    heal_if_unowned(client, stack_id)
+    return open_stack(client, stack_id)
+
+
+def heal_if_unowned(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:
+    """Heal faults that a dead sim process left, unless another process uses the stack. Returns the healed faults."""
+    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))) or state.owner_alive(stack_id):
+        return ()
+    with state.ownership(stack_id):
+        return heal_orphaned_faults(client, stack_id)
+
+
+def open_stack(client: docker.DockerClient, stack_id: str) -> LiveStack:
+    """Open an existing stack. Raises BadInput when it has no saved state."""
+    saved = state.load(stack_id)
+    return LiveStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+
+
+def pod_settings(saved: StackState) -> PodSettings:
+    """The stack's settings that its pods need beside the plan."""
+    return PodSettings(saved.id, saved.secrets, saved.enforce_limits, saved.enforce_policies)
+
+
+def find_or_reclaim_stack(client: docker.DockerClient, stack_id: str) -> StackState | None:
+    """The kept stack of that name, or None when the name is free.
+
+    Remains of a dead sim process under that name are removed first. Raises RigError when another process, or another
+    user of the engine, owns the stack.
+    """
+    saved = state.load(stack_id) if stack_id in state.remembered() else None
+    if saved is not None and saved.kept:
+        return saved
+    cluster_state.require_no_cluster(stack_id)
+    if saved is None:
+        if stack_id not in stacks_present(client):
+            return None
+        if stack_id not in orphans(client):
+            raise RigError(
+                f"This engine has a stack {stack_id} whose saved state belongs to another user or state folder.",
+                next_step="another --stack name",
+            )
+    with state.ownership(stack_id):
+        sweep(client, stack_id)
+    return None

@@ -1,0 +1,131 @@
+"""Operations on the existing containers of a stack: ports, states, signals, limits and usage."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import docker
+from docker.errors import DockerException, NotFound
+from docker.models.containers import Container
+
+from sim.backends.containers import labels
+from sim.backends.containers.cgroups import read_usage
+from sim.backends.containers.container_limits import change_limits, usage
+from sim.backends.containers.container_view import ContainerView
+from sim.backends.containers.engine import engine_message
+from sim.backends.containers.inventory import published_ports, server_states
+from sim.backends.containers.pod_containers import PodSettings
+from sim.backends.containers.pod_termination import terminate
+from sim.backends.control import Usage
+from sim.errors import RigError, Unreachable
+from sim.servers.endpoint import Endpoint
+from sim.topology.plan.model import LOOPBACK, Plan
+
+_FREEZES = 3
+_NOT_FROZEN = "unable to freeze"
+
+
+class StackContainers(ContainerView):
+    def __init__(self, client: docker.DockerClient, plan: Plan, settings: PodSettings) -> None:
+        self._client = client
+        self._plan = plan
+        self._settings = settings
+        self._endpoints: dict[str, Mapping[int, Endpoint]] = {}
+        self._ids: dict[str, str] = {}
+
+    @property
+    def client(self) -> docker.DockerClient:
+        return self._client
+
+    @property
+    def stack_id(self) -> str:
+        return self._settings.stack_id
+
+    def _container(self, server: str) -> Container:
+        try:
+            return self._client.containers.get(labels.container_name(self.stack_id, server))
+        except NotFound:
+            raise Unreachable(f"{server} has no container.", next_step="sim status") from None
+        except (DockerException, OSError) as error:
+            raise RigError(
+                f"The engine did not answer for {server}.", evidence=engine_message(error), next_step="sim doctor"
+            ) from error
+
+    def endpoint(self, server: str, port: str) -> Endpoint:
+        """The host address of a published port."""
+        number = self._plan.server(server).port(port).number
+        return self.endpoints(server)[number]
+
+    def endpoints(self, server: str) -> Mapping[int, Endpoint]:
+        """Container port → published address on loopback.
+
+        The port belongs to the pause container, so it survives restarts of the server. One call reads those of all.
+        """
+        pod = self._plan.server(server).pod
+        if pod not in self._endpoints:
+            try:
+                running = published_ports(self._client, self.stack_id)
+            except (DockerException, OSError) as error:
+                raise Unreachable(f"{server} has no published ports.", evidence=engine_message(error)) from error
+            for name, ports in running.items():
+                self._endpoints[name] = {number: Endpoint(LOOPBACK, port) for number, port in ports.items()}
+        if pod not in self._endpoints:
+            raise Unreachable(f"{server} has no published ports.", evidence="its pod does not run")
+        return self._endpoints[pod]
+
+    def states(self) -> Mapping[str, str]:
+        """Server → state of its main container as the engine reports it (running, exited, paused, …).
+
+        Uses one call for all.
+        """
+        return server_states(self._client, self.stack_id, self._plan)
+
+    def _act(self, server: str, action: str, **options: Any) -> None:
+        container = self._container(server)
+        try:
+            getattr(container, action)(**options)
+        except (DockerException, OSError) as error:
+            raise RigError(
+                f"Could not {action} {server}.", evidence=engine_message(error), next_step="sim status"
+            ) from error
+
+    def kill(self, server: str, signal: str = "SIGKILL") -> None:
+        self._act(server, "kill", signal=signal)
+
+    def start(self, server: str) -> None:
+        self._act(server, "start")
+
+    def stop(self, server: str) -> None:
+        container = self._container(server)
+        try:
+            terminate(container, self._plan.server(server))
+        except (DockerException, OSError) as error:
+            raise RigError(
+                f"Could not stop {server}.", evidence=engine_message(error), next_step="sim status"
+            ) from error
+
+    def pause(self, server: str) -> None:
+        """Pause the container; retry when the kernel's cgroup freezer did not stop every task in time ("EBUSY")."""
+        for attempt in range(_FREEZES):
+            try:
+                self._act(server, "pause")
+                break
+            except RigError as error:
+                if attempt == _FREEZES - 1 or _NOT_FROZEN not in error.evidence:
+                    raise
+
+    def unpause(self, server: str) -> None:
+        self._act(server, "unpause")
+
+    def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None:
+        change_limits(self._client, self._container(server).id, server, memory_bytes, cpu_cores)
+
+    def usage(self, server: str) -> Usage:
+        known = self._ids.get(server)
+        found = read_usage(known) if known else None
+        if found is None:
+            # No container id is cached yet, or the container was replaced.
+            self._ids[server] = known = str(self._container(server).id)
+            found = read_usage(known)
+        return found or usage(self._client, known or "", server)

@@ -1,0 +1,202 @@
+"""Starts a plan's servers in dependency order and waits until they are ready; the first failure stops it.
+
+Creation is limited to a few threads because the engine serializes much of it. One thread polls all servers that run but
+are not ready, so that eleven databases need eleven cheap probes and no thread each.
+"""
+
+from __future__ import annotations
+
+import queue
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import Literal, Protocol
+
+from sim.backends.containers.log_excerpt import log_excerpt, rejected_alert_rule
+from sim.backends.containers.state import Span
+from sim.backends.control import ServerState
+from sim.clock import Clock
+from sim.errors import BadInput, NotReady, SimError
+from sim.servers.kinds import KINDS
+from sim.servers.readiness import Probe
+from sim.topology.plan.model import Plan, ServerSpec
+
+CREATORS = 4
+_POLL_S = 0.1
+# A server that has been starting for ten seconds is asked twice a second: a probe costs CPU time on both sides, which
+# the servers that are still starting need.
+_POLL_SHARE = 0.05
+_ENGINE_POLL_S = 1.0
+_LOG_LINES = 300
+_HUNG_AFTER_S = 20.0
+"""Most servers are ready by then, so their logs need not be read."""
+
+Phase = Literal["planned", "creating", "starting", "hung", "ready", "failed"]
+
+
+class ContainerBackend(Protocol):
+    """The engine operations that starting a stack needs."""
+
+    def create(self, server: ServerSpec) -> None: ...
+    def kill(self, server: str) -> None: ...
+    def start(self, server: str) -> None: ...
+    def states(self) -> Mapping[str, str]: ...
+    def state(self, server: str) -> ServerState: ...
+    def logs(self, server: str, tail: int | str = "all") -> str: ...
+
+
+class Progress(Protocol):
+    """Receives every change of phase; some calls come from the creating threads."""
+
+    def server(self, name: str, phase: Phase, elapsed_s: float) -> None: ...
+
+
+@dataclass(slots=True)
+class _StartingServer:
+    server: ServerSpec
+    create_s: float = 0.0
+    start_s: float = 0.0
+    probe: Probe | None = None
+    last: str = "created, not asked yet"
+    next_probe_s: float = 0.0
+    restarted: bool = False
+
+
+@dataclass(slots=True)
+class Starter:
+    """Starts the servers.
+
+    ``probe_of`` returns a running server's readiness probe; ``set_up`` runs a server's set-up as soon as it is ready.
+    """
+
+    backend: ContainerBackend
+    clock: Clock
+    probe_of: Callable[[ServerSpec], Probe]
+    set_up: Callable[[ServerSpec], None]
+    progress: Progress
+    _waiting: dict[str, _StartingServer] = field(default_factory=dict)
+    _created: queue.SimpleQueue[tuple[_StartingServer, Future[None]]] = field(default_factory=queue.SimpleQueue)
+
+    def start_all(self, plan: Plan) -> tuple[Span, ...]:
+        """Start all servers and wait until they are ready.
+
+        On the first failure, cancel the pending creations and raise its error.
+        """
+        began_s = self.clock.now_s()
+        pending = list(plan.servers)
+        ready: dict[str, Span] = {}
+        next_look_s = 0.0
+        with ThreadPoolExecutor(CREATORS, thread_name_prefix="create") as pool:
+            try:
+                while len(ready) < len(plan.servers):
+                    for server in [s for s in pending if ready.keys() >= set(s.after)]:
+                        pending.remove(server)
+                        self._create(pool, server, began_s)
+                    self._collect(began_s)
+                    self._ask_all(ready, began_s)
+                    now_s = self.clock.now_s()
+                    if now_s >= next_look_s:
+                        self._fail_if_exited(began_s)
+                        self._restart_hung(now_s - began_s)
+                        next_look_s = now_s + _ENGINE_POLL_S
+                    if len(ready) < len(plan.servers):
+                        self.clock.sleep_s(_POLL_S)
+            except BaseException:
+                pool.shutdown(wait=True, cancel_futures=True)
+                raise
+        return tuple(ready[server.name] for server in plan.servers)
+
+    def _create(self, pool: ThreadPoolExecutor, server: ServerSpec, began_s: float) -> None:
+        starting = _StartingServer(server)
+
+        def work() -> None:
+            starting.create_s = self.clock.now_s() - began_s
+            self.progress.server(server.name, "creating", starting.create_s)
+            self.backend.create(server)
+
+        pool.submit(work).add_done_callback(lambda future: self._created.put((starting, future)))
+
+    def _collect(self, began_s: float) -> None:
+        """Process finished creations; raises the first error."""
+        while not self._created.empty():
+            starting, future = self._created.get()
+            error = future.exception()
+            if error is not None:
+                self.progress.server(starting.server.name, "failed", self.clock.now_s() - began_s)
+                raise error
+            starting.start_s = self.clock.now_s() - began_s
+            starting.probe = self.probe_of(starting.server)
+            self._waiting[starting.server.name] = starting
+            self.progress.server(starting.server.name, "starting", starting.start_s)
+
+    def _ask_all(self, ready: dict[str, Span], began_s: float) -> None:
+        for name, starting in list(self._waiting.items()):
+            assert starting.probe is not None  # noqa: S101 - set when it was collected
+            if self.clock.now_s() < starting.next_probe_s:
+                continue
+            evidence = starting.probe()
+            elapsed_s = self.clock.now_s() - began_s
+            if evidence is None:
+                self.set_up(starting.server)
+                elapsed_s = self.clock.now_s() - began_s
+                ready[name] = Span(name, starting.create_s, starting.start_s, elapsed_s)
+                del self._waiting[name]
+                self.progress.server(name, "ready", elapsed_s)
+                continue
+            starting.last = evidence
+            starting.next_probe_s = self.clock.now_s() + _POLL_SHARE * (elapsed_s - starting.start_s)
+            if elapsed_s - starting.start_s > starting.server.ready_timeout_s:
+                raise self._not_ready(starting, elapsed_s)
+
+    def _fail_if_exited(self, began_s: float) -> None:
+        """Fail at once for a server that has exited, without waiting for its deadline."""
+        if not self._waiting:
+            return
+        for name, state in self.backend.states().items():
+            starting = self._waiting.get(name)
+            if starting is not None and state in {"exited", "dead", "missing"}:
+                raise self._not_ready(starting, self.clock.now_s() - began_s)
+
+    def _restart_hung(self, elapsed_s: float) -> None:
+        """Not while a peer is still starting: a node that joins a cluster exits when the node it joins goes away."""
+        hung = [one for one in self._waiting.values() if self._is_hung(one, elapsed_s)]
+        busy_kinds = {one.server.kind for one in self._waiting.values() if one not in hung}
+        for one in hung:
+            if one.server.kind not in busy_kinds:
+                self.progress.server(one.server.name, "hung", elapsed_s)
+                self.backend.kill(one.server.name)
+                self.backend.start(one.server.name)
+                one.restarted, one.start_s = True, elapsed_s
+
+    def _is_hung(self, starting: _StartingServer, elapsed_s: float) -> bool:
+        pattern = KINDS[starting.server.kind].hung_start
+        if pattern is None or starting.restarted or elapsed_s - starting.start_s < _HUNG_AFTER_S:
+            return False
+        return pattern.search(self.backend.logs(starting.server.name, tail=_LOG_LINES)) is not None
+
+    def _not_ready(self, starting: _StartingServer, elapsed_s: float) -> SimError:
+        name = starting.server.name
+        self.progress.server(name, "failed", elapsed_s)
+        state, log = self.backend.state(name), self.backend.logs(name, tail=_LOG_LINES)
+        words = state.state
+        if state.exit_code is not None:
+            words += f", code {state.exit_code}"
+        if state.oom_killed:
+            words += ", killed for want of memory (OOM)"
+        refused = rejected_alert_rule(log) if starting.server.kind == "prometheus" else None
+        if refused is not None:
+            rule, said = refused
+            return BadInput(f"Prometheus refuses the alert {rule}: {said}.", next_step="monitoring.prometheus.rules")
+        return NotReady(
+            name,
+            elapsed_s - starting.start_s,
+            words,
+            evidence=f"{starting.last}\nLast log:\n{log_excerpt(log)}",
+            next_step=_advice(starting.server, state),
+        )
+
+
+def _advice(server: ServerSpec, state: ServerState) -> str:
+    if state.oom_killed or state.exit_code == 137:
+        return f"more memory than its limit of {server.limits.memory_bytes} bytes, or up without --limits environment"
+    return f"sim logs {server.name} (with --keep on-failure), sim doctor"

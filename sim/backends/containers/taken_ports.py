@@ -1,0 +1,98 @@
+"""Checks whether a port of this machine is free, and finds the stack, container or process that uses it."""
+
+from __future__ import annotations
+
+import errno
+import socket
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from docker.errors import DockerException
+from requests.exceptions import RequestException
+
+from sim.backends.containers import labels
+from sim.errors import BadInput
+from sim.topology.plan.model import LOOPBACK
+
+if TYPE_CHECKING:
+    import docker
+
+_LISTENING = "0A"
+_PROC = Path("/proc")
+
+
+@dataclass(frozen=True, slots=True)
+class Holder:
+    """What listens on a port: ``stack`` and ``server`` if it is one of sim's, else ``text`` alone; empty if unknown."""
+
+    text: str = ""
+    stack: str = ""
+    server: str = ""
+
+
+def require_free(
+    client: docker.DockerClient, ports: Mapping[tuple[str, str], int], *, except_own: bool = False
+) -> None:
+    """Raises BadInput for the first host port in use, and names its holder. ``ports``: (server, port name) → host port.
+
+    ``except_own`` tolerates a port that a stack publishes for the same server: that may be the stack asked for.
+    """
+    for (server, _), port in ports.items():
+        if _is_free(port):
+            continue
+        holder = _container(client, port) or _process(port)
+        if except_own and holder.server == server:
+            continue
+        remedy = f"sim down --stack {holder.stack}, or another port" if holder.stack else "another port"
+        raise BadInput(f"Port {port} is in use{f' by {holder.text}' if holder.text else ''}.", next_step=remedy)
+
+
+def _is_free(port: int) -> bool:
+    """Whether nothing listens there. A port that only root may bind counts as free: the engine may bind it."""
+    with socket.socket() as one:
+        one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # closed connections do not block the port
+        try:
+            one.bind((LOOPBACK, port))
+        except OSError as error:
+            return error.errno != errno.EADDRINUSE
+    return True
+
+
+def _container(client: docker.DockerClient, port: int) -> Holder | None:
+    with suppress(DockerException, RequestException):
+        for container in client.api.containers():
+            if any(one.get("PublicPort") == port for one in container["Ports"] or ()):
+                stack_labels = container["Labels"] or {}
+                stack, server = stack_labels.get(labels.STACK, ""), stack_labels.get(labels.SERVER, "")
+                name = f"the container {container['Names'][0].lstrip('/')}"
+                return Holder(f"{server} of stack {stack}" if stack else name, stack, server)
+    return None
+
+
+def _process(port: int, proc: Path = _PROC) -> Holder:
+    """The process with a socket that listens on the port; unknown when it belongs to another user."""
+    sockets = {f"socket:[{inode}]" for inode in _listening(port, proc)}
+    for process in proc.glob("[0-9]*") if sockets else ():
+        with suppress(OSError):  # it may end at this moment, or belong to another user
+            if not sockets.isdisjoint(_open_files(process)):
+                return Holder(f"{(process / 'comm').read_text().strip()} (process {process.name})")
+    return Holder()
+
+
+def _open_files(process: Path) -> Iterable[str]:
+    for link in (process / "fd").iterdir():
+        with suppress(OSError):  # closed meanwhile
+            yield str(link.readlink())
+
+
+def _listening(port: int, proc: Path) -> Iterable[str]:
+    """Inodes of the sockets that listen on the port, from the kernel's tables."""
+    for table in ("tcp", "tcp6"):
+        with suppress(OSError):
+            for line in (proc / "net" / table).read_text().splitlines()[1:]:
+                fields = line.split()
+                if fields[3] == _LISTENING and int(fields[1].rpartition(":")[2], 16) == port:
+                    yield fields[9]

@@ -1,0 +1,211 @@
+"""What faults and scenarios may do to a stack's containers, and what they can read of them.
+
+Every runtime implements :class:`Control`; a scenario gets it as ``context.control``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from typing import Protocol
+
+from sim.backends.probing.network import PodNetwork
+from sim.backends.undo import ActiveFault
+from sim.servers.dump_protocol import DumpClient
+from sim.topology.policy.objects import Pod
+
+
+@dataclass(frozen=True, slots=True)
+class ServerState:
+    """A container's state as the engine reports it: ``running``, ``exited``, ``paused``, ``missing``."""
+
+    state: str
+    exit_code: int | None = None
+    oom_killed: bool = False
+    started_at: str = ""
+    pid: int = 0
+    memory_limit_bytes: int = 0
+    cpu_limit_cores: float = 0.0
+    command: tuple[str, ...] = ()
+    image_digest: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """A container's resource usage, as counted by the kernel since the container was created.
+
+    ``memory_bytes`` is the current working set, as in the autoscaler's metrics: without inactive file cache.
+    ``periods`` are the CPU quota periods in which it had work, ``throttled_periods`` those in which it was throttled;
+    ``cpu_s`` is its CPU time.
+    """
+
+    throttled_periods: int
+    memory_bytes: int
+    periods: int = 0
+    cpu_s: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class HostLoad:
+    """The engine's machine: CPU seconds of all cores since boot, and how many threads run or are runnable now."""
+
+    cpus: int
+    busy_s: float
+    waiting_for_disk_s: float
+    running: int
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """A container's resource limits."""
+
+    memory_bytes: int
+    cpu_cores: float
+
+
+@dataclass(frozen=True, slots=True)
+class OneOffResult:
+    """The result of running a server's image by itself. ``ready_s`` is None when its probe never succeeded."""
+
+    state: ServerState
+    ready_s: float | None
+
+
+class Control(Protocol):
+    """Operations on containers for faults and checks, by server name. Every caller undoes its own changes."""
+
+    def state(self, server: str) -> ServerState: ...
+    def kill(self, server: str, signal: str = "SIGKILL") -> None: ...
+    def start(self, server: str) -> None: ...
+    def stop(self, server: str) -> None: ...
+    def pause(self, server: str) -> None: ...
+    def unpause(self, server: str) -> None: ...
+    def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None:
+        """Change a running container's limits; 0 removes one, None leaves it unchanged.
+
+        Raises RigError when the kernel refuses.
+        """
+        ...
+
+    def usage(self, server: str) -> Usage: ...
+    def host(self) -> HostLoad | None:
+        """None when the engine runs on another machine."""
+        ...
+
+    def reserve_pods(self, app: str, most: int) -> tuple[str, ...]:
+        """Reserve names and addresses for all pods that a Deployment may have; returns the names, running ones first.
+
+        Network policies include these pods from now on. Raises RigError when the pod network has no free address.
+        ``release_pods`` ends the reservation.
+        """
+        ...
+
+    def release_pods(self, app: str) -> None:
+        """Remove the reserved pods that still run, and end the reservation."""
+        ...
+
+    def add(self, server: str, variables: Mapping[str, str] | None = None) -> None:
+        """Start a reserved pod. Raises RigError with the engine's error message.
+
+        ``variables`` override the plan's environment in this pod alone, as the keys of a Secret do.
+        """
+        ...
+
+    def renew(self, server: str, variables: Mapping[str, str] | None = None) -> None:
+        """Replace the server's container by a new one from the plan's image; ``variables`` as for :meth:`add`."""
+        ...
+
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None:
+        """Restore one of the stack's own credentials or policies; see :mod:`sim.servers.restoring`."""
+        ...
+
+    def remove(self, server: str) -> None:
+        """Delete a pod as Kubernetes does: SIGTERM, grace period, SIGKILL. Its address is removed too."""
+        ...
+
+    def ready(self, server: str) -> bool:
+        """Whether the pod's readiness probe succeeds."""
+        ...
+
+    def replace(self, server: str, image: str) -> None:
+        """Replace the server's container with one of ``image``; empty means the plan's image."""
+        ...
+
+    def run_one_off(
+        self, server: str, command: Sequence[str], limits: Limits, ready: Sequence[str], within_s: float
+    ) -> OneOffResult:
+        """Run the server's image in a separate container until it is ready, with another command and no network.
+
+        The container is removed afterwards in any case; the server itself is not affected.
+        """
+        ...
+
+    def spare_database(self, server: str) -> AbstractContextManager[DumpClient]:
+        """An empty database server of the same image and settings, to restore into; removed at the end of the block.
+
+        It has no network. The server itself is not affected, and need not run.
+        """
+        ...
+
+    def retag_image(self, server: str) -> str:
+        """Build an image with the same content as the server's but another digest; returns its reference."""
+        ...
+
+    def execute(self, server: str, argv: Sequence[str]) -> tuple[int, str]:
+        """Run a command in the server's container; returns (exit code, standard output and error)."""
+        ...
+
+    def record_fault(self, fault: ActiveFault) -> None:
+        """Store a fault's undo steps so that they outlive this process."""
+        ...
+
+    def clear_fault(self, fault: ActiveFault) -> None:
+        """Delete the stored undo steps after the fault was healed."""
+        ...
+
+    def logs(self, server: str) -> str:
+        """Everything that the server wrote to standard output and error since its container was created."""
+        ...
+
+    def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
+        """(time, line) for each line of :meth:`logs` since then, in seconds of the scenario's clock."""
+        ...
+
+    def environment(self, server: str) -> tuple[str, ...]:
+        """Names of the container's environment variables, never their values."""
+        ...
+
+    def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
+        """The names of those ``values`` that appear in the container's environment or command line."""
+        ...
+
+    def resolve(self, server: str, name: str) -> tuple[str, ...]:
+        """The addresses to which ``name`` resolves inside the server's pod; empty when it does not resolve."""
+        ...
+
+    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
+        """Run a program in the network namespace of the server's pod, as root and with the host's files.
+
+        Returns (exit code, standard output and error). The namespace belongs to the pod: changes there survive restarts
+        of the server, and can be made while it is down. Raises RigError when the namespace cannot be entered.
+        """
+        ...
+
+    def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[PodNetwork]:
+        """The stack's pods, to apply policies to and to probe, plus ``extra_pods`` for the duration of the block.
+
+        The stack's own policies are restored when the block ends.
+        """
+        ...
+
+    def bare_network(self, pods: Sequence[Pod]) -> AbstractContextManager[PodNetwork]:
+        """A separate network with these pods and no policies; it assigns their addresses.
+
+        Kept for the next request with the same pods.
+        """
+        ...
+
+    def release(self) -> None:
+        """Remove what was kept for the next scenario."""
+        ...

@@ -1,0 +1,118 @@
+"""Lists the ways to get a component's image, best first. Pure: it does not check whether they work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.backends.images.lock import BuildEntry, Component, Lock
+from sim.backends.images.naming import builds_for, renamed
+from sim.backends.images.recipe import recipe_key, short_key
+from sim.backends.images.reference import pinned
+from sim.verdict import Fidelity
+
+REPOSITORY = "sim"
+BASE = "base"
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """One way to get an image: either ``pull`` (a reference) or ``build`` is set.
+
+    ``name`` is the resulting local image name. For a pulled image, ``-<version>`` is appended to the tag, because sim
+    cannot add a label to it. ``version`` is the command that prints the software's version.
+    """
+
+    component: str
+    documented: str
+    name: str
+    software: str
+    fidelity: Fidelity
+    reason: str
+    version: tuple[str, ...]
+    pull: str = ""
+    digest: str | None = None
+    build: BuildEntry | None = None
+
+
+def candidates(lock: Lock, component: str, named: str = "") -> tuple[Candidate, ...]:
+    """Documented image, mirrors, local builds.
+
+    Raises BadInput for an unknown component. ``named`` is the image that a topology sets instead of the lock's.
+    """
+    entry = lock.component(component)
+    below = base_key(lock)
+    own = renamed(component, entry, named)
+    builds = builds_for(component, entry, named)
+    return (
+        *_pulls(component, own),
+        *(_built(component, own, build, fidelity, below) for build, fidelity in builds),
+    )
+
+
+def base_pulls(lock: Lock) -> tuple[Candidate, ...]:
+    """References from which the plain Debian base image may be pulled."""
+    return _pulls(BASE, lock.base)
+
+
+def base_key(lock: Lock) -> str:
+    """A key of the builds' base image: changes with the references it may be pulled from and with its recipe."""
+    entry = lock.base.model_dump_json(exclude={"note"}, exclude_defaults=True)
+    return short_key([BASE, entry, *(recipe_key(build, "") for build in lock.base.build)])
+
+
+def base_name(lock: Lock) -> str:
+    return f"{REPOSITORY}/{BASE}:{base_key(lock)}"
+
+
+def _pulls(component: str, entry: Component) -> tuple[Candidate, ...]:
+    references = (entry.image, *entry.mirrors) if entry.image else ()
+    return tuple(_pulled(component, entry, reference, first=i == 0) for i, reference in enumerate(references))
+
+
+def _pulled(component: str, entry: Component, reference: str, *, first: bool) -> Candidate:
+    # With a digest, every mirror gives the same image; without one, each source counts as a different image.
+    identity = entry.digest or reference
+    same = first or entry.digest is not None
+    documented = bool(entry.documented) and same
+    if not entry.documented:
+        reason = f"{reference}: the document names no image"
+    elif not same:
+        reason = f"{reference}: a mirror of {entry.image}, which no digest identifies (sim images lock)"
+    elif entry.digest is None:
+        reason = "by tag: no digest is locked (sim images lock)"
+    else:
+        reason = ""
+    return Candidate(
+        component=component,
+        documented=entry.documented,
+        name=f"{REPOSITORY}/{component}:pulled-{short_key([str(entry.image), identity])}",
+        software=entry.software,
+        fidelity=Fidelity.DOCUMENTED if documented else Fidelity.SAME_SOFTWARE,
+        reason=reason,
+        version=entry.version,
+        pull=pinned(reference, entry.digest),
+        digest=entry.digest,
+    )
+
+
+def _built(component: str, entry: Component, build: BuildEntry, fidelity: Fidelity, below: str) -> Candidate:
+    if entry.image is None and fidelity is Fidelity.STAND_IN:
+        reason = f"{build.software} from {build.made_from} stands in; the document names no image"
+    elif entry.image is None:
+        reason = f"built from {build.made_from}; the document names no image"
+    elif not entry.documented:
+        reason = f"built from {build.made_from}; the document names no image, {entry.image} is not present"
+    elif fidelity is Fidelity.STAND_IN:
+        reason = f"{build.software} from {build.made_from} stands in for {entry.image}, which is not present"
+    else:
+        reason = f"built from {build.made_from}; {entry.image} is not present"
+    return Candidate(
+        component=component,
+        documented=entry.documented,
+        name=f"{REPOSITORY}/{component}:{recipe_key(build, below)}",
+        software=build.software,
+        fidelity=fidelity,
+        reason=reason,
+        version=build.version or entry.version,
+        build=build,
+    )

@@ -1,0 +1,75 @@
+"""Collects a local build's files, and computes a key that changes with any of them."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import tarfile
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import IO
+
+from sim.backends.images.lock import RECIPES, BuildEntry
+
+_PACKAGE = Path(__file__).parents[2]
+_KEY_LENGTH = 16
+
+
+def recipe_files(entry: BuildEntry) -> Mapping[str, Path]:
+    """Name in the build context → file: the recipe's folder, and the project's files that it lists."""
+    folder = RECIPES / entry.recipe
+    found = {str(path.relative_to(folder)): path for path in _below(folder)}
+    found |= {Path(name).name: _PACKAGE / name for name in entry.files}
+    sources = (path for name in entry.sources for path in _below(_PACKAGE / name))
+    return found | {str(path.relative_to(_PACKAGE.parent)): path for path in sources}
+
+
+def _below(place: Path) -> Iterator[Path]:
+    """The file itself, or all files of a folder except ``__pycache__``."""
+    paths = sorted(place.rglob("*")) if place.is_dir() else [place]
+    return (path for path in paths if path.is_file() and "__pycache__" not in path.parts)
+
+
+def recipe_key(entry: BuildEntry, base_key: str) -> str:
+    """A hash of every file's name and content, the lock entry and the base image's key."""
+    lines = [f"base {base_key}", f"entry {entry.model_dump_json(exclude_defaults=True)}"]
+    for name, path in sorted(recipe_files(entry).items()):
+        lines.append(f"file {name} {hashlib.sha256(path.read_bytes()).hexdigest()}")
+    return short_key(lines)
+
+
+def short_key(lines: Iterable[str]) -> str:
+    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:_KEY_LENGTH]
+
+
+def context_tar(files: Mapping[str, Path], texts: Mapping[str, str] | None = None) -> IO[bytes]:
+    """A build context in a temporary file, positioned at its start; the caller closes it.
+
+    The same input gives the same bytes.
+    """
+    import tempfile  # noqa: PLC0415 - only where a build happens
+
+    spool = tempfile.TemporaryFile(dir=large_temporary_folder())  # noqa: SIM115 - handed to the caller
+    with tarfile.open(fileobj=spool, mode="w") as tar:
+        for name, path in sorted(files.items()):
+            _add(tar, name, path)
+        for name, text in sorted((texts or {}).items()):
+            info = tarfile.TarInfo(name)
+            info.size, info.mode = len(text.encode()), 0o644
+            tar.addfile(info, io.BytesIO(text.encode()))
+    spool.seek(0)
+    return spool
+
+
+def _add(tar: tarfile.TarFile, name: str, path: Path) -> None:
+    info = tarfile.TarInfo(name)
+    info.size = path.stat().st_size
+    info.mode = 0o755 if path.stat().st_mode & 0o100 else 0o644
+    with path.open("rb") as file:
+        tar.addfile(info, file)
+
+
+def large_temporary_folder() -> Path | None:
+    """A folder for temporary files of hundreds of megabytes: /tmp is often in memory."""
+    folder = Path("/var/tmp")  # noqa: S108 - files there are unnamed or in private folders
+    return folder if folder.is_dir() else None

@@ -1,0 +1,39 @@
+"""Runs local programs that help to build an image, and locates the cache for their results."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import subprocess
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from sim.backends.images.resolution import ImageUnavailableError
+
+_TAIL = 600
+
+
+def run_tool(
+    command: Sequence[str], deadline_s: int, failure: str, environment: Mapping[str, str] | None = None
+) -> None:
+    """Run the program. Raises ImageUnavailableError: ``failure``, and the end of the program's output."""
+    try:
+        done = subprocess.run(
+            command, capture_output=True, text=True, errors="replace", timeout=deadline_s, check=False, env=environment
+        )
+    except subprocess.TimeoutExpired as error:
+        raise ImageUnavailableError(f"{failure} within {deadline_s} s") from error
+    except OSError as error:
+        raise ImageUnavailableError(f"{failure}: {error}") from error
+    if done.returncode:
+        raise ImageUnavailableError(failure, (done.stderr or done.stdout)[-_TAIL:])
+
+
+def cache_folder() -> Path:
+    """The user's cache folder for sim; it may not exist yet."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sim"
+
+
+def sha256_of(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

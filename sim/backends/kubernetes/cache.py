@@ -1,0 +1,86 @@
+"""Keeps the API server's objects in memory and up to date, with one watch for each kind, as an informer does."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections.abc import Callable
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
+from sim.errors import Refused, Unreachable
+
+_RETRY_S = 1.0
+_log = logging.getLogger(__name__)
+
+
+class Store:
+    """The objects of one kind in all namespaces. They are shared: readers never change them."""
+
+    def __init__(self, resource: Resource) -> None:
+        self.resource = resource
+        self.synced = threading.Event()
+        """Set once the first list has arrived."""
+        self._objects: dict[tuple[str, str], Object] = {}
+        self._listeners: list[Callable[[], None]] = []
+
+    def objects(self) -> list[Object]:
+        return list(self._objects.values())
+
+    def get(self, namespace: str, name: str) -> Object | None:
+        return self._objects.get((namespace, name))
+
+    def on_change(self, listener: Callable[[], None]) -> None:
+        """``listener`` is called on the watch's thread, so it must return at once."""
+        self._listeners.append(listener)
+
+    def replace(self, objects: list[Object]) -> None:
+        self._objects = {_key(found): found for found in objects}
+        self.synced.set()
+        self._notify()
+
+    def update(self, change: str, found: Object) -> None:
+        if change == "DELETED":
+            self._objects.pop(_key(found), None)
+        else:
+            self._objects[_key(found)] = found
+        self._notify()
+
+    def _notify(self) -> None:
+        for listener in self._listeners:
+            listener()
+
+
+class Cache:
+    """Starts a kind's watch when its store is first asked for. The watches end with ``stopping``."""
+
+    def __init__(self, api: KubernetesApi, stopping: threading.Event) -> None:
+        self._api = api
+        self._stopping = stopping
+        self._lock = threading.Lock()
+        self._stores: dict[Resource, Store] = {}
+
+    def store(self, resource: Resource) -> Store:
+        with self._lock:
+            if resource not in self._stores:
+                store = self._stores[resource] = Store(resource)
+                threading.Thread(target=self._follow, args=(store,), name=resource.plural, daemon=True).start()
+            return self._stores[resource]
+
+    def _follow(self, store: Store) -> None:
+        while not self._stopping.is_set():
+            try:
+                objects, version = self._api.listing(store.resource)
+                store.replace(objects)
+                for change, found in self._api.watch(store.resource, version):
+                    if change == "ERROR":  # the version is too old to continue from
+                        self._stopping.wait(_RETRY_S)
+                        break
+                    store.update(change, found)
+            except (Unreachable, Refused) as error:
+                _log.warning("watching %s: %s %s", store.resource.plural, error.what, error.evidence)
+                self._stopping.wait(_RETRY_S)
+
+
+def _key(found: Object) -> tuple[str, str]:
+    return namespace_of(found), name_of(found)

@@ -1,0 +1,89 @@
+"""Runs the control plane's four programs, each in a container of its own."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import docker
+
+from sim.backends.containers import labels
+from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.control_plane.programs import API_SERVER, ETCD, ETCD_PATH, PKI_PATH, PROGRAMS, command
+from sim.backends.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
+from sim.errors import RigError
+
+_LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
+_LOG_LINES = 200
+# On an overloaded machine the programs exit when a step of their start takes too long.
+_RESTART_POLICY = {"Name": "on-failure", "MaximumRetryCount": 3}
+_ROLE = "control-plane"
+
+
+class ControlPlane:
+    """Raises the engine's own errors."""
+
+    def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
+        self._client = client
+        self._cluster = cluster
+
+    def container(self, program: str) -> str:
+        return labels.container_name(self._cluster.id, program)
+
+    def create(self) -> None:
+        self._client.volumes.create(self._volume, labels=self._cluster.labels())
+        with ThreadPoolExecutor(len(PROGRAMS)) as pool:
+            list(pool.map(self._create, PROGRAMS))
+
+    def start(self, programs: Iterable[str]) -> None:
+        """In this order. No error for one that runs already."""
+        for program in programs:
+            self._client.api.start(self.container(program))
+
+    def states(self) -> dict[str, str]:
+        """Program → running, exited, …, or missing."""
+        wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={_ROLE}"]}
+        found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
+        return {program: found.get(program, "missing") for program in PROGRAMS}
+
+    def require_not_exited(self, programs: Sequence[str]) -> None:
+        """Raises RigError with the end of the program's log."""
+        for program, state in self.states().items():
+            if program in programs and state == "exited":
+                log = self._client.api.logs(self.container(program), tail=_LOG_LINES).decode(errors="replace")
+                raise RigError(
+                    f"{program} of cluster {self._cluster.id} has exited.",
+                    evidence=log_excerpt(log),
+                    next_step="sim doctor, then sim cluster up again",
+                )
+
+    @property
+    def _volume(self) -> str:
+        return labels.volume_name(self._cluster.id, ETCD)
+
+    def _create(self, program: str) -> None:
+        keys = docker.types.Mount(PKI_PATH, str(self._cluster.pki), type="bind", read_only=True)
+        data = docker.types.Mount(ETCD_PATH, self._volume)
+        placement: dict[str, Any] = {"network_mode": "host", "working_dir": PKI_PATH, "mounts": [keys]}
+        if program == ETCD:
+            placement = {"network_mode": "none", "working_dir": ETCD_PATH, "mounts": [data]}
+        elif program == API_SERVER:
+            placement["mounts"] = [keys, data]
+        self._client.containers.create(
+            self._cluster.control_plane_image,
+            command(program, self._cluster.api_port),
+            name=self.container(program),
+            labels=self._cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: program},
+            user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys
+            userns_mode="host",
+            restart_policy=_RESTART_POLICY,
+            cpu_shares=SYSTEM_CPU_SHARES,
+            read_only=True,
+            cap_drop=["ALL"],
+            security_opt=["no-new-privileges"],
+            log_config=docker.types.LogConfig(type="json-file", config=_LOG_OPTIONS),
+            **placement,
+        )

@@ -1,0 +1,112 @@
+"""The command lines of etcd, the API server, the controller manager and the scheduler. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN, SERVICE_SUBNET
+from sim.backends.kubernetes.control_plane import settings
+from sim.backends.kubernetes.control_plane.certificates import FRONT_PROXY
+from sim.topology.plan.model import LOOPBACK
+
+ETCD, API_SERVER = "etcd", "kube-apiserver"
+CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
+PROGRAMS = (ETCD, API_SERVER, *CONTROLLERS)
+
+PKI_PATH = "/pki"
+"""The working directory of all programs but etcd."""
+ETCD_PATH = "/etcd"
+"""etcd's working directory, with its data and its sockets: a volume that only the API server shares."""
+
+# etcd wants "host:port" even of a Unix socket, and takes that as the file's name.
+_CLIENT_SOCKET, _PEER_SOCKET = "client:0", "peer:0"
+
+
+def command(program: str, api_port: int) -> list[str]:
+    flags = {
+        ETCD: _etcd(),
+        API_SERVER: _api_server(api_port),
+        "kube-controller-manager": _controller(program) | _controller_manager(),
+        "kube-scheduler": _controller(program),
+    }[program]
+    return [program, *(f"--{name}={value}" for name, value in flags.items())]
+
+
+def _etcd() -> Mapping[str, str]:
+    return {
+        "name": "sim",
+        "data-dir": "data",
+        "listen-client-urls": f"unix://{_CLIENT_SOCKET}",
+        "advertise-client-urls": f"unix://{_CLIENT_SOCKET}",
+        "listen-peer-urls": f"unix://{_PEER_SOCKET}",
+        "initial-advertise-peer-urls": f"unix://{_PEER_SOCKET}",
+        "initial-cluster": f"sim=unix://{_PEER_SOCKET}",
+        "enable-grpc-gateway": "false",
+        # A single member still waits for an election timeout before it elects itself.
+        "heartbeat-interval": "50",
+        "election-timeout": "250",
+        # The data need not survive a power failure, and a busy disk must not stall the API.
+        "unsafe-no-fsync": "true",
+        "log-level": "warn",
+    }
+
+
+def _api_server(port: int) -> Mapping[str, str]:
+    return {
+        "etcd-servers": f"unix://{ETCD_PATH}/{_CLIENT_SOCKET}",
+        "bind-address": LOOPBACK,
+        "advertise-address": LOOPBACK,
+        "secure-port": str(port),
+        "endpoint-reconciler-type": "none",  # a loopback address cannot be an endpoint
+        "service-cluster-ip-range": SERVICE_SUBNET,
+        "tls-cert-file": "kube-apiserver.crt",
+        "tls-private-key-file": "kube-apiserver.key",
+        "client-ca-file": "ca.crt",
+        "authorization-mode": "Node,RBAC",
+        "allow-privileged": "true",  # as in most clusters: refusing such a pod is left to admission
+        "profiling": "false",
+        "service-account-issuer": f"https://kubernetes.default.svc.{CLUSTER_DOMAIN}",
+        "service-account-key-file": "service-accounts.key",
+        "service-account-signing-key-file": "service-accounts.key",
+        "kubelet-certificate-authority": "ca.crt",
+        "kubelet-client-certificate": "kubelet-client.crt",
+        "kubelet-client-key": "kubelet-client.key",
+        "kubelet-preferred-address-types": "InternalIP",
+        "proxy-client-cert-file": f"{FRONT_PROXY}.crt",
+        "proxy-client-key-file": f"{FRONT_PROXY}.key",
+        "requestheader-client-ca-file": "agent-ca.crt",
+        "requestheader-allowed-names": FRONT_PROXY,
+        "requestheader-username-headers": "X-Remote-User",
+        "requestheader-group-headers": "X-Remote-Group",
+        "requestheader-extra-headers-prefix": "X-Remote-Extra-",
+        "default-not-ready-toleration-seconds": str(settings.DEFAULT_TOLERATION_S),
+        "default-unreachable-toleration-seconds": str(settings.DEFAULT_TOLERATION_S),
+    }
+
+
+def _controller(program: str) -> dict[str, str]:
+    return {
+        "kubeconfig": f"{program}.conf",
+        "secure-port": "0",  # no port at all
+        "leader-elect": "false",
+    }
+
+
+def _controller_manager() -> dict[str, str]:
+    return {
+        "use-service-account-credentials": "true",
+        "service-account-private-key-file": "service-accounts.key",
+        "root-ca-file": "ca.crt",
+        "cluster-signing-cert-file": "ca.crt",
+        "cluster-signing-key-file": "ca.key",
+        # At the default of 20 a second, creating the controllers' own service accounts takes seconds.
+        "kube-api-qps": "200",
+        "kube-api-burst": "300",
+        "flex-volume-plugin-dir": "/tmp",  # noqa: S108 - the container's own; the default cannot be created
+        "horizontal-pod-autoscaler-sync-period": f"{settings.AUTOSCALER_SYNC_S}s",
+        "horizontal-pod-autoscaler-downscale-stabilization": f"{settings.AUTOSCALER_DOWNSCALE_WINDOW_S}s",
+        "horizontal-pod-autoscaler-cpu-initialization-period": f"{settings.AUTOSCALER_CPU_INITIALIZATION_S}s",
+        "horizontal-pod-autoscaler-initial-readiness-delay": f"{settings.AUTOSCALER_INITIAL_READINESS_S}s",
+        "node-monitor-period": f"{settings.NODE_MONITOR_PERIOD_S}s",
+        "node-monitor-grace-period": f"{settings.NODE_GRACE_S}s",
+    }

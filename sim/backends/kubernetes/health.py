@@ -1,0 +1,46 @@
+"""The health of an object by its status, in Argo CD's words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from sim.backends.kubernetes.resources import Object
+
+HEALTHY, PROGRESSING, MISSING, DEGRADED = "Healthy", "Progressing", "Missing", "Degraded"
+_BEST_FIRST = (HEALTHY, PROGRESSING, MISSING, DEGRADED)
+_READY = ("Ready", "AllReplicasReady", "Available")
+"""The conditions by which pods and the operators' resources say that they work."""
+
+
+def worst(healths: Iterable[str]) -> str:
+    return max(healths, key=_BEST_FIRST.index, default=HEALTHY)
+
+
+def health_of(live: Object | None) -> str:
+    if live is None:
+        return MISSING
+    status = live.get("status") or {}
+    conditions = {each.get("type"): each for each in status.get("conditions") or ()}
+    true = {name for name, each in conditions.items() if each.get("status") == "True"}
+    if "Failed" in true or conditions.get("Progressing", {}).get("reason") == "ProgressDeadlineExceeded":
+        return DEGRADED
+    match live["kind"]:
+        case "Deployment" | "StatefulSet":
+            counts = ("replicas", "updatedReplicas", "availableReplicas")
+            done = _rolled_out(live, live["spec"].get("replicas", 1), counts)
+        case "DaemonSet":
+            counts = ("currentNumberScheduled", "updatedNumberScheduled", "numberAvailable")
+            done = _rolled_out(live, status.get("desiredNumberScheduled", 0), counts)
+        case "Job":
+            done = "Complete" in true
+        case "PersistentVolumeClaim":
+            done = status.get("phase") == "Bound"
+        case _:
+            done = all(name in true for name in _READY if name in conditions)
+    return HEALTHY if done else PROGRESSING
+
+
+def _rolled_out(live: Object, wanted: int, counts: Iterable[str]) -> bool:
+    status = live.get("status") or {}
+    observed = status.get("observedGeneration", 0) >= live["metadata"]["generation"]
+    return observed and all(status.get(count, 0) == wanted for count in counts)

@@ -1,0 +1,196 @@
+"""Starts a cluster for a ``with`` block and removes or keeps it afterwards; finds one that is up."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from docker.errors import DockerException
+from requests.exceptions import RequestException
+
+from sim.backends.containers import cluster_state, state
+from sim.backends.containers.engine import engine_message
+from sim.backends.containers.owning import watched_ownership
+from sim.backends.containers.subnets import choose_subnet, create_pod_network
+from sim.backends.containers.sweeping import orphans, stacks_present, sweep
+from sim.backends.kubernetes.agent_process import agent_unready, require_not_exited, spawn_agent
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.cluster import DEFAULT_ID, Cluster, load_cluster, save_cluster
+from sim.backends.kubernetes.control_plane.certificates import write_credentials
+from sim.backends.kubernetes.control_plane.containers import ControlPlane
+from sim.backends.kubernetes.control_plane.prerequisites import (
+    COMPONENT,
+    cluster_images,
+    free_api_port,
+    require_local_engine,
+)
+from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
+from sim.backends.kubernetes.readiness import api_unready, cluster_unready
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.status import program_states
+from sim.clock import SystemClock
+from sim.errors import BadInput, RigError
+from sim.support.waiting import wait_until
+from sim.topology.resolved_image import ResolvedImage
+
+if TYPE_CHECKING:
+    import docker
+
+Progress = Callable[[str], None]
+"""Receives a few words about the step that begins."""
+
+_SUBNET_ATTEMPTS = 3
+_READY_DEADLINE_S = 240.0
+_POLL_S = 0.2
+_EXIT_CHECK_S = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSpec:
+    """What to start. ``topology`` is the topology file's text. The nodes are dealt out to the zones in turn."""
+
+    name: str
+    topology: str
+    nodes: int = 3
+    zones: tuple[str, ...] = ("a", "b", "c")
+
+    @property
+    def node_zones(self) -> dict[str, str]:
+        return {f"node-{n}": zone for n, zone in zip(range(1, self.nodes + 1), itertools.cycle(self.zones))}
+
+
+@contextmanager
+def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Progress) -> Iterator[RunningCluster]:
+    """Start a cluster; on leaving the block, remove it unless ``keep`` was set.
+
+    If startup fails, it is removed. If this process dies, the watchdog removes it.
+    """
+    with _engine_errors(spec.name):
+        require_local_engine(client)
+        images = cluster_images(client, progress)
+        _reclaim(client, spec.name)
+    with watched_ownership(spec.name) as watchdog:
+        if cluster_state.is_kept(spec.name) or spec.name in state.remembered():
+            watchdog.release()
+            raise RigError(f"Another sim process has just started {spec.name!r}.", next_step="sim ls")
+        running: RunningCluster | None = None
+        try:
+            with _engine_errors(spec.name):
+                cluster = _create(client, spec, images)
+                ControlPlane(client, cluster).create()
+                running = RunningCluster(cluster, KubernetesApi(cluster.access))
+                _start(client, running, progress)
+            yield running
+        finally:
+            if running is not None and running.keep:
+                cluster_state.mark_kept(spec.name)
+            else:
+                sweep(client, spec.name)
+            watchdog.release()
+
+
+def open_cluster(cluster_id: str = DEFAULT_ID) -> RunningCluster:
+    """A cluster that was started before. Raises BadInput when there is none of that id."""
+    cluster = load_cluster(cluster_id)
+    return RunningCluster(cluster, KubernetesApi(cluster.access), keep=True)
+
+
+def resume_cluster(client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
+    """Start whatever has stopped of the control plane and the agent. Nodes that are switched off stay off."""
+    with _engine_errors(running.cluster.id):
+        states = program_states(client, running.cluster)
+        missing = [name for name, found in states.items() if found == "missing"]
+        if missing:
+            raise RigError(
+                f"Cluster {running.cluster.id} has lost containers of its control plane: {', '.join(missing)}.",
+                next_step=f"sim cluster down --stack {running.cluster.id}, then sim cluster up",
+            )
+        if set(states.values()) != {"running"}:
+            _start(client, running, progress)
+
+
+def _reclaim(client: docker.DockerClient, name: str) -> None:
+    """Remove what a killed process has left under that name. Raises an error when the name is in use."""
+    if cluster_state.is_kept(name):
+        raise BadInput(f"Cluster {name!r} exists.", next_step=f"sim cluster down --stack {name}, or another name")
+    if name in state.remembered():
+        raise BadInput(f"{name!r} is the name of a stack.", next_step=f"sim down --stack {name}, or another name")
+    if name in stacks_present(client) and not state.owner_alive(name) and name not in orphans(client):
+        raise RigError(
+            f"This engine has a stack {name} whose saved state belongs to another user or state folder.",
+            next_step="another --stack name",
+        )
+    if name in stacks_present(client) or name in state.folders():
+        with state.ownership(name):
+            if not cluster_state.is_kept(name) and name not in state.remembered():
+                sweep(client, name)
+
+
+def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str, ResolvedImage]) -> Cluster:
+    """Create network, saved state and credentials. Retries with another subnet when a stack took the same one."""
+    for attempt in range(1, _SUBNET_ATTEMPTS + 1):
+        subnet = choose_subnet(client, random.SystemRandom())
+        cluster = Cluster(
+            id=spec.name,
+            subnet=subnet,
+            api_port=free_api_port(),
+            nodes=spec.node_zones,
+            topology=spec.topology,
+            pause_image=images["pause"].reference,
+            tools_image=images["network-tools"].reference,
+            control_plane_image=images[COMPONENT].reference,
+        )
+        try:
+            create_pod_network(client, cluster.network, subnet, cluster.labels())
+        except RigError:
+            if attempt == _SUBNET_ATTEMPTS:
+                raise
+            continue
+        write_credentials(cluster)
+        save_cluster(cluster)
+        return cluster
+    raise AssertionError("unreachable: the last attempt returns or raises")
+
+
+def _start(client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
+    cluster, plane = running.cluster, ControlPlane(client, running.cluster)
+    progress("starting etcd and the API server")
+    plane.start((ETCD, API_SERVER))
+    agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
+    clock = SystemClock()
+    checked_s = clock.now_s()
+
+    def unless_exited(missing: str | None, programs: tuple[str, ...]) -> str | None:
+        nonlocal checked_s
+        if clock.now_s() - checked_s > _EXIT_CHECK_S:
+            plane.require_not_exited(programs)
+            checked_s = clock.now_s()
+        if agent is not None:
+            require_not_exited(cluster, agent)
+        return missing
+
+    # The controller manager exits when it starts before the API server has created its roles.
+    _wait(cluster, lambda: unless_exited(api_unready(running.api), (ETCD, API_SERVER)))
+    progress("starting the controllers and the nodes")
+    plane.start(CONTROLLERS)
+    _wait(cluster, lambda: unless_exited(agent_unready(cluster), CONTROLLERS))
+    _wait(cluster, lambda: unless_exited(cluster_unready(running.api, cluster.nodes), CONTROLLERS))
+
+
+def _wait(cluster: Cluster, missing: Callable[[], str | None]) -> None:
+    what = f"Cluster {cluster.id} is ready"
+    wait_until(missing, what, SystemClock(), deadline_s=_READY_DEADLINE_S, poll_s=_POLL_S, next_step="sim doctor")
+
+
+@contextmanager
+def _engine_errors(cluster_id: str) -> Iterator[None]:
+    try:
+        yield
+    except (DockerException, RequestException) as error:
+        raise RigError(
+            f"The engine could not start cluster {cluster_id}.", evidence=engine_message(error), next_step="sim doctor"
+        ) from error

@@ -1,0 +1,78 @@
+"""A stand-in for cert-manager. Whichever issuer is named, the cluster's own authority signs; nothing is renewed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+
+from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.operators import secret_store
+from sim.backends.kubernetes.operators.kinds import CERTIFICATES
+from sim.backends.kubernetes.operators.objects import secret, secret_values
+from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
+from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
+from sim.errors import BadInput
+
+CERTIFICATE, KEY, AUTHORITY = "tls.crt", "tls.key", "ca.crt"
+"""The keys of a certificate's Secret."""
+_TYPE = "kubernetes.io/tls"
+_NAMES = "cert-manager.io/alt-names"
+_AUTHORITY_SECRET = "certificate-authority"  # noqa: S105 - its name
+_VALID = timedelta(days=365)
+
+
+def certificates_controller(context: AgentContext) -> Controller:
+    reconciler, secrets = Reconciler(context.api, context.cache), context.cache.store(SECRETS)
+
+    def outcome_of(certificate: Object) -> Outcome:
+        key = namespace_of(certificate), certificate["spec"]["secretName"]
+        # The cache may not have the Secret yet that was written a moment ago.
+        present = secrets.get(*key) or context.api.get(SECRETS, *key)
+        names = certificate["spec"].get("dnsNames", [])
+        values = secret_values(present) if is_issued_for(present, names) else issue(names, _authority(context.api))
+        wanted = secret(key[1], values, kind=_TYPE)
+        wanted["metadata"]["annotations"] = {_NAMES: ",".join(names)}
+        return Outcome(
+            [wanted], ready=True, message=f"Signed by the cluster's own authority, {AUTHORITY} in the Secret"
+        )
+
+    stores = [context.cache.store(CERTIFICATES), secrets]
+    return Controller("certificates", lambda: reconciler.reconcile(CERTIFICATES, outcome_of), stores, gather_s=0.2)
+
+
+def is_issued_for(present: Object | None, names: Sequence[str]) -> bool:
+    return present is not None and present["metadata"].get("annotations", {}).get(_NAMES) == ",".join(names)
+
+
+def new_authority() -> dict[str, str]:
+    import trustme  # noqa: PLC0415 - slow to load, and many clusters have no Certificate
+
+    authority = trustme.CA(organization_name="sim", organization_unit_name="authority of one cluster")
+    return {CERTIFICATE: authority.cert_pem.bytes().decode(), KEY: authority.private_key_pem.bytes().decode()}
+
+
+def issue(names: Sequence[str], authority: Mapping[str, str]) -> dict[str, str]:
+    """The values of a certificate's Secret. Raises BadInput for names that no certificate can have."""
+    import trustme  # noqa: PLC0415
+
+    signer = trustme.CA.from_pem(authority[CERTIFICATE].encode(), authority[KEY].encode())
+    now = datetime.now(UTC)
+    try:
+        found = signer.issue_cert(*names, not_before=now - timedelta(days=1), not_after=now + _VALID)
+    except ValueError as error:
+        raise BadInput(f"No certificate can be issued for the dnsNames {list(names)}: {error}.") from error
+    return {
+        CERTIFICATE: found.cert_chain_pems[0].bytes().decode(),
+        KEY: found.private_key_pem.bytes().decode(),
+        AUTHORITY: authority[CERTIFICATE],
+    }
+
+
+def _authority(api: KubernetesApi) -> Mapping[str, str]:
+    values = secret_values(api.get(SECRETS, secret_store.NAMESPACE, _AUTHORITY_SECRET))
+    if not values:
+        values = new_authority()
+        secret_store.create_entry(api, secret(_AUTHORITY_SECRET, values, kind=_TYPE))
+    return values

@@ -1,0 +1,114 @@
+"""A stand-in for the RabbitMQ Cluster Operator. It also does two things that the real one leaves to an administrator.
+
+Once all nodes are up for the first time, it gives every quorum queue a replica on each. And it replaces a node that
+hangs at its first start, as ``sim up`` does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+
+from sim.backends.containers.secrets import generate
+from sim.backends.kubernetes import naming
+from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.operators.kinds import RABBITMQ_CLUSTERS
+from sim.backends.kubernetes.operators.objects import secret_values
+from sim.backends.kubernetes.operators.rabbitmq_objects import (
+    CONTAINER,
+    COOKIE,
+    cookie_name,
+    node_name,
+    pod_names,
+    rabbitmq_objects,
+)
+from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import (
+    CONFIG_MAPS,
+    PODS,
+    SECRETS,
+    SERVICES,
+    STATEFUL_SETS,
+    Object,
+    name_of,
+    namespace_of,
+)
+from sim.errors import Refused
+from sim.servers.rabbitmq.plan import HUNG_IMPORT
+
+_GROWN = "queuesGrownToReplicas"
+"""A field of the status."""
+_HUNG_AFTER = timedelta(seconds=30)
+_RESYNC_S = 10.0
+
+
+def rabbitmq_controller(context: AgentContext) -> Controller:
+    reconciler, operator = Reconciler(context.api, context.cache), _Operator(context)
+    watched = (RABBITMQ_CLUSTERS, STATEFUL_SETS, SERVICES, CONFIG_MAPS, SECRETS)
+    context.cache.store(PODS)  # read only; a change that matters also changes the StatefulSet's status
+    return Controller(
+        "RabbitMQ clusters",
+        lambda: reconciler.reconcile(RABBITMQ_CLUSTERS, operator.outcome_of),
+        [context.cache.store(each) for each in watched],
+        gather_s=0.3,
+        resync_s=_RESYNC_S,
+    )
+
+
+class _Operator:
+    def __init__(self, context: AgentContext) -> None:
+        self._context = context
+        self._grown: set[tuple[str, int]] = set()
+        """The status says the same, but reaches the cache later."""
+
+    def outcome_of(self, cluster: Object) -> Outcome:
+        replicas, store = cluster["spec"]["replicas"], self._context.cache.store(PODS)
+        objects = rabbitmq_objects(cluster, self._cookie(cluster))
+        pods = [pod for name in pod_names(cluster) if (pod := store.get(namespace_of(cluster), name))]
+        waiting = [pod for pod in pods if not has_condition(pod, "Ready")]
+        key = cluster["metadata"]["uid"], replicas
+        grown = key in self._grown or cluster.get("status", {}).get(_GROWN) == replicas
+        message = f"{len(pods) - len(waiting)} of {replicas} nodes are ready"
+        if waiting or len(pods) < replicas:
+            if not grown:
+                self._replace_hung(waiting)
+            return Outcome(objects, ready=False, message=message)
+        if not grown and replicas > 1:
+            self._grow(cluster, pods)
+            self._grown.add(key)
+        return Outcome(objects, ready=True, message=message, status={_GROWN: replicas})
+
+    def _cookie(self, cluster: Object) -> str:
+        key = namespace_of(cluster), cookie_name(cluster)
+        # The cache may not have the Secret yet that was written a moment ago.
+        present = self._context.cache.store(SECRETS).get(*key) or self._context.api.get(SECRETS, *key)
+        return secret_values(present).get(COOKIE) or generate([COOKIE])[COOKIE]
+
+    def _grow(self, cluster: Object, pods: Sequence[Object]) -> None:
+        """A queue that was declared before all nodes had joined has no replica on the later ones."""
+        engine = self._context.engine.api
+        container = naming.container_name(self._context.cluster.id, pods[0], CONTAINER)
+        for pod in pods:
+            command = ["rabbitmq-queues", "grow", node_name(cluster, name_of(pod)), "all", "--errors-only", "--silent"]
+            execution = engine.exec_create(container, command)
+            output = engine.exec_start(execution).decode(errors="replace")
+            if engine.exec_inspect(execution)["ExitCode"] or "error" in output:
+                evidence = f"{' '.join(command)}: {output.strip()[-300:]}"
+                raise Refused(f"Not every queue got a replica on {name_of(pod)}.", "grow", evidence=evidence)
+
+    def _replace_hung(self, waiting: Sequence[Object]) -> None:
+        """Not while a peer is still starting: a node that joins a cluster exits when the node it joins goes away."""
+        if all(map(self._is_hung, waiting)):
+            for pod in waiting:
+                self._context.api.delete(PODS, namespace_of(pod), name_of(pod), {"gracePeriodSeconds": 1})
+
+    def _is_hung(self, pod: Object) -> bool:
+        states = (each["state"].get("running") for each in pod.get("status", {}).get("containerStatuses", ()))
+        running = next(states, None)
+        if not running or datetime.now(UTC) - datetime.fromisoformat(running["startedAt"]) < _HUNG_AFTER:
+            return False
+        path = PODS.path(namespace_of(pod), name_of(pod), "log")
+        log = self._context.api.request("GET", path, parameters={"container": CONTAINER, "tailLines": "300"}).text
+        return HUNG_IMPORT.search(log) is not None

@@ -1,0 +1,173 @@
+"""The objects for a RabbitmqCluster, with the names, labels, paths and probe that the RabbitMQ Cluster Operator gives.
+
+Nodes find each other by a list instead of asking the Kubernetes API, which pods do not reach here. There is no default
+user: users come from definitions or from ``additionalConfig``. There is no preStop hook, with which the real operator
+keeps a node running for as long as a queue would lose its majority without it.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from sim.backends.kubernetes.operators.objects import CHECKSUM, checksum, data_claim, documented_image, secret
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.manifests.read.values import amount
+from sim.manifests.render.kustomize.objects import PART_OF, container_security, kubernetes_object, pod_security
+from sim.servers.rabbitmq.plan import ERLANG_FLAGS, OPERATOR_GRACE_S
+from sim.topology.plan.pod_labels import BROKER, NAME, operator_labels
+
+CONTAINER = "rabbitmq"
+COOKIE = ".erlang.cookie"
+_USER = 999
+_HOME = "/var/lib/rabbitmq"
+_PLUGINS = ("rabbitmq_peer_discovery_k8s", "rabbitmq_prometheus", "rabbitmq_management")
+_CLIENT_PORTS = {
+    "amqp": ("listeners.tcp.default", 5672),
+    "management": ("management.tcp.port", 15672),
+    "prometheus": ("prometheus.tcp.port", 15692),
+}
+"""A port's name → its setting and default."""
+_NODE_PORTS = {"epmd": 4369, "cluster-rpc": 25672}
+
+
+def stateful_set_name(cluster: Object) -> str:
+    return f"{name_of(cluster)}-server"
+
+
+def cookie_name(cluster: Object) -> str:
+    return f"{name_of(cluster)}-erlang-cookie"
+
+
+def pod_names(cluster: Object) -> list[str]:
+    return [f"{stateful_set_name(cluster)}-{number}" for number in range(cluster["spec"]["replicas"])]
+
+
+def node_name(cluster: Object, pod: str) -> str:
+    return f"rabbit@{pod}.{name_of(cluster)}-nodes.{namespace_of(cluster)}"
+
+
+def rabbitmq_objects(cluster: Object, cookie: str) -> list[Object]:
+    name, settings = name_of(cluster), _settings(cluster)
+    labels = {**operator_labels(name, BROKER), PART_OF: "rabbitmq"}
+    plugins = dict.fromkeys([*_PLUGINS, *cluster["spec"].get("rabbitmq", {}).get("additionalPlugins", ())])
+    files = {
+        "rabbitmq.conf": "".join(f"{key} = {value}\n" for key, value in settings.items()),
+        "enabled_plugins": f"[{','.join(plugins)}].\n",
+    }
+    ports = {port: _port(settings.get(key, ""), usual) for port, (key, usual) in _CLIENT_PORTS.items()}
+
+    def service(service_name: str, numbers: dict[str, int], **fields: Any) -> Object:
+        listed = [{"name": port, "port": number} for port, number in numbers.items()]
+        spec = {"selector": {NAME: name}, "ports": listed, **fields}
+        return kubernetes_object("Service", "v1", service_name, labels=labels, spec=spec)
+
+    return [
+        secret(cookie_name(cluster), {COOKIE: cookie}),
+        kubernetes_object("ConfigMap", "v1", f"{name}-server-conf", labels=labels, data=files),
+        service(name, ports),
+        service(f"{name}-nodes", _NODE_PORTS, clusterIP="None", publishNotReadyAddresses=True),
+        _merged(
+            _stateful_set(cluster, labels, files, ports), cluster["spec"].get("override", {}).get("statefulSet", {})
+        ),
+    ]
+
+
+def _settings(cluster: Object) -> dict[str, str]:
+    spec = cluster["spec"]
+    members = {
+        f"cluster_formation.classic_config.nodes.{number}": node_name(cluster, pod)
+        for number, pod in enumerate(pod_names(cluster), 1)
+    }
+    limit_bytes = amount(spec.get("resources", {}).get("limits", {}).get("memory"))
+    lines = (line.partition("=") for line in spec.get("rabbitmq", {}).get("additionalConfig", "").splitlines())
+    return {
+        "cluster_name": name_of(cluster),
+        "cluster_partition_handling": "pause_minority",
+        "cluster_formation.peer_discovery_backend": "classic_config",
+        **members,
+        "log.console": "true",
+        "log.file": "false",
+        **({"total_memory_available_override_value": str(int(limit_bytes))} if limit_bytes else {}),
+        **{key.strip(): value.strip() for key, equals, value in lines if equals and not key.lstrip().startswith("#")},
+    }
+
+
+def _port(setting: str, usual: int) -> int:
+    number = setting.rpartition(":")[2]
+    return int(number) if number.isdecimal() else usual
+
+
+def _stateful_set(cluster: Object, labels: dict[str, str], files: dict[str, str], ports: dict[str, int]) -> Object:
+    name, spec = name_of(cluster), cluster["spec"]
+    storage = spec.get("persistence", {}).get("storage", "10Gi")
+    claims = [data_claim("persistence", {"resources": {"requests": {"storage": storage}}})] if amount(storage) else []
+    volumes = [
+        {"name": "rabbitmq-erlang-cookie", "emptyDir": {}},
+        {"name": "rabbitmq-confd", "configMap": {"name": f"{name}-server-conf"}},
+        *([] if claims else [{"name": "persistence", "emptyDir": {}}]),
+    ]
+    pod = {
+        "automountServiceAccountToken": False,
+        "securityContext": pod_security(_USER),
+        "terminationGracePeriodSeconds": spec.get("terminationGracePeriodSeconds", int(OPERATOR_GRACE_S)),
+        **({"affinity": spec["affinity"]} if "affinity" in spec else {}),
+        "containers": [_container(cluster, list(files), ports)],
+        "volumes": volumes,
+    }
+    template = {"metadata": {"labels": labels, "annotations": {CHECKSUM: checksum(*files.values())}}, "spec": pod}
+    return kubernetes_object(
+        "StatefulSet",
+        "apps/v1",
+        stateful_set_name(cluster),
+        labels=labels,
+        spec={
+            "serviceName": f"{name}-nodes",
+            "replicas": spec["replicas"],
+            # A node that restarts waits for its peers, so they cannot wait for it to be ready.
+            "podManagementPolicy": "Parallel",
+            "selector": {"matchLabels": {NAME: name}},
+            "template": template,
+            "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"},
+            **({"volumeClaimTemplates": claims} if claims else {}),
+        },
+    )
+
+
+def _container(cluster: Object, files: list[str], ports: dict[str, int]) -> Object:
+    spec = cluster["spec"]
+    cookie = {"secretKeyRef": {"name": cookie_name(cluster), "key": COOKIE}}
+    return {
+        "name": CONTAINER,
+        "image": spec.get("image", documented_image("rabbitmq")),
+        "env": [
+            {"name": "MY_POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+            {"name": "RABBITMQ_NODENAME", "value": node_name(cluster, "$(MY_POD_NAME)")},
+            {"name": "RABBITMQ_USE_LONGNAME", "value": "true"},
+            {"name": "RABBITMQ_ERLANG_COOKIE", "valueFrom": cookie},
+            {"name": "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "value": ERLANG_FLAGS},
+            {"name": "RABBITMQ_CTL_ERL_ARGS", "value": ERLANG_FLAGS},
+        ],
+        "ports": [{"name": port, "containerPort": number} for port, number in (ports | _NODE_PORTS).items()],
+        "resources": spec.get("resources", {}),
+        "readinessProbe": {"tcpSocket": {"port": "amqp"}, "initialDelaySeconds": 10, "periodSeconds": 10},
+        "securityContext": container_security(read_only_root=False),
+        "volumeMounts": [
+            {"name": "rabbitmq-erlang-cookie", "mountPath": _HOME},
+            {"name": "persistence", "mountPath": f"{_HOME}/mnesia"},
+            *({"name": "rabbitmq-confd", "mountPath": f"/etc/rabbitmq/{file}", "subPath": file} for file in files),
+        ],
+    }
+
+
+def _merged(base: Any, override: Any) -> Any:
+    """As a strategic merge patch: mappings by key, mounts by their path, other lists of objects by name."""
+    if isinstance(base, dict) and isinstance(override, dict):
+        return base | {key: _merged(base.get(key), value) for key, value in override.items()}
+    if isinstance(base, list) and isinstance(override, list) and all(map(_merge_key, [*base, *override])):
+        merged = _merged(*({_merge_key(each): each for each in listed} for listed in (base, override)))
+        return list(merged.values())
+    return override
+
+
+def _merge_key(entry: Any) -> str:
+    return str(entry.get("mountPath") or entry.get("name") or "") if isinstance(entry, dict) else ""

@@ -1,0 +1,115 @@
+"""What all stand-in operators do alike: apply the objects that a custom resource asks for, and write its status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+
+from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.cache import Cache
+from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, STAND_IN, ignored_fields
+from sim.backends.kubernetes.resources import (
+    CONFIG_MAPS,
+    DEPLOYMENTS,
+    NAMESPACES,
+    SECRETS,
+    SERVICES,
+    STATEFUL_SETS,
+    Object,
+    Resource,
+    name_of,
+    namespace_of,
+)
+from sim.errors import BadInput, Refused
+
+_RESOURCES = {each.kind: each for each in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)}
+_INVALID = frozenset({"400", "422"})
+"""Refusals that last until the custom resource changes."""
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """What a custom resource leads to: its objects, and whether it is ready and why. ``status``: further fields."""
+
+    objects: Sequence[Object]
+    ready: bool
+    message: str
+    status: Mapping[str, object] = field(default_factory=dict)
+
+
+class Reconciler:
+    """Writes for one control loop, and is not shared between threads."""
+
+    def __init__(self, api: KubernetesApi, cache: Cache) -> None:
+        self._api = api
+        self._cache = cache
+        self._applied: dict[tuple[str, str, str], tuple[Object, str]] = {}
+
+    def apply(self, wanted: Object) -> None:
+        """Sends nothing while neither ``wanted`` nor the live object has changed since the last time."""
+        resource, namespace, name = _RESOURCES[wanted["kind"]], namespace_of(wanted), name_of(wanted)
+        live, key = self._cache.store(resource).get(namespace, name), (resource.kind, namespace, name)
+        if live is None or self._applied.get(key) != (wanted, live["metadata"]["resourceVersion"]):
+            self._applied[key] = wanted, self._api.apply(resource, wanted)["metadata"]["resourceVersion"]
+
+    def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
+        """For each object of that kind. One that is wrong says so in its status, and holds up no other.
+
+        ``outcome_of`` raises BadInput for what it cannot do. A passing refusal is raised last, so the loop retries.
+        """
+        refusal = None
+        for owner in self._cache.store(resource).objects():
+            if "deletionTimestamp" in owner["metadata"]:
+                continue
+            try:
+                outcome = outcome_of(owner)
+                for wanted in outcome.objects:
+                    self.apply(owned(wanted, resource, owner))
+            except BadInput as error:
+                outcome = Outcome((), ready=False, message=error.what)
+            except Refused as error:
+                refusal = refusal if error.code in _INVALID else error
+                outcome = Outcome((), ready=False, message=error.evidence)
+            self._report(resource, owner, outcome)
+        if refusal is not None:
+            raise refusal
+
+    def _report(self, resource: Resource, owner: Object, outcome: Outcome) -> None:
+        status, present = status_of(resource, owner, outcome, datetime.now(UTC)), owner.get("status", {})
+        if present | status != present:
+            try:
+                self._api.patch(resource, namespace_of(owner), name_of(owner), {"status": status}, "status")
+            except Refused as error:
+                if error.code != NOT_FOUND:
+                    raise
+
+
+def owned(wanted: Object, resource: Resource, owner: Object) -> Object:
+    """``wanted`` in its owner's namespace, garbage-collected with it, and marked as a stand-in's work."""
+    reference = {
+        "apiVersion": resource.api_version,
+        "kind": resource.kind,
+        "name": name_of(owner),
+        "uid": owner["metadata"]["uid"],
+        "controller": True,
+    }
+    annotations = {**wanted["metadata"].get("annotations", {}), STAND_IN: CUSTOM_KINDS[resource].product}
+    added = {"namespace": namespace_of(owner), "ownerReferences": [reference], "annotations": annotations}
+    return {**wanted, "metadata": wanted["metadata"] | added}
+
+
+def status_of(resource: Resource, owner: Object, outcome: Outcome, now: datetime) -> Object:
+    ignored = ignored_fields(resource, owner)
+    note = f"; it ignores {', '.join(ignored)}" if ignored else ""
+    value = str(outcome.ready)
+    before: Object = next(iter(owner.get("status", {}).get("conditions", ())), {})
+    condition = {
+        "type": "Ready",
+        "status": value,
+        "reason": "Reconciled" if outcome.ready else "NotReady",
+        "message": f"{outcome.message.rstrip('.')} (sim's stand-in for {CUSTOM_KINDS[resource].product}{note})",
+        "observedGeneration": owner["metadata"]["generation"],
+        "lastTransitionTime": before["lastTransitionTime"] if before.get("status") == value else f"{now:%FT%TZ}",
+    }
+    return {**outcome.status, "conditions": [condition]}

@@ -1,0 +1,116 @@
+"""The ingress controller: real Traefik, installed as by its chart once there is an IngressRoute.
+
+Pods do not reach the Kubernetes API here, so this stand-in for Traefik's own provider writes the routes into a file.
+"""
+
+from __future__ import annotations
+
+from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, INGRESS_ROUTES, MIDDLEWARES, STAND_IN, TLS_OPTIONS
+from sim.backends.kubernetes.operators.objects import documented_image, ready_replicas, secret
+from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
+from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
+from sim.backends.kubernetes.resources import DEPLOYMENTS, ENDPOINT_SLICES, NAMESPACES, SECRETS, SERVICES, Object
+from sim.manifests.render.kustomize.objects import container_security, kubernetes_object, pod_security
+from sim.servers.traefik.plan import HTTP_PORT, KIND, PING_PATH
+from sim.servers.traefik.routing import PLAIN, SECURE
+from sim.topology.model import Topology
+from sim.topology.plan.monitored import dump_yaml
+from sim.topology.plan.pod_labels import NAME, operator_labels
+
+_PORTS = {PLAIN: HTTP_PORT, SECURE: 8443, "metrics": 8080}
+_SERVICE_PORTS = {PLAIN: 80, SECURE: 443}
+_FOLDER = "/etc/traefik/dynamic"
+_USER = 65532
+_ARGUMENTS = (
+    "--global.checkNewVersion=false",
+    "--global.sendAnonymousUsage=false",
+    *(f"--entryPoints.{name}.address=:{port}" for name, port in _PORTS.items()),
+    # PHP, which the services are written in, reads X_User as X-User.
+    *(f"--entryPoints.{name}.http.aliasHeadersStrategy=delete" for name in _SERVICE_PORTS),
+    *(f"--entryPoints.{name}.asDefault=true" for name in _SERVICE_PORTS),
+    "--ping.entryPoint=metrics",
+    "--metrics.prometheus.entryPoint=metrics",
+    "--accessLog.format=json",
+    "--log.format=json",
+    "--log.level=INFO",
+    f"--providers.file.directory={_FOLDER}",
+    # By default a second change waits for two seconds, in which requests go to pods that have ended.
+    "--providers.providersThrottleDuration=100ms",
+)
+
+
+def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
+    reconciler, store = Reconciler(context.api, context.cache), context.cache.store
+    name, namespace = traefik_location(topology)
+
+    def reconcile() -> None:
+        routes, deployment = store(INGRESS_ROUTES).objects(), store(DEPLOYMENTS).get(namespace, name)
+        if not routes and (deployment is None or STAND_IN not in deployment["metadata"].get("annotations", {})):
+            return
+        routing = Routing(
+            store(MIDDLEWARES).objects(),
+            store(TLS_OPTIONS).objects(),
+            store(ENDPOINT_SLICES).objects(),
+            store(SERVICES).get,
+            store(SECRETS).get,
+        )
+        for wanted in traefik_objects(name, namespace, dynamic_configuration(routes, routing)):
+            reconciler.apply(wanted)
+        waiting = None if ready_replicas(deployment) else f"No pod of {namespace}/{name} is ready."
+
+        def outcome_of(route: Object) -> Outcome:
+            problem = problem_of(route, routing) or waiting
+            return Outcome((), ready=problem is None, message=problem or f"In the routes of {namespace}/{name}")
+
+        reconciler.reconcile(INGRESS_ROUTES, outcome_of)
+
+    watched = (INGRESS_ROUTES, MIDDLEWARES, TLS_OPTIONS, ENDPOINT_SLICES, SERVICES, SECRETS, DEPLOYMENTS, NAMESPACES)
+    return Controller("ingress", reconcile, [store(each) for each in watched], gather_s=0.1)
+
+
+def traefik_location(topology: Topology) -> tuple[str, str]:
+    """The name and the namespace of its Deployment and of its LoadBalancer Service, as the policies expect them."""
+    ingress = topology.ingress
+    return (ingress.controller, ingress.namespace) if ingress else (KIND, KIND)
+
+
+def traefik_objects(name: str, namespace: str, dynamic: Object) -> list[Object]:
+    """The Deployment names no number of replicas, so that it can be scaled."""
+    labels, selector = operator_labels(name, "ingress"), {NAME: name}
+    ping = {"httpGet": {"path": PING_PATH, "port": "metrics"}, "timeoutSeconds": 5}
+    container = {
+        "name": KIND,
+        "image": documented_image(KIND),
+        "command": ["traefik", *_ARGUMENTS],
+        "ports": [{"name": port, "containerPort": number} for port, number in _PORTS.items()],
+        "readinessProbe": {**ping, "periodSeconds": 2},
+        "securityContext": container_security(read_only_root=True),
+        "volumeMounts": [{"name": "routes", "mountPath": _FOLDER, "readOnly": True}],
+    }
+    pod = {
+        "automountServiceAccountToken": False,
+        "securityContext": pod_security(_USER),
+        "containers": [container],
+        "volumes": [{"name": "routes", "secret": {"secretName": f"{name}-routes"}}],
+    }
+
+    def service(service_name: str, kind: str, numbers: dict[str, int]) -> Object:
+        ports = [{"name": port, "port": number, "targetPort": port} for port, number in numbers.items()]
+        spec = {"type": kind, "selector": selector, "ports": ports}
+        return kubernetes_object("Service", "v1", service_name, labels=labels, namespace=namespace, spec=spec)
+
+    spec = {"selector": {"matchLabels": selector}, "template": {"metadata": {"labels": dict(labels)}, "spec": pod}}
+    # Traefik reads the file as a Go template.
+    routes = dump_yaml(dynamic).replace("{{", '{{ "{{" }}')
+    objects = [
+        kubernetes_object("Namespace", "v1", namespace),
+        secret(f"{name}-routes", {"routes.yaml": routes}, namespace=namespace),
+        service(name, "LoadBalancer", _SERVICE_PORTS),
+        service(f"{name}-metrics", "ClusterIP", {"metrics": _PORTS["metrics"]}),
+        kubernetes_object("Deployment", "apps/v1", name, labels=labels, namespace=namespace, spec=spec),
+    ]
+    for each in objects:
+        each["metadata"]["annotations"] = {STAND_IN: CUSTOM_KINDS[INGRESS_ROUTES].product}
+    return objects

@@ -1,0 +1,111 @@
+"""Translates Traefik's custom resources into the file of its dynamic configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from sim.backends.kubernetes.operators.certificates import CERTIFICATE, KEY
+from sim.backends.kubernetes.operators.objects import backends, port_name, secret_values
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.errors import BadInput
+
+Lookup = Callable[[str, str], Object | None]
+"""An object by namespace and name."""
+_DEFAULT_OPTIONS = "default"
+
+
+@dataclass(frozen=True, slots=True)
+class Routing:
+    """What routes refer to."""
+
+    middlewares: Sequence[Object]
+    tls_options: Sequence[Object]
+    slices: Sequence[Object]
+    service: Lookup
+    secret: Lookup
+
+
+def dynamic_configuration(routes: Sequence[Object], routing: Routing) -> Object:
+    """An IngressRoute with a problem is left out."""
+    routers: Object = {}
+    services: Object = {}
+    certificates: dict[str, Object] = {}
+    for route in sorted(routes, key=_qualified):
+        if problem_of(route, routing):
+            continue
+        for number, rule in enumerate(route["spec"]["routes"]):
+            name = f"{_qualified(route)}-{number}"
+            routers[name] = {**_router(route, rule), "service": name}
+            services[name] = {"loadBalancer": {"servers": _servers(route, rule, routing)}}
+        if pair := _certificate(route, routing):
+            certificates[pair["certFile"]] = pair
+    # Traefik refuses a file in which one of these is empty.
+    http = _filled(
+        routers=routers,
+        services=services,
+        middlewares={_qualified(each): each["spec"] for each in sorted(routing.middlewares, key=_qualified)},
+    )
+    options = {_options_name(namespace_of(each), name_of(each)): each["spec"] for each in routing.tls_options}
+    return _filled(http=http, tls=_filled(certificates=list(certificates.values()), options=_filled(**options)))
+
+
+def problem_of(route: Object, routing: Routing) -> str | None:
+    """What the IngressRoute names and the cluster does not have."""
+    known = {_qualified(each) for each in routing.middlewares}
+    try:
+        _certificate(route, routing)
+        for rule in route["spec"]["routes"]:
+            _servers(route, rule, routing)
+            if missing := [name for name in _router(route, rule).get("middlewares", ()) if name not in known]:
+                return f"There is no Middleware {missing[0]}."
+    except BadInput as error:
+        return error.what
+    return None
+
+
+def _router(route: Object, rule: Object) -> Object:
+    spec, namespace = route["spec"], namespace_of(route)
+    through = [f"{each.get('namespace', namespace)}-{each['name']}" for each in rule.get("middlewares", ())]
+    found = _filled(
+        rule=rule["match"], entryPoints=spec.get("entryPoints"), middlewares=through, priority=rule.get("priority")
+    )
+    if "tls" in spec:
+        named = spec["tls"].get("options")
+        found["tls"] = {"options": _options_name(named.get("namespace", namespace), named["name"])} if named else {}
+    return found
+
+
+def _servers(route: Object, rule: Object, routing: Routing) -> list[Object]:
+    """The ready pods themselves: Traefik does not use a Service's address."""
+    namespace, found = namespace_of(route), []
+    for target in rule.get("services", ()):
+        service = routing.service(namespace, target["name"])
+        port = port_name(service, target.get("port", 0)) if service else None
+        if port is None:
+            raise BadInput(f"There is no Service {target['name']} with the port {target.get('port')}.")
+        pods = backends(routing.slices, namespace, target["name"], port)
+        found += [{"url": f"{target.get('scheme', 'http')}://{pod}"} for pod in pods if pod.ready]
+    return found
+
+
+def _certificate(route: Object, routing: Routing) -> Object | None:
+    name = route["spec"].get("tls", {}).get("secretName")
+    if name is None:
+        return None
+    values = secret_values(routing.secret(namespace_of(route), name))
+    if not {CERTIFICATE, KEY} <= set(values):
+        raise BadInput(f"There is no Secret {name} with {CERTIFICATE} and {KEY}.")
+    return {"certFile": values[CERTIFICATE], "keyFile": values[KEY]}  # Traefik takes the content in place of a path
+
+
+def _qualified(found: Object) -> str:
+    return f"{namespace_of(found)}-{name_of(found)}"
+
+
+def _options_name(namespace: str, name: str) -> str:
+    return name if name == _DEFAULT_OPTIONS else f"{namespace}-{name}"
+
+
+def _filled(**fields: object) -> Object:
+    return {key: value for key, value in fields.items() if value}

@@ -1,0 +1,162 @@
+"""Probes between the platform's pods on a cluster. Extra pods and changed policies go through the API server."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from sim.backends.containers.network_namespaces import NetworkNamespaces
+from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.containers.policy_enforcement import PolicyEnforcer
+from sim.backends.kubernetes import naming
+from sim.backends.kubernetes.network.in_force import policies_in_force
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, Object, name_of, namespace_of
+from sim.backends.kubernetes.running import RunningCluster
+from sim.clock import SystemClock
+from sim.errors import RigError
+from sim.manifests.render.kustomize.exporters import NOBODY
+from sim.manifests.render.kustomize.objects import container_security, pod_security
+from sim.manifests.render.policies import manifest
+from sim.support.waiting import wait_until
+from sim.topology.plan.cluster import cluster_of, with_pods
+from sim.topology.plan.model import Plan
+from sim.topology.plan.policies import one_way
+from sim.topology.policy.matching import resolve
+from sim.topology.policy.nftables import Established
+from sim.topology.policy.objects import Cluster, Direction, Pod
+
+if TYPE_CHECKING:
+    import docker
+
+_DEADLINE_S = 120.0
+
+
+class _ThroughApi(PolicyEnforcer):
+    """Reads the pods' rules as for any stack, and leaves writing them to the cluster's network."""
+
+    def __init__(
+        self, networks: NetworkNamespaces, cluster: Cluster, pods: Mapping[str, str], running: RunningCluster
+    ) -> None:
+        super().__init__(networks, cluster, pods)
+        self._running = running
+        self._originals: dict[tuple[str, str], Object | None] = {}
+
+    def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+        if established is not Established.SURVIVES or cluster.pods != self.cluster.pods:
+            raise RigError("On a cluster only the policies can be changed.", next_step="leave out --on kubernetes")
+        now = {(policy.namespace, policy.name): policy for policy in self.cluster.policies}
+        wanted = {(policy.namespace, policy.name): policy for policy in cluster.policies}
+        for key in (*wanted, *(now.keys() - wanted.keys())):
+            if now.get(key) != wanted.get(key):
+                self._originals.setdefault(key, self._running.api.get(NETWORK_POLICIES, *key))
+                self._put(key, manifest(wanted[key]) if key in wanted else None)
+        self._resolved = resolve(cluster)
+        self._wait_until_in_force()
+
+    def remove_policies(self) -> None:
+        self.enforce(self.cluster.with_policies(()))
+
+    def leave_open(self, direction: Direction) -> None:
+        other = next(one for one in Direction if one is not direction)
+        self.enforce(self.cluster.with_policies(one_way(self.cluster.policies, other)))
+
+    def put_back(self) -> None:
+        """Restore the changed policies as the API server had them."""
+        for key, original in self._originals.items():
+            self._put(key, original)
+        self._wait_until_in_force()
+
+    def _put(self, key: tuple[str, str], policy: Object | None) -> None:
+        api, (namespace, name) = self._running.api, key
+        there = api.get(NETWORK_POLICIES, namespace, name)
+        if policy is None:
+            api.delete(NETWORK_POLICIES, namespace, name)
+        elif there is None:
+            kept = {part: policy["metadata"].get(part) for part in ("labels", "annotations")}
+            metadata = {"name": name, "namespace": namespace, **kept}
+            api.create(NETWORK_POLICIES, {"metadata": metadata, "spec": policy["spec"]})
+        else:
+            api.request("PUT", NETWORK_POLICIES.path(namespace, name), {**there, "spec": policy["spec"]})
+
+    def _wait_until_in_force(self) -> None:
+        api, cluster = self._running.api, self._running.cluster
+        wait_until(
+            lambda: None if policies_in_force(api, cluster) else "the pods have the rules of other policies",
+            "The network policies are in force",
+            SystemClock(),
+            deadline_s=_DEADLINE_S,
+            next_step="sim cluster status",
+        )
+
+
+@contextmanager
+def probed_network(
+    client: docker.DockerClient, running: RunningCluster, plan: Plan, pods: Mapping[str, Object], extra: Sequence[Pod]
+) -> Iterator[EnginePodNetwork]:
+    """``pods``: server → its pod. They have their servers' names here, and the plan's policies are the expectation."""
+    cluster = running.cluster
+    with ExitStack() as undo:
+        added = [_add(running, pod, undo) for pod in extra]
+        started = {pod.full_name: _once_ready(running, made) for pod, made in zip(extra, added, strict=True)}
+        started |= {f"{server.namespace}/{server.name}": pods[server.name] for server in plan.pods}
+        pauses = {name: naming.pause_name(cluster.id, pod) for name, pod in started.items()}
+        placed = [replace(pod, addresses=(started[pod.full_name]["status"]["podIP"],)) for pod in extra]
+        namespaces = NetworkNamespaces(client, cluster.id, cluster.tools_image, lambda pause: pause)
+        enforcer = _ThroughApi(namespaces, with_pods(cluster_of(with_addresses(plan, pods)), placed), pauses, running)
+        undo.callback(enforcer.put_back)
+        network = EnginePodNetwork(namespaces, enforcer, pauses)
+        undo.callback(network.close)
+        yield network
+
+
+def with_addresses(plan: Plan, pods: Mapping[str, Object]) -> Plan:
+    """The plan with the addresses that the nodes gave the servers' pods; empty for a server without one."""
+    addresses = {name: pod["status"].get("podIP", "") for name, pod in pods.items()}
+    return replace(plan, servers=tuple(replace(s, address=addresses.get(s.name, "")) for s in plan.servers))
+
+
+def _add(running: RunningCluster, pod: Pod, undo: ExitStack) -> Object:
+    """A pod that only has an address, and that even the standard ``restricted`` admits."""
+    api = running.api
+    if api.get(NAMESPACES, "", pod.namespace) is None:
+        api.create(NAMESPACES, {"metadata": {"name": pod.namespace}})
+    container = {"name": "pause", "image": running.cluster.pause_image}
+    spec = {
+        "automountServiceAccountToken": False,
+        "terminationGracePeriodSeconds": 1,
+        "securityContext": pod_security(NOBODY),
+        "containers": [{**container, "securityContext": container_security(read_only_root=True)}],
+    }
+    metadata = {"name": pod.name, "namespace": pod.namespace, "labels": dict(pod.labels)}
+    made = api.create(PODS, {"metadata": metadata, "spec": spec})
+    undo.callback(_remove, running, made)
+    return made
+
+
+def _once_ready(running: RunningCluster, pod: Object) -> Object:
+    def read() -> Object:
+        return running.api.get(PODS, namespace_of(pod), name_of(pod)) or pod
+
+    wait_until(
+        lambda: None if has_condition(found := read(), "Ready") else f"it is {found['status'].get('phase')}",
+        f"The pod {namespace_of(pod)}/{name_of(pod)} is ready",
+        SystemClock(),
+        deadline_s=_DEADLINE_S,
+        next_step="sim cluster status",
+    )
+    return read()
+
+
+def _remove(running: RunningCluster, pod: Object) -> None:
+    """Waits for its end, which rewrites the rules of its peers and sets their counters back."""
+    running.api.delete(PODS, namespace_of(pod), name_of(pod))
+    wait_until(
+        lambda: "it is terminating" if running.api.get(PODS, namespace_of(pod), name_of(pod)) else None,
+        f"The pod {namespace_of(pod)}/{name_of(pod)} is gone",
+        SystemClock(),
+        deadline_s=_DEADLINE_S,
+        next_step="sim cluster status",
+    )

@@ -1,0 +1,82 @@
+"""The plan of the platform on a cluster: which of a stack's servers it has there, and with which images."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from sim.backends.kubernetes.documented_images import resolve_documented
+from sim.backends.kubernetes.parts import cluster_parts
+from sim.backends.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
+from sim.backends.preparing import Say, StackOptions, TopologyFile, check_budget, check_names, planner, real_services
+from sim.errors import BadInput
+from sim.manifests.render.documented import documented_images
+from sim.servers.planning.pods import COMPONENTS
+from sim.topology.plan.model import Departure, Plan, ServerKind
+
+if TYPE_CHECKING:
+    import docker
+
+_IN_THE_OVERLAY = (
+    *("mysql", "rabbitmq", "object-store", "redis", "gateway", "service", "traefik"),
+    *("prometheus", "alertmanager", "node-exporter", "mysql-exporter"),
+)
+KINDS_ON_A_CLUSTER: frozenset[ServerKind] = frozenset({*_IN_THE_OVERLAY, *OUTSIDE_THE_OVERLAY})
+_BESIDE = ("sim deploys it, without access to the node's files", "the rendered overlay does not have it")
+
+
+def check_options(options: StackOptions) -> None:
+    """Raises BadInput for an option that the rendered overlay decides instead."""
+    given = {
+        "--limits": options.environment_limits or not options.enforce_limits,
+        "--policies": options.policies is not None,
+        "--no-policies": not options.enforce_policies,
+        "--audit": options.audit_policies,
+        "--with": bool(options.also),
+    }
+    for option in (option for option, used in given.items() if used):
+        raise BadInput(
+            f"{option} does not work on Kubernetes: the rendered overlay is applied as it is.",
+            next_step=f"leave out {option}; or sim cluster up, then kubectl apply -k of a tree that you have edited",
+        )
+
+
+def checked_plan(document: TopologyFile, options: StackOptions) -> Plan:
+    """Without images. Raises BadInput for unknown names, and for servers that a cluster does not have."""
+    planned = check_names(document, options)
+    if clusters := document.topology.environments[planned.environment].clusters:
+        raise BadInput(
+            f"The environment {planned.environment} uses {', '.join(clusters)}, for which no manifests are rendered.",
+            next_step="another --env, or leave out --on kubernetes",
+        )
+    for server in planned.servers:
+        if server.kind not in KINDS_ON_A_CLUSTER and {server.name, server.app, server.kind} & set(options.only):
+            raise BadInput(f"The rendered overlay has no {server.app}.", next_step="leave out --on kubernetes")
+    return _on_a_cluster(planned)
+
+
+def prepare_plan(
+    client: docker.DockerClient, document: TopologyFile, options: StackOptions, say: Say
+) -> Callable[[str], Plan]:
+    """Get the images that the nodes will run and check the memory. Returns a function from the subnet to the plan."""
+    planned = checked_plan(document, options)
+    check_budget(client, planned)
+    images = dict(documented_images(document.topology))
+    for component in sorted({server.image.component for server in planned.servers} & set(COMPONENTS)):
+        found = resolve_documented(client, document.topology, images[component].reference, say)
+        images[component] = replace(found, component=component) if found else images[component]
+    images |= real_services(client, document.topology, options, planned, say)
+    plan_on = planner(document, options, images)
+    return lambda subnet: replace(_on_a_cluster(plan_on(subnet)), cluster_parts=cluster_parts(client))
+
+
+def _on_a_cluster(plan: Plan) -> Plan:
+    kept = tuple(server for server in plan.servers if server.kind in KINDS_ON_A_CLUSTER)
+    absent = [server for server in plan.servers if server.kind not in KINDS_ON_A_CLUSTER]
+    departures = (
+        *(Departure(s.name, "it does not run", "the rendered overlay does not have it", s.section) for s in absent),
+        *(Departure(s.name, *_BESIDE, s.section) for s in kept if s.kind in OUTSIDE_THE_OVERLAY),
+        *(one for one in plan.departures if one.server not in {server.name for server in absent}),
+    )
+    return replace(plan, servers=kept, departures=departures)

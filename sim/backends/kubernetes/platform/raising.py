@@ -1,0 +1,134 @@
+"""Applies the platform to a running cluster and waits for it; opens one that was applied before."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from sim.backends.containers import active_faults, freshness, state
+from sim.backends.containers.resetting import record_contents
+from sim.backends.containers.startup import Progress
+from sim.backends.containers.state import StackState
+from sim.backends.kubernetes.applying import Applier, in_order
+from sim.backends.kubernetes.manifests import Manifests
+from sim.backends.kubernetes.operators import certificates
+from sim.backends.kubernetes.operators.kinds import CERTIFICATES
+from sim.backends.kubernetes.operators.objects import secret_values
+from sim.backends.kubernetes.operators.secret_store import stored_secrets
+from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
+from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
+from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers
+from sim.backends.kubernetes.resources import SECRETS, Object
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.under_test import ClusterAccess
+from sim.backends.preparing import TopologyFile, complete_plan
+from sim.errors import BadInput, Refused, Unreachable
+from sim.servers.rabbitmq.plan import COOKIE_SECRET
+from sim.support.waiting import poll
+from sim.topology.load import parse_topology
+from sim.topology.plan.model import Plan
+
+if TYPE_CHECKING:
+    import docker
+
+_RECORDING_DEADLINE_S = 60.0
+_SHOWN_REFUSALS = 10
+
+
+def raise_platform(
+    client: docker.DockerClient,
+    running: RunningCluster,
+    plan: Plan,
+    images: Mapping[str, str],
+    progress: Progress,
+) -> ClusterStack:
+    """``images``: deployment → the user's own. Raises BadInput for refused manifests, NotReady for a server."""
+    access, cluster = _access(running, images), running.cluster
+    began = datetime.now(UTC).isoformat(timespec="seconds")
+    secrets = stored_secrets(running.api, plan.platform, plan.secret_names)
+    saved = StackState(cluster.id, began, running.keep, False, "", cluster.topology, plan, secrets)  # noqa: FBT003
+    manifests = access.manifests(access.overlay(plan.environment))
+    objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
+    objects += beside_the_overlay(plan, access.document.topology)
+    earlier = load_platform(cluster)
+    save_platform(cluster, earlier or SavedPlatform(saved, images))
+    _apply(running, manifests, objects)
+    spans = wait_for_servers(ClusterStack(client, access, saved), progress)
+    stack = ClusterStack(client, access, replace(saved, spans=spans, ready=True, secrets=_secrets(running, plan)))
+    stack.follow_pods()
+    wait_for_jobs(stack, objects)
+    stack.wait_for_cluster()
+    state.save_authority(stack.saved)
+    if earlier is None or not earlier.state.ready:
+        contents = poll(
+            lambda: record_contents(stack.servers, stack.plan, stack.set_up),
+            stack.clock,
+            deadline_s=_RECORDING_DEADLINE_S,
+            retry=Unreachable,
+        )
+        freshness.save(stack.id, contents)
+        save_platform(cluster, SavedPlatform(stack.saved, images))
+    return stack
+
+
+def saved_platform(running: RunningCluster) -> SavedPlatform:
+    """Raises BadInput unless the platform has come up on that cluster."""
+    found = load_platform(running.cluster)
+    if found is None or not found.state.ready:
+        raise BadInput(
+            f"sim has not raised the platform on cluster {running.cluster.id}.",
+            next_step=f"sim up --on kubernetes --stack {running.cluster.id}; or sim cluster status",
+        )
+    return found
+
+
+def open_platform(client: docker.DockerClient, running: RunningCluster) -> ClusterStack:
+    """Raises BadInput as :func:`saved_platform` does."""
+    saved = saved_platform(running)
+    secrets = _secrets(running, saved.state.plan)
+    stack = ClusterStack(client, _access(running, saved.images), replace(saved.state, secrets=secrets))
+    stack.follow_pods()
+    return stack
+
+
+def heal_platform(stack: ClusterStack) -> None:
+    """Heal the faults that a dead sim process has left. The caller holds the cluster's lock."""
+    active_faults.heal(stack.id, stack.engine, active_faults.is_orphaned, stack.wait_ready)
+
+
+def _access(running: RunningCluster, images: Mapping[str, str]) -> ClusterAccess:
+    text = running.cluster.topology
+    return ClusterAccess(running, TopologyFile(text, parse_topology(text, "the cluster's topology")), images)
+
+
+def _apply(running: RunningCluster, manifests: Manifests, objects: Sequence[Object]) -> None:
+    applier, refusals = Applier(running.api, "sim"), []
+    for wanted in in_order(objects):
+        try:
+            applier.apply(wanted)
+        except Refused as error:
+            refusals.append((wanted, error.evidence))
+    if refusals:
+        raise BadInput(
+            f"The API server refused {len(refusals)} of the overlay's {len(objects)} objects.",
+            evidence="\n".join(manifests.refusal(*refusal) for refusal in refusals[:_SHOWN_REFUSALS]),
+            next_step="sim render kustomize DIR writes these files; they follow from the topology",
+        )
+
+
+def _secrets(running: RunningCluster, plan: Plan) -> dict[str, str]:
+    """The store's, but for those that operators make: the broker's cookie and the ingress' certificate."""
+    api = running.api
+    found = stored_secrets(api, plan.platform)
+    for node in plan.of_kind("rabbitmq")[:1]:
+        for cookie in secret_values(api.get(SECRETS, node.namespace, f"{node.app}-erlang-cookie")).values():
+            found[COOKIE_SECRET] = cookie
+    for ingress in plan.of_kind("traefik"):
+        for certificate in api.items(CERTIFICATES, plan.namespace)[:1]:
+            values = secret_values(api.get(SECRETS, plan.namespace, certificate["spec"]["secretName"]))
+            parts = (certificates.KEY, certificates.CERTIFICATE, certificates.AUTHORITY)
+            pem = "".join(values.get(part, "") for part in parts)
+            found[ingress.facts["certificate_secret"]] = pem.replace("\n", "\\n")
+    return found

@@ -1,0 +1,104 @@
+"""The platform on a cluster as a :class:`sim.backends.stack_under_test.StackUnderTest`, and what is saved about it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from pydantic import TypeAdapter, ValidationError
+
+from sim.backends.containers import freshness
+from sim.backends.containers.resetting import Resetter
+from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.state import StackState
+from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.platform.control import ClusterControl
+from sim.backends.kubernetes.platform.gateway_queues import for_gateway_pods
+from sim.backends.kubernetes.platform.network import with_addresses
+from sim.backends.kubernetes.resources import PODS, name_of
+from sim.backends.kubernetes.under_test import ClusterAccess
+from sim.backends.reset_report import Reset
+from sim.errors import RigError
+from sim.record import ServerRow
+from sim.servers.clients import LiveServers
+from sim.topology.plan.pod_labels import APP
+
+if TYPE_CHECKING:
+    import docker
+
+
+@dataclass(frozen=True, slots=True)
+class SavedPlatform:
+    """``images``: deployment → the user's own. The secrets are not saved: the cluster's store has them."""
+
+    state: StackState
+    images: Mapping[str, str]
+
+
+_SAVED = TypeAdapter(SavedPlatform)
+
+
+def _file(cluster: Cluster) -> Path:
+    return cluster.folder / "platform.json"
+
+
+def save_platform(cluster: Cluster, saved: SavedPlatform) -> None:
+    """Write atomically."""
+    draft = _file(cluster).with_suffix(".new")
+    draft.write_bytes(_SAVED.dump_json(replace(saved, state=replace(saved.state, secrets={}))))
+    draft.replace(_file(cluster))
+
+
+def load_platform(cluster: Cluster) -> SavedPlatform | None:
+    """None unless sim has applied the platform to this cluster."""
+    try:
+        return _SAVED.validate_json(_file(cluster).read_bytes())
+    except FileNotFoundError:
+        return None
+    except (ValidationError, OSError) as error:
+        raise RigError(
+            f"The saved state of the platform on cluster {cluster.id} cannot be read.",
+            evidence=str(error)[:300],
+            next_step=f"sim cluster down --stack {cluster.id}",
+        ) from error
+
+
+class ClusterStack(LiveStack):
+    """Pods come and go here, so the plan's addresses are those of the last :meth:`follow_pods`."""
+
+    engine: ClusterControl
+
+    def __init__(self, client: docker.DockerClient, cluster: ClusterAccess, saved: StackState) -> None:
+        self.cluster = cluster
+        super().__init__(saved, ClusterControl(client, cluster.running, saved.plan, saved.secrets))
+
+    def follow_pods(self) -> None:
+        plan = with_addresses(self.plan, self.engine.pods.all())
+        if plan != self.plan:
+            self.saved = replace(self.saved, plan=plan)
+            engine = self.engine
+            self.servers = LiveServers(
+                plan, engine.endpoint, self.secrets, engine.execute, engine.stream, files=engine.files
+            )
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        """Their ports are those of the pods' addresses."""
+        self.follow_pods()
+        return super().rows()
+
+    def reset(self) -> Reset:
+        """The cluster's network keeps the policies' rules, so they are not compared."""
+        self.follow_pods()
+        self._follow_gateway_queues()
+        return Resetter(
+            self.id, self.plan, self.engine, self.servers, self.clock, self.probe, self.set_up, compare_policies=False
+        ).run()
+
+    def _follow_gateway_queues(self) -> None:
+        fresh, gateways = freshness.load(self.id), self.plan.of_kind("gateway")
+        if fresh.broker is not None and gateways:
+            pods = self.cluster.api.items(PODS, gateways[0].namespace, labelSelector=f"{APP}={gateways[0].app}")
+            fresh.broker = for_gateway_pods(fresh.broker, [name_of(pod) for pod in pods])
+            freshness.save(self.id, fresh)

@@ -1,0 +1,117 @@
+"""Waits until the platform's pods are ready, and explains the one that is not."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from sim.backends.containers.startup import Progress
+from sim.backends.containers.state import Span
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.health import DEGRADED, HEALTHY, health_of
+from sim.backends.kubernetes.platform.stack import ClusterStack
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import EVENTS, Object, Resource, name_of, namespace_of
+from sim.errors import NotReady, SimError
+from sim.support.redaction import redact
+from sim.support.waiting import wait_until
+from sim.topology.plan.model import ServerSpec
+
+_JOBS = Resource("batch/v1", "jobs", "Job")
+_POLL_S = 1.0
+_STALLED_S = 300.0
+"""Without any pod becoming ready. All pods start at once, so the whole may take far longer on a small machine."""
+_MOST_RESTARTS = 5
+_HOPELESS = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"})
+_SHOWN_EVENTS = 6
+_SHOWN_LOG_LINES = 15
+
+
+def wait_for_servers(stack: ClusterStack, progress: Progress) -> tuple[Span, ...]:
+    """Until Kubernetes calls each server's pod ready, and the server answers by its own protocol. Raises NotReady."""
+    clock, waiting = stack.clock, {server.name: server for server in stack.plan.servers}
+    began_s = clock.now_s()
+    created: dict[str, float] = {}
+    started: dict[str, float] = {}
+    spans: list[Span] = []
+    while True:
+        pods = stack.engine.pods.all()
+        for name, server in list(waiting.items()):
+            pod, now_s = pods.get(name), round(clock.now_s() - began_s, 3)
+            if pod is not None and name not in created:
+                created[name] = now_s
+                progress.server(name, "creating", now_s)
+            if pod is not None and name not in started and pod["status"].get("phase") == "Running":
+                started[name] = now_s
+                progress.server(name, "starting", now_s)
+            if pod is not None and has_condition(pod, "Ready") and stack.engine.ready(name):
+                spans.append(Span(name, created[name], started.get(name, now_s), now_s))
+                progress.server(name, "ready", now_s)
+                del waiting[name]
+            elif pod is not None and _is_hopeless(pod):
+                progress.server(name, "failed", now_s)
+                raise _not_ready(stack, server, pod, now_s)
+        if not waiting:
+            return tuple(spans)
+        now_s = clock.now_s() - began_s
+        if now_s - (spans[-1].ready_s if spans else 0.0) > _STALLED_S:
+            # The plan is in start order: the first one is not merely waiting for another.
+            first = next(iter(waiting.values()))
+            progress.server(first.name, "failed", now_s)
+            raise _not_ready(stack, first, pods.get(first.name), now_s)
+        clock.sleep_s(_POLL_S)
+
+
+def wait_for_jobs(stack: ClusterStack, applied: Sequence[Object]) -> None:
+    """Such as the one that creates the buckets. Raises SimError with its log when one fails."""
+    api = stack.cluster.api
+    for namespace, name in ((namespace_of(job), name_of(job)) for job in applied if job["kind"] == _JOBS.kind):
+
+        def unfinished(namespace: str = namespace, name: str = name) -> str | None:
+            job = api.get(_JOBS, namespace, name)
+            if job is None or health_of(job) == HEALTHY:  # a finished one may have been cleaned up
+                return None
+            if health_of(job) == DEGRADED:
+                log = stack.cluster.kubectl("logs", "-n", namespace, f"job/{name}", f"--tail={_SHOWN_LOG_LINES}")
+                raise SimError(f"The Job {namespace}/{name} has failed.", evidence=log.stdout or log.stderr)
+            return "\n".join(["it has not finished", *_events(api, namespace, name)])
+
+        what = f"The Job {namespace}/{name} is complete"
+        wait_until(unfinished, what, stack.clock, deadline_s=_STALLED_S, poll_s=_POLL_S, next_step="--keep-on-failure")
+
+
+def _containers(pod: Object) -> list[Object]:
+    return [*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ())]
+
+
+def _waiting(container: Object) -> Mapping[str, str]:
+    found: Mapping[str, str] = container.get("state", {}).get("waiting", {})
+    return found
+
+
+def _is_hopeless(pod: Object) -> bool:
+    return any(
+        _waiting(each).get("reason") in _HOPELESS or (each["restartCount"] >= _MOST_RESTARTS and not each["ready"])
+        for each in _containers(pod)
+    )
+
+
+def _not_ready(stack: ClusterStack, server: ServerSpec, pod: Object | None, waited_s: float) -> NotReady:
+    api, next_step = stack.cluster.api, "--keep-on-failure (sim run: --keep on-failure), then kubectl describe"
+    if pod is None:  # admission refused it, which its ReplicaSet tells
+        evidence = "\n".join(["", *_events(api, server.namespace, server.app)])
+        return NotReady(server.name, waited_s, "it has no pod", evidence=evidence, next_step=next_step)
+    reasons = [reason for each in _containers(pod) if (reason := _waiting(each).get("reason"))]
+    restarts = sum(each["restartCount"] for each in _containers(pod))
+    state = f"pod {server.namespace}/{name_of(pod)}: {reasons[0] if reasons else pod['status'].get('phase')}"
+    lines = [f"{restarts} restarts", "Events:", *_events(api, server.namespace, name_of(pod))]
+    if stack.engine.state(server.name).state != "missing":
+        lines += ["Log:", *(f"  {line}" for line in stack.engine.logs(server.name, _SHOWN_LOG_LINES).splitlines())]
+    evidence = redact("\n".join(lines), stack.secrets.values())
+    return NotReady(server.name, waited_s, state, evidence=evidence, next_step=next_step)
+
+
+def _events(api: KubernetesApi, namespace: str, prefix: str) -> list[str]:
+    """The last ones of the objects whose names begin so."""
+    found = [each for each in api.items(EVENTS, namespace) if each["involvedObject"].get("name", "").startswith(prefix)]
+    found.sort(key=lambda each: each.get("lastTimestamp") or each.get("eventTime") or "")
+    return [f"  {each.get('type')} {each.get('reason')}: {each.get('message')}" for each in found[-_SHOWN_EVENTS:]]

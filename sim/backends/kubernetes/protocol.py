@@ -1,0 +1,51 @@
+"""What a scenario may do with a Kubernetes cluster. It gets one as ``context.cluster``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import AbstractContextManager
+from pathlib import Path
+from subprocess import CompletedProcess
+from typing import Protocol
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.resources import Object
+
+
+class ClusterUnderTest(Protocol):
+    """The scenarios of a run share it, so each removes what it creates."""
+
+    @property
+    def api(self) -> KubernetesApi:
+        """With the administrator's rights."""
+        ...
+
+    @property
+    def nodes(self) -> Mapping[str, str]:
+        """Name → zone."""
+        ...
+
+    @property
+    def pause_image(self) -> str:
+        """The cheapest image for a pod that only has to run."""
+        ...
+
+    def kubectl(self, *arguments: str, stdin: str = "") -> CompletedProcess[str]:
+        """Run kubectl with the cluster's own kubeconfig. An exit code other than 0 is no error."""
+        ...
+
+    def powered_off(self, *nodes: str) -> AbstractContextManager[None]:
+        """For the duration of the block, the nodes' containers are dead and the nodes report nothing."""
+        ...
+
+    def overlay(self, environment: str) -> Path:
+        """The environment's folder in the tree that ``sim render kustomize`` writes for the run's topology."""
+        ...
+
+    def objects(self, environment: str) -> list[Object]:
+        """What kustomize builds from that overlay; the caller may change them."""
+        ...
+
+    def applications(self) -> list[Object]:
+        """The tree's Argo CD Applications; the caller may change them."""
+        ...

@@ -1,0 +1,151 @@
+"""A running cluster as scenarios get it, and one without the platform as a stack under test."""
+
+from __future__ import annotations
+
+import copy
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from subprocess import CompletedProcess
+
+from sim.backends.containers.engine import connect
+from sim.backends.containers.host import describe
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.manifests import Manifests, read_manifests
+from sim.backends.kubernetes.parts import cluster_parts
+from sim.backends.kubernetes.platform.control import ClusterControl
+from sim.backends.kubernetes.power import set_power
+from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of
+from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
+from sim.backends.reset_report import Reset, Restored
+from sim.clock import SystemClock
+from sim.manifests.render.documented import documented_images
+from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.render.kustomize.tree import kustomize_tree
+from sim.record import Host, ServerRow, StartupSpan
+from sim.servers.clients import LiveServers
+from sim.support.waiting import poll
+from sim.topology.plan.model import Plan
+
+_TERMINATED_S = 180.0
+
+
+class ClusterAccess:
+    """Implements :class:`.protocol.ClusterUnderTest`. ``images``: deployment → the user's own."""
+
+    def __init__(
+        self, running: RunningCluster, document: TopologyFile, images: Mapping[str, str] | None = None
+    ) -> None:
+        self.running = running
+        self.document = document
+        self._images = images or {}
+        self._layout = Layout.of(document.topology)
+        self._built: dict[Path, Manifests] = {}
+
+    @property
+    def api(self) -> KubernetesApi:
+        return self.running.api
+
+    @property
+    def nodes(self) -> Mapping[str, str]:
+        return self.running.cluster.nodes
+
+    @property
+    def pause_image(self) -> str:
+        return self.running.cluster.pause_image
+
+    def kubectl(self, *arguments: str, stdin: str = "") -> CompletedProcess[str]:
+        return self.running.kubectl(*arguments, stdin=stdin)
+
+    @contextmanager
+    def powered_off(self, *nodes: str) -> Iterator[None]:
+        with ExitStack() as undo:
+            for node in nodes:
+                undo.callback(set_power, self.api, node, on=True)
+                set_power(self.api, node, on=False)
+            yield
+
+    def overlay(self, environment: str) -> Path:
+        return self._tree / self._layout.overlays[environment]
+
+    def objects(self, environment: str) -> list[Object]:
+        return copy.deepcopy(list(self.manifests(self.overlay(environment)).objects))
+
+    def applications(self) -> list[Object]:
+        folder = self._tree / self._layout.manifests["argocd"]
+        return copy.deepcopy(list(self.manifests(folder).objects)) if folder.is_dir() else []
+
+    def manifests(self, folder: Path) -> Manifests:
+        """Of a folder in the tree; built once."""
+        if folder not in self._built:
+            self._built[folder] = read_manifests(folder, self._tree)
+        return self._built[folder]
+
+    @cached_property
+    def _tree(self) -> Path:
+        """Rendered on first use, into the cluster's folder."""
+        document = on_single_servers(self.document, lambda _: None)  # such an environment is never raised
+        topology, cluster = document.topology, self.running.cluster
+        images = {name: image for name, image in documented_images(topology).items() if name not in self._images}
+        plans = [
+            planner(document, StackOptions(environment=name, images=self._images), images)(cluster.subnet)
+            for name in topology.environments
+        ]
+        folder = cluster.folder / "manifests"
+        for name, text in kustomize_tree(plans, topology, str(folder)).items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text, encoding="utf-8")
+        return folder
+
+
+class BareCluster:
+    """A :class:`sim.backends.stack_under_test.StackUnderTest` whose plan has no servers."""
+
+    def __init__(self, access: ClusterAccess, environment: str) -> None:
+        client, cluster = connect(), access.running.cluster
+        self.id = cluster.id
+        self.cluster = access
+        self.secrets: Mapping[str, str] = {}
+        self.plan: Plan = replace(
+            complete_plan(access.document, environment),
+            subnet=cluster.subnet,
+            servers=(),
+            departures=(),
+            cluster_parts=cluster_parts(client),
+        )
+        self.control = ClusterControl(client, access.running, self.plan, self.secrets)
+        self.servers = LiveServers(self.plan, self.control.endpoint, {}, self.control.execute, self.control.stream)
+        self._own_namespaces = self._namespaces()
+
+    def follow_pods(self) -> None:
+        """Nothing to do: no server has a pod."""
+
+    def reset(self) -> Reset:
+        """Remove the namespaces that a scenario has left, with all that is in them."""
+        began_s, found = time.monotonic(), self._namespaces() - self._own_namespaces
+        for name in found:
+            self.cluster.api.delete(NAMESPACES, "", name)
+        left = poll(
+            lambda: self._namespaces() & found, SystemClock(), deadline_s=_TERMINATED_S, satisfied=lambda now: not now
+        )
+        part = Restored("namespaces", "namespaces", tuple(sorted(found)), tuple(sorted(left)), len(found - left))
+        return Reset((part,), round(time.monotonic() - began_s, 3))
+
+    def _namespaces(self) -> set[str]:
+        return {name_of(namespace) for namespace in self.cluster.api.items(NAMESPACES)}
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        return ()
+
+    def timeline(self) -> tuple[StartupSpan, ...]:
+        return ()
+
+    def logs(self, server: str) -> str:
+        return self.control.logs(server)
+
+    def machine(self) -> Host:
+        return describe(self.control.client)

@@ -1,0 +1,290 @@
+"""Prepares a stack from a topology file: resolves images, creates the plan and checks the memory; starts nothing."""
+
+from __future__ import annotations
+
+import difflib
+import functools
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from sim.backends.memory.images import fake_images
+from sim.clock import Clock
+from sim.errors import BadInput, RigError
+from sim.servers.kinds import KINDS
+from sim.servers.mysql.plan import server_flags
+from sim.servers.planning.budget import budget, does_not_fit
+from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds
+from sim.servers.service.plan import given_images
+from sim.topology.load import parse_topology, topology_remarks, topology_text
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import chosen_environment, deployment_names
+from sim.topology.plan.backing import one_node_departure, with_one_broker_node
+from sim.topology.plan.model import Plan, ServerKind
+from sim.topology.policy.objects import NetworkPolicy
+from sim.topology.resolved_image import ResolvedImage
+from sim.topology.software import component_images
+from sim.verdict import Fidelity
+
+if TYPE_CHECKING:
+    import docker
+
+    from sim.backends.containers.lifecycle import StackSpec
+    from sim.backends.memory.platform import FakePlatform
+
+Say = Callable[[str], None]
+_ANY_SUBNET = "192.0.2.0/24"
+"""Until a stack starts, and for those in memory: the range for documentation (RFC 5737); no packet is sent there."""
+
+
+def _unresolved_images(real: Mapping[str, str]) -> Mapping[str, ResolvedImage]:
+    """Placeholders for every component, and for the ``real`` images of services."""
+    named = {**dict.fromkeys(COMPONENTS, ""), **real}
+    return {
+        name: ResolvedImage(name, image, image, "", name, "0", Fidelity.DOCUMENTED) for name, image in named.items()
+    }
+
+
+@dataclass(frozen=True, slots=True)
+class StackOptions:
+    """The stack that the user asked for.
+
+    ``environment`` is one of the topology's, empty for its default. ``only`` lists services or servers; ``kinds`` are
+    the server kinds that the scenarios need; ``images``: deployment → real image, instead of the stand-in or the
+    topology's image; ``policies`` replace the topology's network policies; ``audit_policies`` counts what they would
+    deny and drops nothing. ``backing`` starts what the services of ``only`` use, without the services;
+    ``one_broker_node`` starts one RabbitMQ node instead of the cluster; ``also`` lists servers that run on request
+    only.
+    """
+
+    topology_path: Path | None = None
+    environment: EnvironmentName = "development"
+    only: tuple[str, ...] = ()
+    kinds: frozenset[ServerKind] | None = None
+    environment_limits: bool = False
+    enforce_limits: bool = True
+    enforce_policies: bool = True
+    name: str = ""
+    images: Mapping[str, str] = field(default_factory=dict)
+    policies: tuple[NetworkPolicy, ...] | None = None
+    audit_policies: bool = False
+    backing: bool = False
+    one_broker_node: bool = False
+    also: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class TopologyFile:
+    """A topology as read: its text is saved with the stack and with every run."""
+
+    text: str
+    topology: Topology
+
+
+def read_topology_file(path: Path | None, say: Say | None = None) -> TopologyFile:
+    """Read and validate a topology. Raises BadInput before anything else happens.
+
+    ``say`` receives warnings about entries that are probably mistakes.
+    """
+    text, source = topology_text(path), str(path) if path else "the packaged topology"
+    document = TopologyFile(text, parse_topology(text, source))
+    if say is not None:
+        for remark in topology_remarks(document.topology, text, source):
+            say(remark)
+    return document
+
+
+def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:
+    """There are no manifests for the clusters, so the services' must not name them."""
+    environments = dict(document.topology.environments)
+    for name, environment in environments.items():
+        if environment.clusters:
+            say(f"{name}: its manifests have the single servers, not {', '.join(environment.clusters)}")
+            environments[name] = environment.model_copy(update={"clusters": ()})
+    return TopologyFile(document.text, document.topology.model_copy(update={"environments": environments}))
+
+
+def planner(
+    document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage]
+) -> Callable[[str], Plan]:
+    """A function that creates the plan for a given subnet. Raises BadInput for an environment that the topology lacks.
+
+    ``images`` may lack components that no requested server runs.
+    """
+    known = {**_unresolved_images(real_images(document.topology, options)), **images}
+    environment = chosen_environment(document.topology, options.environment)
+    topology = with_one_broker_node(document.topology) if options.one_broker_node else document.topology
+
+    def plan_on(subnet: str) -> Plan:
+        plan = build_plan(
+            topology,
+            environment,
+            known,
+            subnet,
+            only=options.only,
+            kinds=options.kinds,
+            environment_limits=options.environment_limits,
+            backing=options.backing,
+            also=options.also,
+        )
+        if options.one_broker_node:
+            plan = replace(plan, departures=(*plan.departures, one_node_departure(document.topology)))
+        policies = plan.policies if options.policies is None else options.policies
+        return replace(plan, policies=policies, audit_policies=options.audit_policies)
+
+    return plan_on
+
+
+def available_kinds(topology: Topology, environment: EnvironmentName) -> set[ServerKind]:
+    """The kinds of servers that a stack of this environment can have."""
+    return server_kinds(topology, environment, _unresolved_images(given_images(topology)), _ANY_SUBNET)
+
+
+def complete_plan(document: TopologyFile, environment: EnvironmentName) -> Plan:
+    """The environment's complete stack, with the servers that run on request only, and without images."""
+    return planner(document, StackOptions(environment=environment, kinds=frozenset(KINDS)), {})(_ANY_SUBNET)
+
+
+def fake_stack(
+    topology: Topology, options: StackOptions, clock: Clock, seed: int, planned: Plan | None = None
+) -> FakePlatform:
+    """The requested servers, modelled in memory. ``planned`` is what :func:`check_names` returned for ``fake``."""
+    from sim.backends.memory.platform import FakePlatform  # noqa: PLC0415 - only for runs in memory
+
+    planned = planned or check_names(TopologyFile("", topology), options, fake=True)
+    platform = FakePlatform(topology, planned, clock, seed)
+    if not options.enforce_policies:
+        platform.control.policies = None
+    return platform
+
+
+def real_images(topology: Topology, options: StackOptions) -> Mapping[str, str]:
+    """Deployment → reference. The user's images take precedence over the topology's."""
+    return {**given_images(topology), **options.images}
+
+
+def check_names(document: TopologyFile, options: StackOptions, *, fake: bool = False) -> Plan:
+    """Check all names before connecting to an engine. Raises BadInput for one that the topology does not have.
+
+    Returns the plan, from which everything else is read until the stack starts: without images, or with those of a
+    ``fake`` stack.
+    """
+    deployments = deployment_names(document.topology)
+    for name in options.images:
+        if name not in deployments:
+            near = [d for d in deployments if name and name in d] or difflib.get_close_matches(name, deployments, n=3)
+            raise BadInput(
+                f"No service is called {name!r}.",
+                next_step=f"did you mean {', '.join(near)}?" if near else f"one of {', '.join(deployments)}",
+            )
+    plan = planner(document, options, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
+    for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
+        raise BadInput(
+            f"An image for {name} would change nothing: this stack does not run it.", next_step="leave it out"
+        )
+    return plan
+
+
+def prepare(
+    client: docker.DockerClient, document: TopologyFile, options: StackOptions, say: Say, planned: Plan | None = None
+) -> StackSpec:
+    """Get the images, create the plan, check the memory. ``planned`` is what :func:`check_names` returned.
+
+    Raises BadInput for unknown names, RigError when an image or memory is lacking.
+    """
+    return stack_spec(document, options, prepare_images(client, document, options, say, planned))
+
+
+def prepare_images(
+    client: docker.DockerClient,
+    document: TopologyFile,
+    options: StackOptions,
+    say: Say,
+    planned: Plan | None = None,
+    *,
+    beside: Sequence[Plan] = (),
+) -> Mapping[str, ResolvedImage]:
+    """Get all images and check that the stack fits into memory, together with those ``beside`` it.
+
+    Raises RigError when an image or memory is lacking.
+    """
+    planned = planned or planner(document, options, {})(_ANY_SUBNET)
+    real = real_services(client, document.topology, options, planned, say)
+    images = {**images_for(document.topology, options, say, planned=planned), **real}
+    check_budget(client, planned, beside)
+    return images
+
+
+def stack_spec(document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage]) -> StackSpec:
+    """The specification of the stack to start, with these images."""
+    from sim.backends.containers.lifecycle import StackSpec  # noqa: PLC0415 - the engine's libraries load only when one is used
+
+    plan_on = functools.cache(planner(document, options, images))
+    return StackSpec(options.name, document.text, plan_on, options.enforce_limits, options.enforce_policies)
+
+
+def real_services(
+    client: docker.DockerClient, topology: Topology, options: StackOptions, planned: Plan, say: Say
+) -> Mapping[str, ResolvedImage]:
+    """The real images of the services that this stack runs. Raises RigError when one is not available."""
+    running = {server.app for server in planned.servers}
+    given = {name: image for name, image in real_images(topology, options).items() if name in running}
+    if not given:
+        return {}
+    from sim.backends.images.custom import resolve_custom  # noqa: PLC0415 - only for those who have real images
+
+    return {name: resolve_custom(client, name, image, offline=False, say=say) for name, image in given.items()}
+
+
+def images_for(
+    topology: Topology, options: StackOptions, say: Say, *, golden: bool = True, planned: Plan | None = None
+) -> Mapping[str, ResolvedImage]:
+    """Every image that the requested servers need. With ``golden``, MySQL's has an initialised data directory."""
+    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415
+
+    planned = planned or planner(TopologyFile("", topology), options, {})(_ANY_SUBNET)
+    images = dict(ensure_images(_components(planned), say=say, named=component_images(topology)))
+    if golden and "mysql" in images:
+        from sim.backends.images.golden import golden_mysql  # noqa: PLC0415
+
+        flags = server_flags(images["mysql"], topology.database_server.args)
+        images["mysql"] = golden_mysql(images["mysql"], flags, say)
+    return images
+
+
+def missing_optional_images(topology: Topology, kinds: Iterable[ServerKind], say: Say) -> Mapping[ServerKind, RigError]:
+    """Get the images of those kinds whose image is optional; returns the error for each that is not available."""
+    optional = [kind for kind in sorted(kinds) if KINDS[kind].optional_image]
+    if not optional:
+        return {}
+    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415 - the engine's libraries load only when one is used
+
+    client, missing = connect(), {}
+    for kind in optional:
+        try:
+            ensure_images([KINDS[kind].image], say=say, client=client, named=component_images(topology))
+        except RigError as error:
+            missing[kind] = error
+    return missing
+
+
+def _components(planned: Plan) -> Sequence[str]:
+    needed = {server.image.component for server in planned.servers}
+    return (*sorted(needed & set(COMPONENTS)), "pause", "network-tools")
+
+
+def check_budget(client: docker.DockerClient, plan: Plan, beside: Sequence[Plan] = ()) -> None:
+    """Raises RigError with a table when this plan and those ``beside`` it do not fit into the host's free memory."""
+    from sim.backends.containers.host import available_memory_bytes  # noqa: PLC0415
+
+    available_bytes, cpus = available_memory_bytes(client)
+    found = budget(plan, available_bytes, cpus, beside)
+    if not found.fits:
+        less = "a smaller --jobs" if beside else "sim up --only auth,orders for a part of it"
+        raise RigError(
+            does_not_fit(found),
+            evidence="\n" + found.table(),
+            next_step=f"{less}, or free some memory (sim sweep)",
+        )

@@ -1,0 +1,280 @@
+"""Derives verdicts from evidence. Pure: the same result from a running stack and from a finished run's files.
+
+Rules that apply to every judge: no evidence is UNKNOWN; a failure of sim itself never gives PASS, and never counts
+against the platform; a claim about a product cannot be proven on a stand-in.
+"""
+
+from __future__ import annotations
+
+import gc
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from sim.checks.operations import RIG_FAULT
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.history import Observation, read_history
+from sim.record import (
+    HISTORY_FILE,
+    KUBERNETES,
+    RECORD_FILE,
+    TOPOLOGY_FILE,
+    Record,
+    ScenarioResult,
+    read_record,
+    read_text,
+)
+from sim.scenario import Evidence, Scenario
+from sim.servers.kinds import KINDS
+from sim.topology.load import parse_topology
+from sim.topology.model import Topology
+from sim.topology.resolved_image import ResolvedImage
+from sim.verdict import Fidelity, Status, Verdict, furthest, unknown, worst
+
+INTERRUPTED = "interrupted"
+"""The message of a scenario that was interrupted."""
+
+INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
+"""Server kinds that only sim uses, to measure. The documentation names none of them, so they have no fidelity."""
+
+_SERVICE_KINDS = frozenset({"gateway", "service"})
+_STAND_INS = "service"
+
+_EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
+
+
+def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
+    """Judge one scenario. Never raises, whatever its judge does."""
+    fidelity = fidelity_of(scenario, evidence.images)
+    verdict = _verdict(scenario, evidence, fidelity)
+    times_s = [o.t_s for o in evidence.observations if math.isfinite(o.t_s)]
+    return ScenarioResult(
+        name=scenario.name,
+        claim=scenario.claim,
+        section=scenario.section,
+        verdict=verdict.status,
+        fidelity=fidelity,
+        reason=_clean(verdict.reason),
+        numbers={_clean(name): float(number) for name, number in verdict.numbers.items()},
+        evidence=tuple(_clean(line) for line in verdict.evidence),
+        beyond_fidelity=verdict.beyond_fidelity,
+        contradiction=_clean(verdict.contradiction),
+        product_claim=scenario.product_claim,
+        needs=scenario.needs,
+        source=scenario.source,
+        observations=len(evidence.observations),
+        began_s=round(min(times_s, default=0.0), 6),
+        ended_s=round(max(times_s, default=0.0), 6),
+    )
+
+
+def fidelity_of(scenario: Scenario, images: Mapping[str, ResolvedImage]) -> Fidelity:
+    """The lowest fidelity among the images of the kinds that the scenario needs."""
+    return furthest(image.fidelity for kind in scenario.rests_on for image in _ran(kind, images))
+
+
+def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage, ...]:
+    """The images that a kind of server ran. Stand-ins of services share one; a real service's is ``service:<name>``."""
+    if kind in INSTRUMENTS:
+        return ()
+    if kind in _SERVICE_KINDS:
+        return tuple(i for name, i in images.items() if name.partition(":")[0] == _STAND_INS)
+    # A cluster runs the image of its single server.
+    component = KINDS[kind].image if kind in KINDS and kind not in images else kind
+    return (images[component],) if component in images else ()
+
+
+def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
+    """The worst verdict among the results that count (see :func:`counts`); UNKNOWN when none counts."""
+    return worst(r.verdict for r in results if counts(r, strict=strict))
+
+
+def counts(result: ScenarioResult, *, strict: bool) -> bool:
+    """Whether the result affects the run's verdict; with ``strict`` every result does.
+
+    Otherwise two kinds do not: claims that the images here cannot prove, and failures caused by a known contradiction
+    in the documentation, which no platform built to it could avoid.
+    """
+    return strict or not (result.beyond_fidelity or result.contradiction)
+
+
+def exit_code(status: Status) -> int:
+    return _EXIT_CODES[status]
+
+
+def judge_history(
+    path: Path,
+    scenarios: Sequence[Scenario],
+    topology: Topology,
+    environment: str,
+    images: Mapping[str, ResolvedImage],
+) -> tuple[ScenarioResult, ...]:
+    """Judge scenarios by a history file, in the order given. Used both at the end of a run and by ``sim judge``."""
+    with collector_paused():
+        observations = grouped(path, {scenario.name for scenario in scenarios})
+        return tuple(
+            judge(scenario, Evidence(tuple(observations.pop(scenario.name, ())), topology, environment, images))
+            for scenario in scenarios
+        )
+
+
+def grouped(path: Path, names: Iterable[str]) -> dict[str, list[Observation]]:
+    """The observations of the named scenarios, in order; others are skipped and not kept in memory."""
+    groups: dict[str, list[Observation]] = {name: [] for name in names}
+    try:
+        for observation in read_history(path):
+            group = groups.get(observation.scenario)
+            if group is not None:
+                group.append(observation)
+    except FileNotFoundError as error:
+        raise BadInput(
+            f"{path} does not exist.", next_step="give a folder that `sim run` wrote, such as reports/latest"
+        ) from error
+    except OSError as error:
+        raise BadInput(f"{path} cannot be read ({error.strerror}).") from error
+    except UnicodeDecodeError as error:
+        raise BadInput(f"{path}: not UTF-8 text (byte {error.start}).") from error
+    return groups
+
+
+def judge_run(
+    directory: Path,
+    scenarios: Mapping[str, Scenario],
+    *,
+    strict: bool | None = None,
+    added: Callable[[Topology], Iterable[Scenario]] = lambda _: (),
+) -> Record:
+    """Judge a finished run again from its files alone.
+
+    ``strict`` None uses the run's own setting. ``added`` returns the scenarios that only the run's topology defines.
+    """
+    record = read_record(directory / RECORD_FILE)
+    topology_path = directory / TOPOLOGY_FILE
+    topology = parse_topology(read_text(topology_path), str(topology_path))
+    scenarios = {**scenarios, **{scenario.name: scenario for scenario in added(topology)}}
+    known = [scenarios[r.name] for r in record.scenarios if r.name in scenarios]
+    if record.runtime == KUBERNETES:
+        known = [scenario.on_a_cluster() for scenario in known]
+    images = {row.component: row.resolved() for row in record.images}
+    stacks = {result.name: result.stack for result in record.scenarios}
+    judged = {
+        result.name: replace(result, stack=stacks[result.name])
+        for result in judge_history(directory / HISTORY_FILE, known, topology, record.environment, images)
+    }
+    results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
+    as_strict = record.strict if strict is None else strict
+    return replace(record, scenarios=results, strict=as_strict, verdict=overall(results, strict=as_strict))
+
+
+def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
+    """Whether two results agree in everything but wording, which changes from release to release."""
+    return recorded == replace(
+        again, claim=recorded.claim, source=recorded.source, reason=recorded.reason, evidence=recorded.evidence
+    )
+
+
+def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> Verdict:
+    seen = tuple(o for o in evidence.observations if o.op != RIG_FAULT)
+    faults = tuple(_fault_text(o) for o in evidence.observations if o.op == RIG_FAULT)
+    missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
+    if seen:
+        verdict = _ask(scenario, evidence)
+    elif faults:
+        verdict = unknown(f"the rig failed before it saw anything: {faults[0]}", *faults)
+    else:
+        verdict = unknown("no evidence: nothing was observed")
+    if any(_is_interruption(o) for o in evidence.observations) or (faults and verdict.status is Status.PASS):
+        # An interrupted scenario lacks later observations, which must not count as a failure. Other failures of sim
+        # only turn a PASS into UNKNOWN.
+        verdict = unknown(f"the rig failed on the way: {faults[0]}", f"the judge said: {verdict.reason}", *faults)
+    elif faults and seen:
+        verdict = replace(verdict, evidence=(*verdict.evidence, *(f"the rig failed on the way: {f}" for f in faults)))
+    if missing and verdict.status is Status.PASS:
+        verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the judge said: {verdict.reason}")
+    if scenario.product_claim and fidelity is Fidelity.STAND_IN:
+        return _beyond(scenario, evidence, verdict)
+    if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
+        return replace(verdict, beyond_fidelity=False)
+    if verdict.contradiction and verdict.status is not Status.FAIL:
+        return replace(verdict, contradiction="")
+    return verdict
+
+
+def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:
+    try:
+        verdict = scenario.judge(evidence)
+        wrong = _malformed(verdict)
+    except Exception as error:  # noqa: BLE001 - a judge's exception is a bug in sim, not a platform failure
+        return unknown(f"the rig's own judge failed: {scenario.name}: {type(error).__name__}: {error}")
+    return unknown(f"the rig's own judge failed: {scenario.name}: {wrong}") if wrong else verdict
+
+
+def _malformed(verdict: object) -> str:
+    if not isinstance(verdict, Verdict):
+        return f"it answered {type(verdict).__name__}, not a verdict"
+    for name, number in verdict.numbers.items():
+        if not math.isfinite(number):
+            return f"the number {name} is {number}"
+    return ""
+
+
+def _beyond(scenario: Scenario, evidence: Evidence, verdict: Verdict) -> Verdict:
+    ran = dict.fromkeys(image for kind in scenario.rests_on for image in _ran(kind, evidence.images))
+    stand_ins = [image for image in ran if image.fidelity is Fidelity.STAND_IN]
+    named = "; ".join(
+        f"{i.software} {i.version} for {i.documented or f'the real {i.component}'}".replace("  ", " ")
+        for i in stand_ins
+    )
+    return Verdict(
+        Status.UNKNOWN,
+        f"stand-in: {named}",
+        (f"on the stand-in: {verdict.status}: {verdict.reason}", *verdict.evidence),
+        verdict.numbers,
+        beyond_fidelity=True,
+    )
+
+
+def _unjudgeable(recorded: ScenarioResult) -> ScenarioResult:
+    return replace(
+        recorded,
+        verdict=Status.UNKNOWN,
+        reason="this sim has no scenario of that name to judge it by",
+        evidence=(
+            f"recorded: {recorded.verdict}: {recorded.reason}",
+            "one of your own is known with --scenarios DIR",
+        ),
+        numbers={},
+        beyond_fidelity=False,
+        contradiction="",
+    )
+
+
+def _is_interruption(observation: Observation) -> bool:
+    return observation.op == RIG_FAULT and observation.detail.get("message") == INTERRUPTED
+
+
+def _fault_text(observation: Observation) -> str:
+    message = str(observation.detail.get("message", "")).strip() or "no message"
+    return f"{observation.target}: {message}" if observation.target else message
+
+
+def _clean(text: object) -> str:
+    """Text that any Unicode encoding can store: lone surrogates (undecodable bytes of a log) become question marks."""
+    return str(text).encode("utf-8", "replace").decode("utf-8")
+
+
+@contextmanager
+def collector_paused() -> Iterator[None]:
+    """Disable the garbage collector while a history is read.
+
+    A history has no reference cycles, and repeated scans of a million live observations take half the reading time.
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()

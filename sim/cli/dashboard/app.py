@@ -1,0 +1,136 @@
+"""The page's HTTP server: fragments that the browser fetches one by one, and actions that run ``sim`` commands.
+
+Everything lies below a secret path, so other sites and other users of this machine cannot reach it. Requests
+under another host name are refused, and actions from a page of another origin, too.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qsl
+
+from jinja2 import Environment, FileSystemLoader
+from starlette.applications import Starlette
+from starlette.exceptions import HTTPException
+from starlette.middleware import Middleware
+from starlette.middleware.base import BaseHTTPMiddleware, RequestResponseEndpoint
+from starlette.middleware.trustedhost import TrustedHostMiddleware
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, PlainTextResponse, Response
+from starlette.routing import Mount, Route
+from starlette.staticfiles import StaticFiles
+
+from sim.cli.dashboard.actions import ACTIONS
+from sim.cli.dashboard.commands import Commands
+from sim.cli.dashboard.parts import PARTS, View, log_text, page, trace_text
+from sim.errors import BadInput, SimError
+from sim.report.html import TEMPLATES, page_environment
+
+_OWN = Path(__file__).parent / "templates"
+_HOSTS = ("127.0.0.1", "localhost")
+_TOKEN_BYTES = 24
+_POLICY = (
+    "default-src 'none'; img-src data:; style-src 'self'; script-src 'self'; connect-src 'self'; base-uri 'none';"
+    " form-action 'self'; frame-ancestors 'none'"
+)
+# A report has its own scripts and styles; the sandbox keeps them from using this page's actions.
+_REPORT_POLICY = "sandbox allow-scripts allow-popups allow-downloads; frame-ancestors 'none'"
+
+
+@dataclass(frozen=True, slots=True)
+class Dashboard:
+    """``path`` is the secret one below which the page lies."""
+
+    view: View
+    commands: Commands
+    path: str = field(default_factory=lambda: f"/{secrets.token_urlsafe(_TOKEN_BYTES)}")
+
+    def app(self) -> Starlette:
+        routes = [
+            Route("/", self._page),
+            Route("/dashboard.css", self._style),
+            Route("/dashboard.js", self._script),
+            Route("/parts/{part}", self._part),
+            Route("/logs/{server}", self._log),
+            Route("/traces/{trace}", self._trace),
+            Route("/actions/{action}", self._act, methods=["POST"]),
+            Mount("/reports", StaticFiles(directory=self.view.reports, check_dir=False)),
+        ]
+        return Starlette(
+            routes=[Mount(self.path, routes=routes)],
+            middleware=[
+                Middleware(TrustedHostMiddleware, allowed_hosts=_HOSTS, www_redirect=False),
+                Middleware(BaseHTTPMiddleware, dispatch=self._protect),
+            ],
+            exception_handlers={SimError: _problem, Exception: _internal_error},
+        )
+
+    async def _protect(self, request: Request, call_next: RequestResponseEndpoint) -> Response:
+        own = f"http://{request.headers.get('host')}"
+        if request.method not in {"GET", "HEAD"} and request.headers.get("origin") != own:
+            return PlainTextResponse("This request comes from another page.\n", 403)
+        response = await call_next(request)
+        report = request.url.path.startswith(f"{self.path}/reports/")
+        response.headers["content-security-policy"] = _REPORT_POLICY if report else _POLICY
+        response.headers["referrer-policy"] = "no-referrer"
+        response.headers["x-content-type-options"] = "nosniff"
+        response.headers["cache-control"] = "no-store"
+        return response
+
+    def _page(self, _request: Request) -> Response:
+        return _rendered("page", page(self.view))
+
+    def _part(self, request: Request) -> Response:
+        name = request.path_params["part"]
+        if name not in PARTS:
+            raise HTTPException(404)
+        return _rendered(name, PARTS[name](self.view, self.commands, request.query_params))
+
+    def _log(self, request: Request) -> Response:
+        return PlainTextResponse(log_text(self.view, request.path_params["server"]))
+
+    def _trace(self, request: Request) -> Response:
+        return PlainTextResponse(trace_text(self.view, request.path_params["trace"]))
+
+    async def _act(self, request: Request) -> Response:
+        name = request.path_params["action"]
+        if name not in ACTIONS:
+            raise HTTPException(404)
+        sent = dict(parse_qsl((await request.body()).decode("utf-8", "replace")))
+        self.commands.start(*ACTIONS[name](self.view.stack.plan, {**sent, "reports": str(self.view.reports)}))
+        return Response(status_code=204)
+
+    def _style(self, _request: Request) -> Response:
+        text = "".join((folder / name).read_text("utf-8") for folder, name in _STYLES)
+        return Response(text, media_type="text/css")
+
+    def _script(self, _request: Request) -> Response:
+        return Response((_OWN / "dashboard.js").read_text("utf-8"), media_type="text/javascript")
+
+
+_STYLES = ((TEMPLATES, "report.css"), (_OWN, "dashboard.css"))
+
+
+@cache
+def _templates() -> Environment:
+    environment = page_environment()
+    environment.loader = FileSystemLoader((_OWN, TEMPLATES))
+    return environment
+
+
+def _rendered(name: str, context: Mapping[str, Any]) -> Response:
+    return HTMLResponse(_templates().get_template(f"{name}.html.j2").render(context))
+
+
+def _problem(_request: Request, error: Exception) -> Response:
+    """The error's message as the response body."""
+    return PlainTextResponse(str(error), 400 if isinstance(error, BadInput) else 503)
+
+
+def _internal_error(_request: Request, error: Exception) -> Response:
+    return PlainTextResponse(f"Internal error in sim: {type(error).__name__}: {error}", 500)

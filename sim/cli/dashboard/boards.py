@@ -1,0 +1,63 @@
+"""The Grafana boards' own files, asked of the stack's Prometheus and drawn for the page."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, TypeVar
+
+from sim.backends.containers.stack import LiveStack
+from sim.errors import RigError, Unreachable
+from sim.report.charts.board_panel import DrawnPanel, drawn_panel
+from sim.servers.prometheus.client import PrometheusServer
+from sim.topology.boards.asking import choice, values_of
+from sim.topology.boards.time_series import query_panel
+
+_POINTS = 120
+_T = TypeVar("_T")
+
+
+def any_prometheus(stack: LiveStack, ask: Callable[[PrometheusServer], _T]) -> _T:
+    """The answer of the first replica that gives one. Raises RigError when none does."""
+    silence = "the stack runs none"
+    # A probe finds out much sooner than a query that one hangs.
+    for server in sorted(stack.plan.of_kind("prometheus"), key=lambda server: stack.probe(server)() is not None):
+        try:
+            return ask(stack.servers.prometheus(server.name))
+        except Unreachable as error:
+            silence = error.what
+    raise RigError("No Prometheus answers.", evidence=silence, next_step="sim restart prometheus")
+
+
+def values(stack: LiveStack, board: Mapping[str, Any]) -> tuple[str, tuple[str, ...]]:
+    """The name of the board's variable and its values; empty for a board without one."""
+    variable = choice(board)
+    if variable is None:
+        return "", ()
+    return variable.name, any_prometheus(stack, lambda server: values_of(variable, server.query(variable.metric)))
+
+
+def drawn(stack: LiveStack, board: Mapping[str, Any], chosen: str, minutes: int) -> Sequence[DrawnPanel]:
+    """``chosen`` is a value of the board's variable; all of them if empty."""
+    name, known = values(stack, board)
+    selection = {name: (chosen,) if chosen else known} if name else {}
+    to_s = time.time()
+    from_s = to_s - 60 * minutes
+
+    def draw(server: PrometheusServer) -> Sequence[DrawnPanel]:
+        return [_panel(server, panel, selection, from_s, to_s) for panel in board["panels"]]
+
+    return any_prometheus(stack, draw)
+
+
+def _panel(
+    server: PrometheusServer,
+    panel: Mapping[str, Any],
+    selection: Mapping[str, Sequence[str]],
+    from_s: float,
+    to_s: float,
+) -> DrawnPanel:
+    step_s = max(math.ceil((to_s - from_s) / _POINTS), 5)
+    found = query_panel(server, panel, selection, from_s, to_s, step_s=step_s)
+    return drawn_panel(panel, found, from_s, to_s, live_since_s=to_s - 2 * step_s)

@@ -1,0 +1,185 @@
+"""The parts of the page, each with the values of its template. The browser fetches each separately."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from sim.actions.faults.table import FAULTS
+from sim.backends.containers import active_faults
+from sim.backends.containers.log_streams import merge_logs, now_s
+from sim.backends.containers.stack import LiveStack
+from sim.cli.dashboard.boards import any_prometheus, drawn, values
+from sim.cli.dashboard.commands import Commands
+from sim.cli.dashboard.runs import last_runs
+from sim.cli.dashboard.servers import ServerWatch, restarts
+from sim.errors import BadInput
+from sim.record import ServerRow
+from sim.report.failed_requests import traced_view
+from sim.report.printable import tail
+from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
+from sim.servers.kinds import KINDS, TRACED_KINDS
+from sim.servers.trace_protocol import TraceServer
+from sim.topology.boards.grafana import board_documents
+from sim.topology.model import Topology
+from sim.topology.plan.cluster import cluster_of
+from sim.topology.plan.zones import ZONES
+from sim.topology.policy.matrix import matrix_text
+from sim.topology.policy.table import expected_table
+
+_LOG_LINES = 200
+_LOG_COLUMNS = 2000
+_REQUESTS = 5
+_PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """What the page shows: a stack, the topology it was started from, and a folder of reports."""
+
+    stack: LiveStack
+    topology: Topology
+    servers: ServerWatch
+    reports: Path
+
+
+@dataclass(frozen=True, slots=True)
+class Port:
+    """``url`` is empty for a port that serves no web page."""
+
+    name: str
+    number: int
+    url: str
+
+
+def page(view: View) -> Mapping[str, Any]:
+    """What stays the same while the page is open."""
+    plan = view.stack.plan
+    return {
+        "stack": view.stack.id,
+        "environment": plan.environment,
+        "namespace": plan.namespace,
+        "boards": {name: board["title"] for name, board in board_documents(view.topology).items()},
+        "periods": _PERIODS,
+        "faults": {name: kind.summary for name, kind in FAULTS.items()},
+        "targets": {"Servers": [server.name for server in plan.servers], "Zones": ZONES},
+    }
+
+
+def log_text(view: View, server: str) -> str:
+    """The newest lines of a server's log."""
+    if server not in {known.name for known in view.stack.plan.servers}:
+        raise BadInput(f"This stack has no {server!r}.", next_step="reload the page")
+    text = view.stack.engine.logs(server, tail=_LOG_LINES)
+    return tail(text, _LOG_LINES, _LOG_COLUMNS) or "This server has written nothing."
+
+
+def trace_text(view: View, trace_id: str) -> str:
+    """A request's log lines, from all servers that requests pass."""
+    store = _trace_store(view)
+    trace = store.trace(trace_id) if store else None
+    if trace is None:
+        raise BadInput("This trace is not known any more.", next_step="reload the page")
+    servers = [server.name for server in view.stack.plan.servers if server.kind in TRACED_KINDS]
+    lines = merge_logs(view.stack.engine, servers, since_s=trace.began_s - 1, until_s=now_s(), tail=None)
+    found = "\n".join(f"{line.server}  {line.text}" for line in lines if trace_id in line.text)
+    return tail(found, _LOG_LINES, _LOG_COLUMNS) or "No server wrote a line with this trace's id."
+
+
+def _trace_store(view: View) -> TraceServer | None:
+    stores = view.stack.plan.of_kind("jaeger")
+    return view.stack.servers.client(stores[0].name) if stores else None
+
+
+def _requests(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    store, gateways = _trace_store(view), view.stack.plan.of_kind("gateway")
+    failed = store.find(gateways[0].app, failed=True, most=_REQUESTS) if store and gateways else ()
+    return {"requests": list(map(traced_view, failed))}
+
+
+def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    rows = view.servers.rows()
+    return {
+        "rows": rows,
+        "ports": {row.name: _ports(row) for row in rows},
+        "restarts": restarts(view.stack),
+        "ready": sum(row.state == "ready" for row in rows),
+        "marks": FIDELITY_MARKS,
+        "words": FIDELITY_WORDS,
+    }
+
+
+def _ports(row: ServerRow) -> Sequence[Port]:
+    kind = KINDS[row.kind]
+    port, path = kind.web_page or ((kind.console[1], "/") if kind.console else ("", ""))
+    return [
+        Port(name, number, f"http://127.0.0.1:{number}{path}" if name == port else "")
+        for name, number in row.ports.items()
+    ]
+
+
+def _queues(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    if not view.stack.plan.of_kind("rabbitmq"):
+        return {"depths": {}, "most": 0}
+    depths = view.stack.servers.broker().depths()
+    ordered = sorted(depths.items(), key=lambda queue: (-queue[1], queue[0]))
+    return {"depths": dict(ordered), "most": max(depths.values(), default=0)}
+
+
+def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    plan = view.stack.plan
+    summary, _, matrix = matrix_text(expected_table(cluster_of(plan))).partition("\n")
+    enforced = view.stack.saved.enforce_policies and not plan.audit_policies
+    return {"summary": summary, "matrix": matrix.strip("\n"), "enforced": enforced}
+
+
+def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    rules = any_prometheus(view.stack, lambda server: server.rules())
+    summaries = {rule.name: rule.summary for rule in view.topology.monitoring.prometheus.rules}
+    active = {name: rule for name, rule in rules.items() if rule["state"] in {"firing", "pending"}}
+    return {"active": active, "summaries": summaries, "known": len(rules)}
+
+
+def _faults(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return {"in_force": active_faults.load(view.stack.id)}
+
+
+def _command(_view: View, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return {"command": commands.latest()}
+
+
+def _board(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    board = _chosen_board(view, chosen)
+    minutes = int(chosen.get("minutes", "")) if chosen.get("minutes", "") in map(str, _PERIODS) else min(_PERIODS)
+    return {"board": board, "panels": drawn(view.stack, board, chosen.get("value", ""), minutes)}
+
+
+def _choices(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    name, known = values(view.stack, _chosen_board(view, chosen))
+    return {"name": name, "values": known}
+
+
+def _chosen_board(view: View, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    boards = board_documents(view.topology)
+    return boards.get(chosen.get("board", ""), next(iter(boards.values())))
+
+
+def _last_runs(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return {"runs": last_runs(view.reports), "folder": str(view.reports)}
+
+
+PARTS: Mapping[str, Callable[[View, Commands, Mapping[str, str]], Mapping[str, Any]]] = {
+    "requests": _requests,
+    "servers": _servers,
+    "queues": _queues,
+    "network": _network,
+    "alerts": _alerts,
+    "faults": _faults,
+    "command": _command,
+    "board": _board,
+    "choices": _choices,
+    "runs": _last_runs,
+}
+"""Name of the part, and of its template → the template's values, given the choices made on the page."""

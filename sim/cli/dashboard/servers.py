@@ -1,0 +1,84 @@
+"""The servers' states for a page that polls every few seconds. Probes run in the background and block no request."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from sim.backends.containers.stack import LiveStack
+from sim.errors import SimError
+from sim.record import ServerRow
+from sim.servers.exposition import samples
+from sim.servers.planning.workloads import owned_pods
+from sim.servers.web import http_get
+from sim.services.alert_sink.restarts import METRIC
+from sim.topology.plan.model import ServerSpec
+
+_AT_ONCE = 4
+_TIMEOUT_S = 1.0
+_AGAIN_S = 15.0
+_SOON_S = 2.0
+"""How often servers are probed: those that were ready, and the others."""
+
+
+@dataclass(slots=True)
+class _Known:
+    """The last result of probing a server, when it is due again, and the probe that is under way."""
+
+    row: ServerRow | None = None
+    due_s: float = 0.0
+    probe: Future[ServerRow] | None = None
+
+
+class ServerWatch:
+    """Probes servers in the background. ``close`` ends that."""
+
+    def __init__(self, stack: LiveStack) -> None:
+        self._stack = stack
+        self._known = {server.name: _Known() for server in stack.plan.servers}
+        self._workers = ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="probe")
+        self._lock = threading.Lock()
+
+    def close(self) -> None:
+        self._workers.shutdown(wait=False, cancel_futures=True)
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        """Every server: what the engine says of it now, and for running ones the result of the last probe.
+
+        A running server that was not probed yet is ``checking``. Raises RigError when the engine does not answer.
+        """
+        states = self._stack.engine.states()
+        with self._lock:
+            return tuple(self._row(server, states[server.name]) for server in self._stack.plan.servers)
+
+    def _row(self, server: ServerSpec, state: str) -> ServerRow:
+        known = self._known[server.name]
+        if state != "running":
+            known.row, known.due_s, known.probe = self._stack.row(server, state), 0.0, None
+            return known.row
+        if known.probe is not None and known.probe.done():
+            with suppress(SimError):  # it stopped while it was probed
+                known.row = known.probe.result()
+            ready = known.row is not None and known.row.state == "ready"
+            known.probe, known.due_s = None, time.monotonic() + (_AGAIN_S if ready else _SOON_S)
+        if known.probe is None and time.monotonic() >= known.due_s:
+            known.probe = self._workers.submit(self._stack.row, server, state)
+        if known.row is None:
+            return self._stack.row(server, "checking")
+        return known.row if known.row.state in {"ready", "starting"} else replace(known.row, state="starting")
+
+
+def restarts(stack: LiveStack) -> Mapping[str, int]:
+    """Server → how often its container restarted; empty where nothing counts that."""
+    found: dict[tuple[str, str], int] = {}
+    with suppress(SimError):
+        for sink in stack.plan.of_kind("alert-sink"):
+            page = http_get(stack.engine.endpoint(sink.name, "http"), "/metrics", timeout_s=_TIMEOUT_S).text
+            found = {(s.labels["pod"], s.labels["container"]): int(s.value) for s in samples(page, METRIC)}
+    pods = owned_pods(stack.plan.servers)
+    containers = {server.name: (pods[server.name].name, server.app) for server in stack.plan.servers}
+    return {name: found[container] for name, container in containers.items() if container in found}

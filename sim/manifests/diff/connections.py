@@ -1,0 +1,138 @@
+"""The connections that a change of manifests opens or closes, decided by the policies of both versions."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from sim.topology.policy.address_ranges import address_ranges, outside_address
+from sim.topology.policy.implied_pods import is_implied
+from sim.topology.policy.loading import Manifests
+from sim.topology.policy.matching import Resolved, resolve
+from sim.topology.policy.objects import Cluster, Protocol
+from sim.topology.policy.table import asked_ports
+from sim.topology.policy.verdict import Oracle
+
+_Port = tuple[Protocol, int]
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Connection:
+    """``source`` and ``destination`` are workloads, pods or addresses. ``port`` may stand for all undeclared ones."""
+
+    destination: str
+    port: str
+    source: str
+
+
+@dataclass(frozen=True, slots=True)
+class ConnectionChanges:
+    """``places`` are all that were compared, changed or not."""
+
+    opened: tuple[Connection, ...]
+    closed: tuple[Connection, ...]
+    places: tuple[str, ...]
+
+
+def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
+    """Compare every pair of workloads and address ranges. A workload that a version lacks is unreachable in it."""
+    clusters = [_with_placeholders(old.cluster, new.cluster), _with_placeholders(new.cluster, old.cluster)]
+    both = Cluster(
+        pods=tuple(pod for cluster in clusters for pod in cluster.pods),
+        policies=tuple(policy for cluster in clusters for policy in cluster.policies),
+        node_addresses=new.cluster.node_addresses,
+    )
+    outside = outside_address(both)
+    addresses = {each.address: each.name for each in address_ranges(both)} | {outside: f"outside ({outside})"}
+    workloads = _workload_of(old) | _workload_of(new)
+    resolved = [resolve(cluster) for cluster in clusters]
+    places = [{pod.full_name for pod in cluster.pods} | set(addresses) for cluster in clusters]
+    touched = {workloads.get(pod, pod) for pod in _differing(clusters)}
+    affected = {pod for pod in places[0] | places[1] if workloads.get(pod, pod) in touched}
+    ports = {place: _ports(place, resolved, places) for place in places[0] | places[1]} if affected else {}
+    before, after = (
+        _allowed(Oracle(each), _names(each.cluster, addresses, workloads), ports, affected) for each in resolved
+    )
+    alone = _single(clusters[0], workloads) ^ _single(clusters[1], workloads)
+    opened, closed = (
+        tuple(sorted(each for each in some - others if each.source != each.destination or each.source not in alone))
+        for some, others in ((after, before), (before, after))
+    )
+    compared = {workloads.get(place, addresses.get(place, place)) for place in places[0] | places[1]}
+    return ConnectionChanges(opened, closed, tuple(sorted(compared)))
+
+
+def _differing(clusters: Sequence[Cluster]) -> set[str]:
+    """The pods that differ, or that a policy selects which differs: other pairs cannot have changed."""
+    policies = [{replace(policy, source="") for policy in cluster.policies} for cluster in clusters]
+    changed = policies[0] ^ policies[1]
+    described = []
+    for cluster in clusters:
+        labels = {namespace.name: namespace.labels for namespace in cluster.namespaces}
+        described.append(
+            {
+                pod.full_name: (pod.labels, pod.ports, pod.host_network, labels.get(pod.namespace))
+                for pod in cluster.pods
+            }
+        )
+    different = {pod for pod in described[0] | described[1] if described[0].get(pod) != described[1].get(pod)}
+    selected = {
+        pod.full_name for cluster in clusters for pod in cluster.pods if any(policy.selects(pod) for policy in changed)
+    }
+    return different | selected
+
+
+def _ports(place: str, resolved: Sequence[Resolved], places: Sequence[Collection[str]]) -> dict[_Port, str]:
+    """The ports to compare on ``place``, with the names that they are shown by."""
+    asked = {
+        port
+        for each, known in zip(resolved, places, strict=True)
+        if place in known
+        for port in asked_ports(each, place)
+    }
+    return {
+        (port.protocol, port.port): str(port) if port.declared else f"other {port.protocol} ports"
+        for port in sorted(asked, key=lambda port: port.declared)
+    }
+
+
+def _with_placeholders(cluster: Cluster, other: Cluster) -> Cluster:
+    """``cluster`` with the pods that only the policies of ``other`` mention: they exist elsewhere, in both versions."""
+    known = {pod.full_name for pod in cluster.pods}
+    missing = [pod for pod in other.pods if is_implied(pod) and pod.full_name not in known]
+    present = {namespace.name for namespace in cluster.namespaces}
+    used = {pod.namespace for pod in missing} - present
+    namespaces = [namespace for namespace in other.namespaces if namespace.name in used]
+    return replace(cluster, namespaces=(*cluster.namespaces, *namespaces), pods=(*cluster.pods, *missing))
+
+
+def _workload_of(manifests: Manifests) -> dict[str, str]:
+    """Pod → its workload, both with their namespace."""
+    return {pod.full_name: f"{each.namespace}/{each.name}" for each in manifests.workloads for pod in each.pods}
+
+
+def _single(cluster: Cluster, workloads: Mapping[str, str]) -> set[str]:
+    """The workloads with one pod, which has no other of its kind to connect to."""
+    counted = Counter(workloads.get(pod.full_name, pod.full_name) for pod in cluster.pods)
+    return {workload for workload, pods in counted.items() if pods == 1}
+
+
+def _names(cluster: Cluster, addresses: Mapping[str, str], workloads: Mapping[str, str]) -> dict[str, str]:
+    """Pods and addresses, with the names that they are shown by."""
+    return {pod.full_name: workloads.get(pod.full_name, pod.full_name) for pod in cluster.pods} | dict(addresses)
+
+
+def _allowed(
+    oracle: Oracle, names: Mapping[str, str], ports: Mapping[str, Mapping[_Port, str]], affected: Collection[str]
+) -> set[Connection]:
+    """The connections that are allowed from or to the ``affected`` pods."""
+    reached = [place for place in names if place in affected]
+    return {
+        Connection(names[destination], port, name)
+        for source, name in names.items()
+        for destination in (names if source in affected else reached)
+        if source != destination
+        for (protocol, number), port in ports[destination].items()
+        if oracle.decide(source, destination, protocol, number).allowed
+    }

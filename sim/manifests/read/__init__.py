@@ -1,0 +1,1 @@
+"""Kubernetes manifests as kubectl would apply them: their objects, and values derived from several objects."""

@@ -1,0 +1,44 @@
+"""Typed access to plain YAML values; a value of the wrong type counts as empty."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.topology.marked_yaml import Plain
+from sim.topology.policy.objects import LabelSelector, Operator, Requirement
+from sim.topology.quantities import parse_cpu_cores, parse_memory_bytes
+
+
+def mapping(value: Plain) -> Mapping[str, Plain]:
+    return value if isinstance(value, dict) else {}
+
+
+def entries(value: Plain) -> list[Plain]:
+    return value if isinstance(value, list) else []
+
+
+def texts(value: Plain) -> list[str]:
+    return [str(entry) for entry in entries(value)]
+
+
+def labels(value: Plain) -> dict[str, str]:
+    return {key: str(text) for key, text in mapping(value).items()}
+
+
+def selector(value: Plain) -> LabelSelector:
+    expressions = [
+        Requirement(str(each.get("key")), Operator(str(each["operator"])), tuple(texts(each.get("values"))))
+        for each in map(mapping, entries(mapping(value).get("matchExpressions")))
+        if each.get("operator") in list(Operator)
+    ]
+    return LabelSelector.of(labels(mapping(value).get("matchLabels")), *expressions)
+
+
+def amount(value: Plain) -> float | None:
+    """A quantity of memory in bytes, of CPU in cores, or a number; None for anything else."""
+    for parse in (parse_cpu_cores, parse_memory_bytes):
+        try:
+            return parse(value)
+        except ValueError:
+            continue
+    return None

@@ -1,0 +1,138 @@
+"""Renders the whole tree: file → text. Common objects go into the base, the rest into each environment's overlay."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from sim.manifests.render.kustomize.entry import ingress_objects
+from sim.manifests.render.kustomize.gitops import applications
+from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.render.kustomize.messaging import broker_alias, broker_objects, bucket_setup_objects
+from sim.manifests.render.kustomize.monitoring import board_objects, monitoring_objects
+from sim.manifests.render.kustomize.objects import Object, kubernetes_object
+from sim.manifests.render.kustomize.overlay import overlay_files
+from sim.manifests.render.kustomize.services import (
+    GLOBAL_CONFIG,
+    environment_of,
+    service_account,
+    service_objects,
+    service_secret,
+    shared_environment,
+)
+from sim.manifests.render.kustomize.stores import (
+    cache_objects,
+    database_objects,
+    database_secret,
+    init_config_map,
+    object_store_objects,
+    store_secrets,
+)
+from sim.manifests.render.policies import manifest
+from sim.manifests.render.yaml_text import yaml_documents
+from sim.topology.model import Topology
+from sim.topology.plan.model import Plan, ServerSpec
+from sim.topology.policy.objects import NetworkPolicy
+
+Files = dict[str, Sequence[Any]]
+_KUSTOMIZATION = "kustomization.yaml"
+_CREDENTIALS = "secrets/secrets-template.yaml"
+
+
+def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -> Mapping[str, str]:
+    """``plans``: one for each environment. They differ in what an overlay patches, so any one gives the base."""
+    layout, plan = Layout.of(topology), plans[0]
+    base_namespace = next((each.name for each in topology.namespaces if each.role == "main"), topology.name)
+    policies = {each.environment: [_without_main(policy, each) for policy in each.policies] for each in plans}
+    common = [policy for policy in policies[plan.environment] if all(policy in own for own in policies.values())]
+    tree: dict[str, Files] = {layout.base: _base(plan, topology, base_namespace)}
+    tree[layout.manifests["messaging"]] = _with_kustomization({"rabbitmq-cluster.yaml": broker_objects(plan, topology)})
+    tree[layout.manifests["monitoring"]] = _with_kustomization(
+        {"prometheus-stack.yaml": monitoring_objects(plan, topology), "grafana-boards.yaml": board_objects(topology)}
+    )
+    tree[layout.manifests["security"]] = _with_kustomization(_security(plan, topology, common))
+    for each in plans:
+        own = [policy for policy in policies[each.environment] if policy not in common]
+        tree[layout.overlays[each.environment]] = overlay_files(each, topology, layout, base_namespace, own)
+    if found := applications(topology, repository, layout.overlays):
+        tree[layout.manifests["argocd"]] = {"applications.yaml": found}
+    tree[layout.base][_CREDENTIALS] = [_credentials(topology, tree)]
+    return {
+        f"{folder}/{name}": yaml_documents(objects) for folder, files in tree.items() for name, objects in files.items()
+    }
+
+
+def _credentials(topology: Topology, tree: Mapping[str, Files]) -> Object:
+    """A template of the vault's entry, without values: to be filled in outside of Git, and never applied."""
+    objects = [each for files in tree.values() for found in files.values() for each in found if isinstance(each, dict)]
+    secrets = [each["spec"]["data"] for each in objects if each.get("kind") == "ExternalSecret"]
+    names = sorted({entry["remoteRef"]["property"] for data in secrets for entry in data})
+    return kubernetes_object("Secret", "v1", topology.name, stringData=dict.fromkeys(names, ""))
+
+
+def _with_kustomization(files: Files) -> Files:
+    kept = {name: objects for name, objects in files.items() if objects}
+    kustomization = {
+        "apiVersion": "kustomize.config.k8s.io/v1beta1",
+        "kind": "Kustomization",
+        "resources": list(kept),
+    }
+    return {_KUSTOMIZATION: [kustomization], **kept}
+
+
+def _without_main(policy: NetworkPolicy, plan: Plan) -> Object:
+    found = manifest(policy)
+    if policy.namespace == plan.namespace:
+        del found["metadata"]["namespace"]
+    return found
+
+
+def _deployments(plan: Plan) -> list[ServerSpec]:
+    """One pod of each Deployment, the gateway's first."""
+    pods = (*plan.of_kind("gateway"), *plan.of_kind("service"))
+    return list({server.app: server for server in reversed(pods)}.values())[::-1]
+
+
+def _base(plan: Plan, topology: Topology, namespace: str) -> Files:
+    services = _deployments(plan)
+    shared = shared_environment([environment_of(server, topology) for server in services])
+    databases = plan.of_kind("mysql")
+    files: Files = {
+        "namespace.yaml": [kubernetes_object("Namespace", "v1", namespace)],
+        f"configmaps/{GLOBAL_CONFIG}.yaml": [kubernetes_object("ConfigMap", "v1", GLOBAL_CONFIG, data=shared)],
+        "configmaps/mysql-init-configmap.yaml": [init_config_map(topology)] if databases else [],
+        "ingress.yaml": ingress_objects(topology),
+        "minio-deployment.yaml": [
+            thing
+            for store in plan.of_kind("object-store")
+            for thing in (
+                *object_store_objects(store, topology),
+                *store_secrets(store, topology, store.namespace),
+                *bucket_setup_objects(plan, topology),
+            )
+        ],
+    }
+    files |= {f"services/{server.app}.yaml": service_objects(server, topology, shared) for server in services}
+    files |= {f"services/{cache.app}.yaml": cache_objects(cache, topology) for cache in plan.of_kind("redis")}
+    files |= {
+        f"services/{server.facts['service']}-mysql.yaml": database_objects(server, topology) for server in databases
+    }
+    if topology.broker.namespace not in {each.namespace for each in topology.environments.values()}:
+        files["services/rabbitmq.yaml"] = [broker_alias(plan, topology)]
+    return _with_kustomization(files)
+
+
+def _security(plan: Plan, topology: Topology, policies: Sequence[Object]) -> Files:
+    services = _deployments(plan)
+    secrets = [
+        *(found for server in services if (found := service_secret(server, topology))),
+        *(database_secret(server, topology) for server in plan.of_kind("mysql")),
+        *(found for cache in plan.of_kind("redis") for found in store_secrets(cache, topology, None)),
+    ]
+    access = topology.security.access_control
+    own = access is None or access.service_account_per_service
+    return {
+        "external-secrets.yaml": secrets,
+        "network-policies.yaml": policies,
+        "rbac.yaml": [service_account(server, topology) for server in services] if own else [],
+    }

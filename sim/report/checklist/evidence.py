@@ -1,0 +1,102 @@
+"""Looks for the evidence of each box: in earlier runs and in manifests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import StrEnum
+
+from sim.checks.comparison.runs import Repeat
+from sim.manifests.audit.audit import REFUSED, Audit
+from sim.record import ScenarioResult
+from sim.report.checklist.boxes import Box, ByHand, Manifests, Runs
+from sim.scenario import Scenario
+from sim.verdict import Status
+
+
+class State(StrEnum):
+    SHOWN = "shown"
+    BROKEN = "broken"
+    OPEN = "open"
+    """The evidence is missing, incomplete or too old."""
+    BY_HAND = "by hand"
+
+
+@dataclass(frozen=True, slots=True)
+class Ticked:
+    """``why`` is the evidence, or how to get it."""
+
+    box: Box
+    state: State
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """``runs`` are those that count, ``scenarios`` selects the ones to try for a topology by patterns."""
+
+    runs: Sequence[Repeat]
+    scenarios: Callable[[Sequence[str]], Sequence[Scenario]]
+    manifests: Sequence[Audit]
+    now: datetime
+    most_age: timedelta
+
+
+def tick(box: Box, evidence: Evidence) -> Ticked:
+    match box.evidence:
+        case Runs(patterns):
+            state, why = _by_runs(patterns, evidence)
+        case Manifests() as wanted:
+            state, why = _by_manifests(wanted, evidence.manifests)
+        case ByHand(who, how):
+            state, why = State.BY_HAND, f"{who}: {how}"
+    return Ticked(box, state, why)
+
+
+def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
+    """The latest result of each scenario counts; one failure fails the box."""
+    wanted = evidence.scenarios(patterns)
+    if not wanted:
+        return State.OPEN, "this topology has nothing to try it on"
+    latest = _latest(evidence)
+    found = {scenario.name: latest.get(scenario.name) for scenario in wanted}
+    passed = [each for each in found.values() if each is not None and each[0].verdict is Status.PASS]
+    apart = [each for each in found.values() if each is not None and (each[0].beyond_fidelity or each[0].contradiction)]
+    failed = [
+        each for each in found.values() if each is not None and each[0].verdict is Status.FAIL and each not in apart
+    ]
+    if failed:
+        result, began = failed[0]
+        return State.BROKEN, f"{result.name} failed on {began:%Y-%m-%d}: {result.reason}"
+    if not passed or len({each[0].name for each in (*passed, *apart)}) < len(wanted):
+        command = " ".join(f"'{pattern}'" if "*" in pattern else pattern for pattern in patterns)
+        return State.OPEN, f"{len(passed)} of {len(wanted)} claims shown: sim run {command}"
+    oldest = min(began for _, began in passed)
+    aside = f"; {len(wanted) - len(passed)} listed apart in the report" if len(passed) < len(wanted) else ""
+    return State.SHOWN, f"{len(passed)} claims passed, since {oldest:%Y-%m-%d}{aside}"
+
+
+def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]:
+    """Scenario → its latest result that is not too old, and when its run began."""
+    found: dict[str, tuple[ScenarioResult, datetime]] = {}
+    for run in sorted(evidence.runs, key=lambda run: run.began):
+        if evidence.now - run.began <= evidence.most_age:
+            found |= {result.name: (result, run.began) for result in run.record.scenarios}
+    return found
+
+
+def _by_manifests(wanted: Manifests, audits: Sequence[Audit]) -> tuple[State, str]:
+    rules = {REFUSED.name, *wanted.rules}
+    findings = [finding for audit in audits for finding in audit.findings if finding.rule.name in rules]
+    if findings:
+        first = findings[0]
+        more = f", and {len(findings) - 1} more" if len(findings) > 1 else ""
+        return State.BROKEN, f"{first.file}:{first.line} {first.subject}: {first.message}{more}"
+    counted = {
+        kinds: sum(audit.kinds.get(kind, 0) for audit in audits for kind in kinds.split("|")) for kinds in wanted.kinds
+    }
+    missing = [kinds.replace("|", " or ") for kinds, count in counted.items() if not count]
+    if missing:
+        return State.BROKEN, f"the manifests have no {', no '.join(missing)}"
+    return State.SHOWN, ", ".join(f"{count} {kinds.replace('|', ' or ')}" for kinds, count in counted.items())

@@ -1,0 +1,294 @@
+"""The second half of a run: observations on a running stack → verdicts → report."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Protocol
+
+from sim import __version__
+from sim.actions.failed_requests.monitoring import record_signals
+from sim.backends.containers.startup import Progress
+from sim.backends.preparing import TopologyFile
+from sim.backends.stack_under_test import StackUnderTest
+from sim.checks.judging import judge_history, overall
+from sim.checks.operations import RESET, RIG_FAULT
+from sim.clock import Clock
+from sim.history import History, Observation, Outcome, read_history
+from sim.record import (
+    HISTORY_FILE,
+    TOPOLOGY_FILE,
+    ContradictionRow,
+    Host,
+    ImageRow,
+    LeftOut,
+    Record,
+    ScenarioResult,
+    ServerRow,
+    StartupSpan,
+)
+from sim.report.write import point_latest, write_run
+from sim.run.scenario_runner import ScenarioRunner
+from sim.scenario import Scenario
+from sim.topology.plan.model import Plan
+from sim.topology.resolved_image import ResolvedImage
+from sim.verdict import Status
+
+
+class StartupDisplay(Progress, Protocol):
+    """Shows servers that start; closed before other output follows."""
+
+    def close(self) -> None: ...
+
+
+class Announce(Protocol):
+    """Called before each scenario, with the stack's label if there are several."""
+
+    def __call__(self, scenario: Scenario, number: int, total: int, stack: str = "", /) -> None: ...
+
+
+@dataclass(frozen=True, slots=True)
+class Output:
+    """The callbacks that display a run's progress.
+
+    ``startup`` shows these servers while they start; ``listen`` gets observations.
+    """
+
+    say: Callable[[str], None]
+    announce: Announce
+    startup: Callable[[tuple[str, ...]], AbstractContextManager[StartupDisplay]]
+    listen: Callable[[Observation], None] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Keep:
+    """When a run's own stack stays up: ``never``, ``on-failure`` or ``always``."""
+
+    policy: str = "never"
+
+    def after(self, verdict: Status) -> bool:
+        return self.policy == "always" or (self.policy == "on-failure" and verdict is not Status.PASS)
+
+
+@dataclass(frozen=True, slots=True)
+class StackResult:
+    """What a report contains about one stack and the scenarios that ran there.
+
+    ``logs``: server → log, for the servers that may explain a failure. ``secrets`` are passed along so that the report
+    can redact them.
+    """
+
+    stack: str
+    plan: Plan
+    secrets: Mapping[str, str]
+    host: Host
+    timeline: tuple[StartupSpan, ...]
+    results: tuple[ScenarioResult, ...]
+    servers: tuple[ServerRow, ...] = ()
+    logs: Mapping[str, str] = field(default_factory=dict)
+
+    def labelled_with_stack(self) -> StackResult:
+        """A copy with the stack's name on every server.
+
+        For reports on several stacks, which have servers of the same names.
+        """
+        return replace(
+            self,
+            timeline=tuple(replace(span, stack=self.stack) for span in self.timeline),
+            results=tuple(replace(result, stack=self.stack) for result in self.results),
+            servers=tuple(replace(server, stack=self.stack) for server in self.servers),
+            logs={f"{self.stack}.{name}": text for name, text in self.logs.items()},
+        )
+
+
+def result_of(stack: StackUnderTest, results: tuple[ScenarioResult, ...]) -> StackResult:
+    """Collect the current state of each server, and the logs that help to explain these results."""
+    servers = stack.rows()
+    return StackResult(
+        stack=stack.id,
+        plan=stack.plan,
+        secrets=stack.secrets,
+        host=stack.machine(),
+        timeline=stack.timeline(),
+        results=results,
+        servers=servers,
+        logs={name: stack.logs(name) for name in _suspects(results, servers)},
+    )
+
+
+def images_of(plan: Plan) -> dict[str, ResolvedImage]:
+    """Component → the image that it runs."""
+    return {image.component: image for image in (*(server.image for server in plan.servers), *plan.cluster_parts)}
+
+
+@dataclass(frozen=True, slots=True)
+class EarlierPart:
+    """The scenarios of a run that had a stack of their own before; without ``results`` that stack did not start."""
+
+    scenarios: frozenset[str]
+    started_at: datetime
+    results: tuple[StackResult, ...] = ()
+    durations: Mapping[str, float] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """The settings of one run.
+
+    ``directory`` is the run's own folder; ``clock`` is the platform's. ``left_out``: requested scenarios that do not
+    apply to the topology. ``listen`` is called with each observation as it is made. ``resets``: the platform belongs to
+    this run, and is reset after scenarios that change it. ``options`` are those of the record.
+    """
+
+    document: TopologyFile
+    environment: str
+    scenarios: tuple[Scenario, ...]
+    seed: int
+    runtime: str
+    strict: bool
+    directory: Path
+    clock: Clock
+    announce: Callable[[Scenario, int, int], None]
+    listen: Callable[[Observation], None] | None = None
+    resets: bool = False
+    left_out: tuple[LeftOut, ...] = ()
+    options: tuple[str, ...] = ()
+    earlier: EarlierPart | None = None
+
+    @property
+    def history(self) -> Path:
+        return self.directory / HISTORY_FILE
+
+    @property
+    def remaining(self) -> tuple[Scenario, ...]:
+        done = self.earlier.scenarios if self.earlier else ()
+        return tuple(scenario for scenario in self.scenarios if scenario.name not in done)
+
+    @property
+    def earlier_s(self) -> float:
+        """The history's times go on from here, so that those of two stacks do not overlap."""
+        return self.earlier.durations.get("scenarios_s", 0.0) if self.earlier else 0.0
+
+    def on(self, stack: StackUnderTest, durations: Mapping[str, float]) -> Record:
+        """Run the scenarios, judge them and write the report.
+
+        On Ctrl-C, the observations so far are judged and reported before the interrupt is raised again.
+        """
+        started_at = datetime.now(UTC)
+        account, spent, interrupted = self.observe(stack, self.remaining)
+        record = self.report((account,), started_at, {**durations, **spent}, interrupted=interrupted is not None)
+        if interrupted is not None:
+            raise interrupted
+        return record
+
+    def observe(
+        self, stack: StackUnderTest, scenarios: Sequence[Scenario]
+    ) -> tuple[StackResult, Mapping[str, float], KeyboardInterrupt | None]:
+        """Run and judge these scenarios. Also returns how long that took, and the interrupt that ended it early."""
+        self.begin()
+        interrupted: KeyboardInterrupt | None = None
+        began_s = self.clock.now_s()
+        origin_s, total = began_s - self.earlier_s, len(self.scenarios)
+        done = total - len(self.remaining)
+        history = History(self.history, self.listen)
+        try:
+            runner = ScenarioRunner(
+                self.document.topology, stack, self.clock, self.seed, history, origin_s, resets=self.resets
+            )
+            runner.run(scenarios, lambda scenario, number, _: self.announce(scenario, done + number, total))
+            record_signals(stack, self.document.topology, self.clock, history, origin_s)
+        except KeyboardInterrupt as error:
+            interrupted = error
+        finally:
+            history.close()
+        resets_s = sum(float(o.detail.get("took_s", 0.0)) for o in history.of(RESET))
+        spent = {"scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
+        return result_of(stack, self.judged(self.history, scenarios, stack.plan)), spent, interrupted
+
+    def record_rig_fault(self, scenarios: Sequence[Scenario], message: str, t_s: float) -> None:
+        """Record why these scenarios did not run."""
+        history = History(self.history)
+        for scenario in scenarios:
+            history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
+        history.close()
+
+    def begin(self) -> None:
+        """Write the files that a run's folder has from the start."""
+        (self.directory / TOPOLOGY_FILE).write_text(self.document.text, encoding="utf-8")
+
+    def judged(self, history: Path, scenarios: Sequence[Scenario], plan: Plan) -> tuple[ScenarioResult, ...]:
+        """Judge these scenarios by the history that they wrote on a stack with that plan."""
+        return judge_history(history, scenarios, self.document.topology, self.environment, images_of(plan))
+
+    def report(
+        self,
+        accounts: Sequence[StackResult],
+        started_at: datetime,
+        durations: Mapping[str, float],
+        *,
+        interrupted: bool = False,
+    ) -> Record:
+        """Write the record and the report of all stacks. Scenarios that ran on none of them are UNKNOWN.
+
+        The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
+        """
+        if self.earlier is not None:
+            accounts, started_at = (*self.earlier.results, *accounts), self.earlier.started_at
+            before = self.earlier.durations
+            durations = {
+                key: round(before.get(key, 0.0) + durations.get(key, 0.0), 3) for key in {**before, **durations}
+            }
+        told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
+        largest = max(told, key=lambda account: len(account.plan.servers))
+        played = {result.name: result for account in told for result in account.results}
+        unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
+        if unplayed:
+            played |= {result.name: result for result in self.judged(self.history, unplayed, largest.plan)}
+        results = tuple(played[scenario.name] for scenario in self.scenarios)
+        images = {component: image for account in told for component, image in images_of(account.plan).items()}
+        departures = dict.fromkeys(one for account in (largest, *told) for one in account.plan.departures)
+        record = Record(
+            run_id=self.directory.name,
+            started_at=started_at.isoformat(timespec="seconds"),
+            environment=self.environment,
+            seed=self.seed,
+            runtime=self.runtime,
+            host=largest.host,
+            images=tuple(ImageRow.of(image) for _, image in sorted(images.items())),
+            scenarios=results,
+            verdict=overall(results, strict=self.strict),
+            strict=self.strict,
+            stack=largest.stack,
+            stacks=tuple(account.stack for account in told) if len(told) > 1 else (),
+            platform=largest.plan.platform,
+            version=__version__,
+            servers=tuple(server for account in told for server in account.servers),
+            timeline=tuple(span for account in told for span in account.timeline),
+            departures=tuple(departures),
+            contradictions=tuple(ContradictionRow.of(c) for c in self.document.topology.contradictions),
+            durations=durations,
+            left_out=self.left_out,
+            interrupted=interrupted,
+            options=self.options,
+            minutes={s.name: s.parameters["minutes"] for s in self.scenarios if "minutes" in s.parameters},
+        )
+        written = write_run(
+            self.directory,
+            record,
+            read_history(self.history),
+            {name: text for account in told for name, text in account.logs.items()},
+            [secret for account in told for secret in account.secrets.values()],
+            topology=self.document.topology,
+        )
+        if not interrupted:
+            point_latest(self.directory.parent, self.directory)
+        return written
+
+
+def _suspects(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...]) -> tuple[str, ...]:
+    """Servers whose logs may explain a failure: those that do not run, and all of a kind that a failed claim needs."""
+    kinds = {kind for r in results if r.verdict is Status.FAIL for kind in r.needs}
+    return tuple(s.name for s in servers if s.kind in kinds or s.state not in {"ready", "running"})

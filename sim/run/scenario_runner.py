@@ -1,0 +1,153 @@
+"""Runs scenarios on a running platform. They write to the history, and so does sim when it fails itself."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from sim.actions.failed_requests.collecting import FailureRecorder
+from sim.backends.stack_under_test import OnCluster, StackUnderTest
+from sim.checks.judging import INTERRUPTED
+from sim.checks.operations import RESET, RIG_FAULT
+from sim.clock import Clock
+from sim.errors import SimError
+from sim.history import History, Observation, Outcome
+from sim.scenario import Scenario, ScenarioContext
+from sim.topology.model import Topology
+from sim.topology.names import deployment_names
+
+
+@dataclass(frozen=True, slots=True)
+class ScenarioRunner:
+    """The conditions of one run. ``seed`` alone determines every random choice of every scenario.
+
+    ``resets``: reset the stack between scenarios where needed. Off where the stack belongs to the user.
+    """
+
+    topology: Topology
+    stack: StackUnderTest
+    clock: Clock
+    seed: int
+    history: History
+    origin_s: float
+    resets: bool = False
+
+    def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
+        """Run the scenarios in order. An error in one ends only that scenario, not the run."""
+        changed_by = ""
+        try:
+            for number, scenario in enumerate(scenarios, start=1):
+                announce(scenario, number, len(scenarios))
+                if not changed_by or self.reset_before(changed_by, scenario):
+                    changed_by = self.reset_reason(scenario, whole=self.run_one(scenario))
+        finally:
+            self.stack.control.release()
+
+    def reset_reason(self, scenario: Scenario, *, whole: bool) -> str:
+        """The scenario's name if the stack must be reset after it, else empty."""
+        return scenario.name if self.resets and (scenario.needs_reset_after or not whole) else ""
+
+    def reset_before(self, changed_by: str, scenario: Scenario) -> bool:
+        """Reset the stack before the next scenario.
+
+        On failure, record a failure of sim for that scenario and return False.
+
+        No scenario runs on a stack that was only partly reset.
+        """
+        problem = self._reset(changed_by)
+        if problem:
+            self._context(scenario).record(RIG_FAULT, "", Outcome.FAILED, message=problem)
+        return not problem
+
+    def _reset(self, changed_by: str) -> str:
+        """Reset the stack and record the result under its own scenario name.
+
+        Returns why the stack is not fresh, else empty.
+        """
+        now_s = self.clock.now_s
+        began_s = now_s() - self.origin_s
+        try:
+            done = self.stack.reset()
+        except SimError as error:
+            problem = f"the stack could not be reset after {changed_by}: {error}"
+            self._note(began_s, "", Outcome.INDETERMINATE, message=problem)
+            return problem
+        for part in done.parts:
+            outcome = Outcome.FAILED if part.left else Outcome.OK
+            detail = {"removed": part.removed, "returned": part.returned, "left": list(part.left[:5])}
+            self._note(
+                now_s() - self.origin_s, part.part, outcome, kind=part.kind, found=list(part.found[:20]), **detail
+            )
+        self._note(
+            now_s() - self.origin_s,
+            "",
+            Outcome.FAILED if done.problem else Outcome.OK,
+            after=changed_by,
+            took_s=round(done.took_s, 4),
+            canaries=done.canaries,
+            unseen=list(done.unseen),
+        )
+        return f"the stack was not fresh after {changed_by}: {done.problem}" if done.problem else ""
+
+    def _reset_unrecorded(self) -> str:
+        """For a scenario that resets again and again, and records the results itself."""
+        return self.stack.reset().problem
+
+    def _note(self, t_s: float, target: str, outcome: Outcome, **detail: Any) -> None:
+        self.history.append(Observation(t_s, RESET, "rig", RESET, target, outcome, detail))
+
+    def _context(self, scenario: Scenario) -> ScenarioContext:
+        return ScenarioContext(
+            scenario=scenario.name,
+            topology=self.topology,
+            plan=self.stack.plan,
+            servers=self.stack.servers,
+            control=self.stack.control,
+            clock=self.clock,
+            # A separate random stream per scenario name: adding a scenario does not change the choices of others.
+            rng=random.Random(f"{self.seed}/{scenario.name}"),  # noqa: S311 - reproducible, not secret
+            history=self.history,
+            origin_s=self.origin_s,
+            parameters=scenario.parameters,
+            given_cluster=self.stack.cluster if isinstance(self.stack, OnCluster) else None,
+            reset=self._reset_unrecorded if self.resets else None,
+        )
+
+    def run_one(self, scenario: Scenario) -> bool:
+        """Run one scenario. False when sim failed on the way, because the stack may then have changed.
+
+        An interruption is recorded before it is raised again.
+        """
+        if isinstance(self.stack, OnCluster):
+            with suppress(SimError):  # the scenario meets the same error, and records it
+                self.stack.follow_pods()
+        plan = self.stack.plan
+        context = self._context(scenario)
+        absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
+        if scenario.all_services:
+            up = {server.app for server in plan.servers}
+            absent += [name for name in deployment_names(self.topology) if name not in up]
+        if absent:
+            context.record(RIG_FAULT, "", Outcome.FAILED, message=f"this stack has no {', '.join(absent)}")
+            return True
+        with FailureRecorder(self.stack, self.clock, self.history, self.origin_s).during(scenario.name):
+            return _run(scenario, context)
+
+
+def _run(scenario: Scenario, context: ScenarioContext) -> bool:
+    try:
+        scenario.run(context)
+    except KeyboardInterrupt:
+        # The observations so far are still judged, but an interrupted scenario must not pass as complete.
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=INTERRUPTED)
+        raise
+    except SimError as error:
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=str(error))
+        return False
+    except Exception as error:  # noqa: BLE001 - a bug in a scenario must neither end the run nor look like a pass
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}")
+        return False
+    return True

@@ -1,0 +1,142 @@
+"""Connection settings for programs on this machine: the services' contract variables, with published ports."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Callable, Iterable, Mapping
+from urllib.parse import quote, urlsplit
+
+from sim.errors import BadInput
+from sim.servers.kinds import KINDS
+from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
+
+PublishedPort = Callable[[str, int], int]
+"""(server, container port) → the port published for it. Raises SimError when the server has none."""
+
+# Variables that give a server's host and port. RABBITMQ_HOSTS lists all nodes; from this machine one is enough.
+_HOST_AND_PORT = (("DB_HOST", "DB_PORT"), ("REDIS_HOST", "REDIS_PORT"), ("RABBITMQ_HOSTS", "RABBITMQ_PORT"))
+_ENDPOINT_URLS = ("AWS_ENDPOINT_URL", "OTEL_EXPORTER_OTLP_ENDPOINT")
+
+
+def service_variables(
+    plan: Plan, service: ServerSpec, published: PublishedPort, secrets: Mapping[str, str]
+) -> dict[str, str]:
+    """The environment of the service's container, with addresses reachable from this machine, and connection URLs."""
+    found = {name: with_secrets(value, secrets) for name, value in service.environment.items()}
+    if not plan.of_kind("jaeger"):  # traces are optional, so a stack without Jaeger works too
+        found = {name: value for name, value in found.items() if not name.startswith("OTEL_")}
+    for host_name, port_name in _HOST_AND_PORT:
+        if host_name in found:
+            server = _server_at(plan, found[host_name].split(",")[0])
+            found[port_name] = str(published(server.name, int(found[port_name])))
+            found[host_name] = LOOPBACK
+    if "REDIS_CLUSTER_NODES" in found:
+        cluster = server_variables(plan.of_kind("redis-cluster")[0], published, secrets)
+        found |= {name: cluster[name] for name in ("REDIS_CLUSTER_NODES", "REDIS_CLUSTER_ADDRESS_MAP")}
+    for name in _ENDPOINT_URLS:
+        if name in found:
+            url = urlsplit(found[name])
+            server = _server_at(plan, url.hostname or "")
+            found[name] = f"{url.scheme}://{LOOPBACK}:{published(server.name, url.port or 80)}"
+    # Names of the pod network do not resolve on this machine, so a program there needs the other services' addresses.
+    for other in plan.of_kind("service"):
+        if other.app != service.app:
+            found |= server_variables(other, published, secrets)
+    return found | _urls(found)
+
+
+def server_variables(server: ServerSpec, published: PublishedPort, secrets: Mapping[str, str]) -> dict[str, str]:
+    """One server's address and operator credentials, under the names of the services' contract."""
+    if cluster_variables := KINDS[server.kind].cluster_variables:
+        return cluster_variables(server, published, secrets)
+    ports = {port.name: published(server.name, port.number) for port in server.ports if port.published}
+    variables = KINDS[server.kind].variables
+    prefix = server.app.replace("-", "_").upper()
+    if variables:
+        found = dict(variables(server, ports, secrets))
+    elif "http" in ports:
+        found = {f"{prefix}_URL": f"http://{LOOPBACK}:{ports['http']}"}
+    else:
+        found = {f"{prefix}_{name.replace('-', '_').upper()}_PORT": str(port) for name, port in ports.items()}
+    return found | _urls(found)
+
+
+def stack_variables(plan: Plan, published: PublishedPort, secrets: Mapping[str, str]) -> dict[str, str]:
+    """The operator's access to the stack: the gateway, its first administrator, each server, one URL per database."""
+    found: dict[str, str] = {}
+    seen: set[str] = set()
+    for server in plan.servers:
+        if server.kind == "mysql":
+            variables = server_variables(server, published, secrets)
+            found[f"{variables['DB_DATABASE'].upper()}_URL"] = variables["DATABASE_URL"]
+        elif server.kind not in {"service", *seen}:
+            seen.add(server.kind)
+            found |= server_variables(server, published, secrets)
+        elif "admin_email" in server.facts:
+            found["ADMIN_EMAIL"] = server.facts["admin_email"]
+            found["ADMIN_PASSWORD"] = secrets[server.facts["admin_password_secret"]]
+    return found
+
+
+def server_called(name: str, plan: Plan) -> ServerSpec:
+    """Find a server by its own name, its Kubernetes Service's name or the service's short name; the first of replicas.
+
+    The kind is accepted where the plan has one application of that kind: ``gateway``, ``rabbitmq``. Raises BadInput
+    when none matches.
+    """
+    wanted = name.strip().lower()
+    for server in plan.servers:
+        if wanted in {server.name, server.app, server.facts.get("service") if server.kind == "service" else ""}:
+            return server
+    of_kind = [server for server in plan.servers if server.kind == wanted]
+    if len({server.app for server in of_kind}) == 1:
+        return of_kind[0]
+    known = sorted({server.app for server in plan.servers})
+    near = [app for app in known if wanted and wanted in app] or difflib.get_close_matches(wanted, known, n=3)
+    raise BadInput(
+        f"No server is called {name!r} in this stack.",
+        next_step=f"did you mean {', '.join(near)}?" if near else f"one of {', '.join(known)}",
+    )
+
+
+def pods_called(names: Iterable[str], plan: Plan) -> tuple[ServerSpec, ...]:
+    """All pods that the names match, each once. An application's name matches all its replicas."""
+    found: dict[str, ServerSpec] = {}
+    for name in names:
+        called = server_called(name, plan)
+        pods = [called] if name == called.name else [server for server in plan.servers if server.app == called.app]
+        found |= {server.name: server for server in pods}
+    return tuple(found.values())
+
+
+def with_secrets(text: str, secrets: Mapping[str, str]) -> str:
+    """Replace each ``${NAME}`` with this stack's secret."""
+    return PLACEHOLDER.sub(lambda match: secrets[match[1]], text)
+
+
+def _server_at(plan: Plan, host: str) -> ServerSpec:
+    """The server with this host name or address on the pod network. Raises KeyError when there is none."""
+    for server in plan.pods:
+        if host in {server.name, server.address, *server.aliases}:
+            return server
+    raise KeyError(f"no server of this plan is called {host}")
+
+
+def _urls(found: Mapping[str, str]) -> dict[str, str]:
+    """One URL per server, in the form that most client libraries accept."""
+    urls: dict[str, str] = {}
+    if "DB_HOST" in found:
+        login = _login(found["DB_USERNAME"], found["DB_PASSWORD"])
+        urls["DATABASE_URL"] = f"mysql://{login}@{found['DB_HOST']}:{found['DB_PORT']}/{found['DB_DATABASE']}"
+    if "RABBITMQ_HOSTS" in found:
+        login = _login(found["RABBITMQ_USER"], found["RABBITMQ_PASSWORD"])
+        vhost = quote(found["RABBITMQ_VHOST"], safe="")
+        urls["RABBITMQ_URL"] = f"amqp://{login}@{found['RABBITMQ_HOSTS']}:{found['RABBITMQ_PORT']}/{vhost}"
+    if "REDIS_HOST" in found:
+        login = _login(found["REDIS_USERNAME"], found["REDIS_PASSWORD"])
+        urls["REDIS_URL"] = f"redis://{login}@{found['REDIS_HOST']}:{found['REDIS_PORT']}/0"
+    return urls
+
+
+def _login(user: str, password: str) -> str:
+    return f"{quote(user, safe='')}:{quote(password, safe='')}"

@@ -1,0 +1,148 @@
+"""Builds the plan from the topology: the one place that decides which servers a stack has."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Mapping, Sequence
+
+from sim.errors import BadInput
+from sim.servers.kinds import KINDS, added_policies
+from sim.servers.object_store.plan import metrics_endpoint
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.access import COORDINATOR
+from sim.topology.plan.backing import backing_servers, deployment, replaces_coordinator, services_named
+from sim.topology.plan.draft import Draft
+from sim.topology.plan.model import PLACEHOLDER, Plan, ServerKind, ServerSpec
+from sim.topology.plan.order import start_order, with_dependencies
+from sim.topology.plan.policies import documented_policies
+from sim.topology.resolved_image import ResolvedImage
+
+COMPONENTS = (*dict.fromkeys(kind.image for kind in KINDS.values()), "pause", "network-tools")
+"""Every image that a stack may need."""
+
+
+def build_plan(
+    topology: Topology,
+    environment: EnvironmentName,
+    images: Mapping[str, ResolvedImage],
+    subnet: str,
+    *,
+    only: Sequence[str] = (),
+    kinds: frozenset[ServerKind] | None = None,
+    environment_limits: bool = False,
+    backing: bool = False,
+    also: Sequence[str] = (),
+) -> Plan:
+    """Plan the servers of ``environment`` on ``subnet`` (a /24).
+
+    ``images`` has one image per component and, by deployment name, the real image of each service that has one.
+    ``only`` names services or servers: the plan then has only those and what they need. ``kinds`` selects servers of
+    those kinds and their dependencies. ``backing`` plans the servers that the services of ``only`` use, without the
+    services: the user's own program replaces them. ``also`` names servers that run on request only.
+    ``environment_limits`` applies the environment's limits to databases and other infrastructure, too. Raises BadInput
+    for a name that is not in the topology.
+    """
+    declares_queues = backing and not replaces_coordinator(topology, only)
+    draft = Draft(topology, environment, images, subnet, environment_limits, declares_queues=declares_queues)
+    servers = _servers(draft)
+    replaced = services_named(topology, servers, only) if backing else ()
+    named_servers = _without(topology, replaced, only)
+    chosen = backing_servers(servers, replaced)
+    if named_servers or not replaced:
+        chosen |= _chosen(topology, servers, named_servers, kinds)
+    if also:
+        chosen |= _chosen(topology, servers, also, None)
+    if chosen != _default_servers(servers):
+        # Plan again, now knowing which servers will run, so that monitoring is configured only for those.
+        draft = Draft(topology, environment, images, subnet, environment_limits, chosen, declares_queues)
+        servers = _servers(draft)
+    kept = tuple(server for server in servers if server.name in chosen)
+    secrets = {name for server in (*kept, *replaced) for name in secret_names_of(server)}
+    named = {server.name for server in kept} | {server.app for server in kept} | {server.kind for server in kept}
+    return Plan(
+        platform=topology.name,
+        environment=environment,
+        namespace=draft.environment.namespace,
+        cluster_domain=topology.cluster_domain,
+        subnet=subnet,
+        servers=start_order(kept),
+        secret_names=tuple(sorted(secrets)),
+        departures=tuple(d for d in draft.departures if d.server in named),
+        pause_image=images["pause"],
+        tools_image=images["network-tools"],
+        policies=documented_policies(
+            topology, environment, metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
+        )
+        + added_policies(topology, environment, chosen),
+    )
+
+
+def server_kinds(
+    topology: Topology, environment: EnvironmentName, images: Mapping[str, ResolvedImage], subnet: str
+) -> set[ServerKind]:
+    """The kinds of which this environment has a server, also those that run on request only."""
+    return {server.kind for server in _servers(Draft(topology, environment, images, subnet))}
+
+
+def _servers(draft: Draft) -> tuple[ServerSpec, ...]:
+    planned = tuple(server for kind in KINDS.values() for server in kind.plan(draft))
+    for kind, documented in draft.topology.servers.items():
+        if documented.name not in {server.name for server in planned if server.kind == kind}:
+            raise BadInput(
+                f"servers.{kind}: no server of that kind is planned from this section.",
+                next_step="remove it, or see CONTRIBUTING.md on how to add a kind of server",
+            )
+    return planned
+
+
+def secret_names_of(server: ServerSpec) -> set[str]:
+    """The secrets whose values the server or its clients need."""
+    texts = [*server.environment.values(), *(file.content for file in server.files)]
+    found = {name for text in texts for name in PLACEHOLDER.findall(text)}
+    return found | {value for key, value in server.facts.items() if key.endswith("_secret")}
+
+
+def _chosen(
+    topology: Topology, servers: Sequence[ServerSpec], only: Sequence[str], kinds: frozenset[ServerKind] | None
+) -> frozenset[str]:
+    after = {server.name: (*server.after, server.pod) for server in servers}
+    if only:
+        return with_dependencies([name for given in only for name in _needed_by(topology, servers, given)], after)
+    if kinds is not None:
+        return with_dependencies([server.name for server in servers if server.kind in kinds], after)
+    return with_dependencies(sorted(_default_servers(servers)), after)
+
+
+def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
+    """The servers of a stack without ``only`` and ``kinds``, apart from clusters that its services use."""
+    return frozenset(server.name for server in servers if not KINDS[server.kind].on_request)
+
+
+def _without(topology: Topology, services: Sequence[ServerSpec], names: Sequence[str]) -> tuple[str, ...]:
+    """``names`` without the services' own pods."""
+    apps = {service.app for service in services}
+    return tuple(name for name in names if deployment(topology, name) not in apps)
+
+
+def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) -> tuple[str, ...]:
+    """Resolve a server's, app's or kind's name, or a service's key, to server names.
+
+    A service also needs the service that declares its queues, and a cluster's node needs the other nodes.
+    """
+    wanted = topology.services[given].name if given in topology.services else given
+    found = [server for server in servers if wanted in {server.name, server.app, server.kind}]
+    if not found:
+        raise _unknown(topology, servers, given)
+    if any(server.kind == "service" for server in found) and COORDINATOR in topology.services:
+        found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
+    # A single node would wait for the others until it times out.
+    clustered = {server.kind for server in found if KINDS[server.kind].wait_for_cluster}
+    found += [server for server in servers if server.kind in clustered]
+    return tuple(server.name for server in found)
+
+
+def _unknown(topology: Topology, servers: Sequence[ServerSpec], given: str) -> BadInput:
+    known = sorted({*topology.services, *(n for s in servers for n in (s.name, s.app, s.kind))})
+    near = difflib.get_close_matches(given, known, n=3)
+    hint = f"did you mean {', '.join(near)}?" if near else f"known: {', '.join(known)}"
+    return BadInput(f"Nothing in the document is called {given!r}.", next_step=hint)

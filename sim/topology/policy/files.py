@@ -1,0 +1,201 @@
+"""Finds manifest files in a folder, reads them within size limits, and splits them into documents with line numbers."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.support.decoding import UndecodableError, decode_text
+from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
+from sim.topology.policy.merging import KEY, merge_keys
+from sim.topology.problems import Mark, Problem, spell_path
+
+SUFFIXES = (".yaml", ".yml", ".json")
+MAX_FILE_BYTES = 64 * 2**20
+# The most values in a document, or half its number of characters if that is more. Without aliases no text can
+# hold more values than that.
+MAX_VALUES = 100_000
+MAX_DEPTH = 100
+MAX_FILES = 5_000
+_LISTED_PROBLEMS = 100
+# The kinds that affect which connections are allowed.
+_KINDS = "NetworkPolicy|Namespace|Pod|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob|ReplicationController"
+_RELEVANT = re.compile(rf"""\bkind["']?\s*:\s*["']?(?:{_KINDS}|\w*List)\b""", re.IGNORECASE)
+_TEMPLATE = re.compile(r"^[- ]*\{\{", re.MULTILINE)
+_DOCUMENT_END = re.compile(r"^(?=---(?:\s|$))", re.MULTILINE)
+_KIND_LINE = re.compile(r"^kind:[^\n]*", re.MULTILINE)
+_PLAIN_KIND = re.compile(r"kind: +(?!Kustomization|Component)[A-Z][A-Za-z]+\s*")
+_HEAD_LINE = re.compile(r"(?:apiVersion|kind):|---")
+_NEXT_OBJECT = re.compile(r"^\}\s*?\n(?=\{)", re.MULTILINE)  # JSON documents may follow each other without a separator
+_NOWHERE = Mark(0, 0)
+
+
+@dataclass(slots=True)
+class ManifestErrors:
+    """Collects the errors in all files of a folder and raises them as one exception."""
+
+    root: Path
+    next_step: str = ""
+    found: list[tuple[str, Mark, str]] = field(default_factory=list)
+    """File, position (line 0 in the output of a kustomization) and message."""
+
+    def add(self, file: Path, mark: Mark, message: str) -> None:
+        self.found.append((self.shown(file), mark, message))
+
+    def add_build(self, kustomization: Path, message: str) -> None:
+        """Add an error in the output of a kustomization, which has no file and no line numbers."""
+        self.add(kustomization, _NOWHERE, message)
+
+    def add_document(self, file: Path, title: str, problems: list[Problem], *, built: bool = False) -> None:
+        for problem in problems:
+            path = f"{spell_path(problem.path)}: " if problem.path else ""
+            self.add(file, _NOWHERE if built else problem.mark, f"{title}: {path}{problem.message}")
+
+    def shown(self, file: Path) -> str:
+        return os.path.relpath(file, self.root if self.root.is_dir() else self.root.parent)
+
+    def raise_any(self) -> None:
+        """Raises BadInput with all errors, sorted by file and line; does nothing if there are none."""
+        if not self.found:
+            return
+        lines = [
+            f"  {file}: {message}" if mark == _NOWHERE else f"  {file}:{mark.line}:{mark.column}: {message}"
+            for file, mark, message in sorted(self.found)
+        ]
+        more = len(lines) - _LISTED_PROBLEMS
+        count = "1 problem" if len(lines) == 1 else f"{len(lines)} problems"
+        tail = [f"  and {more} not listed"] if more > 0 else []
+        raise BadInput(
+            "\n".join([f"{self.root}: {count} in its manifests:", *lines[:_LISTED_PROBLEMS], *tail]),
+            next_step=self.next_step,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class FileDocument:
+    """``number`` counts a file's non-empty documents from 1. ``built``: the output of the kustomization ``file``."""
+
+    file: Path
+    number: int
+    marked: MarkedDocument
+    built: bool = False
+
+
+def found_files(root: Path, *, bounded: bool = True) -> list[Path]:
+    """Every manifest file under ``root``, sorted; hidden folders are skipped.
+
+    Raises BadInput. With more than MAX_FILES files it raises if ``bounded``, and otherwise skips the rest.
+    """
+    if root.is_file():
+        return [root]
+    if not root.is_dir():
+        raise BadInput(f"{root}: no such folder.", next_step="name a folder of Kubernetes manifests")
+    files: list[Path] = []
+    for folder, names, members in os.walk(root, onerror=_unreadable):
+        names[:] = sorted(name for name in names if not name.startswith("."))
+        files += (Path(folder, name) for name in sorted(members) if _is_manifest(name))
+        if len(files) > MAX_FILES and not bounded:
+            break
+        if len(files) > MAX_FILES:
+            raise BadInput(f"{root}: more than {MAX_FILES} manifest files.", next_step="name a smaller folder")
+    return files
+
+
+def skimmed(text: str) -> str:
+    """A document that does not affect connections is reduced to its kind; line numbers stay the same.
+
+    This saves parsing custom resource definitions, which are most of a large platform's manifests.
+    """
+    kinds = _KIND_LINE.findall(text)
+    plain = _PLAIN_KIND.fullmatch(kinds[0]) if len(kinds) == 1 else None
+    if plain is None or _RELEVANT.search(kinds[0]):
+        return text
+    return "\n".join(line if _HEAD_LINE.match(line) else "" for line in text.split("\n"))
+
+
+def read_documents(
+    file: Path,
+    errors: ManifestErrors,
+    passed_over: list[Path] | None = None,
+    *,
+    prepare: Callable[[str], str] = skimmed,
+) -> Iterator[FileDocument]:
+    """The documents of ``file``, each parsed from what ``prepare`` returns for its text.
+
+    ``passed_over``, if given, collects files that are invalid YAML but contain no kind that matters.
+    """
+    text = read_text(file, errors)
+    if text is None:
+        return
+    for document in _documents(file, text, prepare, built=False):
+        problems = document.marked.problems
+        if problems and passed_over is not None and not _RELEVANT.search(text):
+            passed_over.append(file)
+            return
+        if problems and _TEMPLATE.search(text):
+            hint = "a template: render it first, for example with 'helm template'"
+            problems[:] = [Problem(problems[0].mark, (), hint)]
+        yield document
+
+
+def read_built(kustomization: Path, text: str, *, prepare: Callable[[str], str] = skimmed) -> Iterator[FileDocument]:
+    """The objects in the output of a kustomization."""
+    return _documents(kustomization, text, prepare, built=True)
+
+
+def document_texts(text: str) -> list[str]:
+    """The text of each document, with the separator before it."""
+    return _DOCUMENT_END.split(_NEXT_OBJECT.sub("}\n--- ", text))
+
+
+def holds_deciding_kind(file: Path) -> bool:
+    text = read_text(file, ManifestErrors(file))
+    return text is not None and _RELEVANT.search(text) is not None
+
+
+def _documents(file: Path, text: str, prepare: Callable[[str], str], *, built: bool) -> Iterator[FileDocument]:
+    prepared = "".join(map(prepare, document_texts(text)))
+    number = 0
+    merging = f"{KEY}:" in prepared
+    most = max(MAX_VALUES, len(prepared) // 2)
+    for marked in read_marked_documents(prepared, max_values=most, max_depth=MAX_DEPTH, extended=True):
+        if merging:
+            merge_keys(marked)
+        if marked.data is not None or marked.problems:
+            number += 1
+            yield FileDocument(file, number, marked, built)
+
+
+def read_text(file: Path, errors: ManifestErrors) -> str | None:
+    """The file's text, or None with an error in ``errors`` when it cannot be read."""
+    start = Mark(1, 1)
+    try:
+        if not file.is_file():  # reading a pipe or a device might never end or never begin
+            errors.add(file, start, "not a regular file")
+            return None
+        with file.open("rb") as opened:
+            content = opened.read(MAX_FILE_BYTES + 1)
+    except OSError as error:
+        errors.add(file, start, f"cannot be read: {error.strerror}")
+        return None
+    if len(content) > MAX_FILE_BYTES:
+        errors.add(file, start, f"larger than {MAX_FILE_BYTES // 2**20} MiB")
+    else:
+        try:
+            return decode_text(content)
+        except UndecodableError as error:
+            mark = Mark(error.line, error.column)
+            errors.add(file, mark, f"{error.message}; expected YAML or JSON: {error.next_step}")
+    return None
+
+
+def _is_manifest(name: str) -> bool:
+    return (name.endswith(SUFFIXES) or name == "Kustomization") and not name.startswith(".")
+
+
+def _unreadable(error: OSError) -> None:
+    raise BadInput(f"{error.filename}: cannot be read: {error.strerror}.") from error
