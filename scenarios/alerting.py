@@ -18,7 +18,7 @@ _NOTIFICATION_DEADLINE_S = 30.0
 _POLL_S = 1.0
 
 
-def nothing(_stage: ScenarioContext, _phase: str) -> None:
+def nothing(_context: ScenarioContext, _phase: str) -> None:
     """Do nothing while waiting, which is enough for most alerts."""
 
 
@@ -40,27 +40,27 @@ class Cause:
     inactive_s: float = 120.0
 
 
-def see_alerts(stage: ScenarioContext, *causes: Cause) -> None:
+def see_alerts(context: ScenarioContext, *causes: Cause) -> None:
     """Record each alert's state before, during and after the faults, and which channels were notified.
 
     The faults begin in this order, last until every alert fires, and are healed in reverse.
     """
-    stage.record(ops.INTENT, "", Outcome.OK, tries=[ops.NOTIFIED])
+    context.record(ops.INTENT, "", Outcome.OK, tries=[ops.NOTIFIED])
     # Alerts may still be active because servers were down when the stack started, or in an earlier drill.
-    _record_states(stage, BEFORE, INACTIVE, {cause: cause.inactive_s for cause in causes})
+    _record_states(context, BEFORE, INACTIVE, {cause: cause.inactive_s for cause in causes})
     # Earlier drills may have caused notifications, too.
-    heard = {cause.alert: len(stage.servers.alert_sink().deliveries(cause.alert)) for cause in causes}
+    heard = {cause.alert: len(context.servers.alert_sink().deliveries(cause.alert)) for cause in causes}
     with ExitStack() as faults:
-        effective = [cause for cause in causes if faults.enter_context(cause.trouble(stage))]
-        _record_states(stage, DURING, FIRING, {cause: cause.fires_s for cause in effective})
+        effective = [cause for cause in causes if faults.enter_context(cause.trouble(context))]
+        _record_states(context, DURING, FIRING, {cause: cause.fires_s for cause in effective})
         for cause in effective:
-            _record_channels(stage, cause, FIRING, heard[cause.alert])
+            _record_channels(context, cause, FIRING, heard[cause.alert])
         for cause in effective:
-            _record_notifications(stage, cause, heard[cause.alert])
+            _record_notifications(context, cause, heard[cause.alert])
     clearing = {cause: cause.clears_s for cause in causes if cause.clears_s is not None}
-    _record_states(stage, AFTER, INACTIVE, clearing)
+    _record_states(context, AFTER, INACTIVE, clearing)
     for cause in clearing:
-        _record_channels(stage, cause, RESOLVED, heard[cause.alert])
+        _record_channels(context, cause, RESOLVED, heard[cause.alert])
 
 
 def about_platform(topology: Topology, **labels: str) -> str:
@@ -70,20 +70,20 @@ def about_platform(topology: Topology, **labels: str) -> str:
     return f"ALERTS{{{','.join(matchers)}}}"
 
 
-def _record_states(stage: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
+def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
     """Record each alert's state on every Prometheus, as soon as it is the expected one or at its deadline."""
-    began_s = stage.clock.now_s()
-    waiting = {(cause, spec.name): "" for cause in deadlines_s for spec in stage.plan.of_kind("prometheus")}
+    began_s = context.clock.now_s()
+    waiting = {(cause, spec.name): "" for cause in deadlines_s for spec in context.plan.of_kind("prometheus")}
     while waiting:
         for cause in dict.fromkeys(cause for cause, _ in waiting):
-            cause.meanwhile(stage, phase)
+            cause.meanwhile(context, phase)
         for (cause, prometheus), before in tuple(waiting.items()):
-            state, message = _state(stage, cause, prometheus, before)
+            state, message = _state(context, cause, prometheus, before)
             waiting[cause, prometheus] = state
-            after_s = stage.clock.now_s() - began_s
+            after_s = context.clock.now_s() - began_s
             if state == wanted or after_s >= deadlines_s[cause]:
                 del waiting[cause, prometheus]
-                stage.record(
+                context.record(
                     ops.ALERT,
                     prometheus,
                     Outcome.OK if state else Outcome.INDETERMINATE,
@@ -94,24 +94,24 @@ def _record_states(stage: ScenarioContext, phase: str, wanted: str, deadlines_s:
                     message=message,
                 )
         if waiting:
-            stage.clock.sleep_s(_POLL_S)
+            context.clock.sleep_s(_POLL_S)
 
 
-def _state(stage: ScenarioContext, cause: Cause, prometheus: str, before: str) -> tuple[str, str]:
+def _state(context: ScenarioContext, cause: Cause, prometheus: str, before: str) -> tuple[str, str]:
     """The alert's state, and an empty message; without an answer the state ``before``, and the error."""
     try:
-        found = stage.servers.prometheus(prometheus).query(about_platform(stage.topology, alertname=cause.alert))
+        found = context.servers.prometheus(prometheus).query(about_platform(context.topology, alertname=cause.alert))
     except SimError as error:
         return before, error.what
     states = {labels["alertstate"] for labels, _ in found}
     return (FIRING if FIRING in states else next(iter(states), INACTIVE)), ""
 
 
-def _record_channels(stage: ScenarioContext, cause: Cause, status: str, before: int) -> None:
+def _record_channels(context: ScenarioContext, cause: Cause, status: str, before: int) -> None:
     """Record the channels notified since then, once all documented ones were notified or at the deadline."""
-    sink = stage.servers.alert_sink()
-    severity = next(r.severity for r in stage.topology.monitoring.prometheus.rules if r.name == cause.alert)
-    routes = stage.topology.monitoring.alertmanager.routes
+    sink = context.servers.alert_sink()
+    severity = next(r.severity for r in context.topology.monitoring.prometheus.rules if r.name == cause.alert)
+    routes = context.topology.monitoring.alertmanager.routes
     wanted = {channel for route in routes if route.severity == severity for channel in route.channels}
 
     def channels() -> set[str] | SimError:
@@ -122,24 +122,24 @@ def _record_channels(stage: ScenarioContext, cause: Cause, status: str, before: 
 
     found = poll(
         channels,
-        stage.clock,
+        context.clock,
         deadline_s=_NOTIFICATION_DEADLINE_S,
         satisfied=lambda heard: not isinstance(heard, SimError) and wanted <= heard,
         poll_s=_POLL_S,
     )
     detail = {"alert": cause.alert, "status": status}
     if isinstance(found, SimError):
-        stage.record(ops.TOLD, sink.name, Outcome.INDETERMINATE, channels=[], message=found.what, **detail)
+        context.record(ops.TOLD, sink.name, Outcome.INDETERMINATE, channels=[], message=found.what, **detail)
     else:
-        stage.record(ops.TOLD, sink.name, Outcome.OK, channels=sorted(found), message="", **detail)
+        context.record(ops.TOLD, sink.name, Outcome.OK, channels=sorted(found), message="", **detail)
 
 
-def _record_notifications(stage: ScenarioContext, cause: Cause, before: int) -> None:
+def _record_notifications(context: ScenarioContext, cause: Cause, before: int) -> None:
     """Record every notification so far that the alert fires."""
-    sink = stage.servers.alert_sink()
+    sink = context.servers.alert_sink()
     try:
         sent = [[d.channel, d.receiver, d.title] for d in sink.deliveries(cause.alert)[before:] if d.status == FIRING]
     except SimError as error:
-        stage.record(ops.NOTIFIED, sink.name, Outcome.INDETERMINATE, alert=cause.alert, message=error.what)
+        context.record(ops.NOTIFIED, sink.name, Outcome.INDETERMINATE, alert=cause.alert, message=error.what)
     else:
-        stage.record(ops.NOTIFIED, sink.name, Outcome.OK, alert=cause.alert, sent=sent)
+        context.record(ops.NOTIFIED, sink.name, Outcome.OK, alert=cause.alert, sent=sent)

@@ -10,10 +10,10 @@ import jwt
 from sim.scenario import ScenarioContext
 
 
-def forgeries(stage: ScenarioContext, token: str) -> Mapping[str, str]:
+def forgeries(context: ScenarioContext, token: str) -> Mapping[str, str]:
     """Name → forged token, each different from ``token`` in a single aspect."""
-    facts = stage.plan.of_kind("gateway")[0].facts
-    key = stage.servers.secret(facts["jwt_secret"])
+    facts = context.plan.of_kind("gateway")[0].facts
+    key = context.servers.secret(facts["jwt_secret"])
     algorithm = jwt.get_unverified_header(token)["alg"]
     claims = jwt.decode(token, options={"verify_signature": False})
     signed = partial(jwt.encode, key=key, algorithm=algorithm)

@@ -25,50 +25,50 @@ _LOOK_BACK_S = 1200.0
 """A fault can keep an alert active this long: the longest time range of a rule is 15 minutes."""
 
 
-def record_alerts(stage: ScenarioContext) -> None:
+def record_alerts(context: ScenarioContext) -> None:
     """Record which alerts each Prometheus evaluates on what it scraped, and which of them are pending or fire.
 
     With the parameter ``minutes`` the stack is first left alone for that long; alerts that fired meanwhile count, too.
     """
-    watched_s = round(60 * stage.parameters.get("minutes", 0.0))
-    untriggered = [rule.name for rule in untested(stage.topology)]
+    watched_s = round(60 * context.parameters.get("minutes", 0.0))
+    untriggered = [rule.name for rule in untested(context.topology)]
 
     def read(prometheus: MetricsServer) -> Mapping[str, Any]:
-        active = prometheus.query(about_platform(stage.topology))
+        active = prometheus.query(about_platform(context.topology))
         return {
             "unseen": sum(target.health == "unknown" for target in prometheus.targets()),
             "evaluated": [name for name, rule in prometheus.rules().items() if rule["health"] == "ok"],
             "active": sorted({(labels["alertname"], labels["alertstate"]) for labels, _ in active}),
-            "disturbed": _is_disturbed(stage, prometheus),
+            "disturbed": _is_disturbed(context, prometheus),
             "untested": untriggered,
         }
 
     def is_calm(seen: Mapping[str, Any]) -> bool:
-        evaluated = len(seen["evaluated"]) == len(stage.topology.monitoring.prometheus.rules)
+        evaluated = len(seen["evaluated"]) == len(context.topology.monitoring.prometheus.rules)
         return evaluated and not seen["active"] and not seen["unseen"]
 
     def settled(prometheus: MetricsServer) -> Mapping[str, Any]:
-        return poll(partial(read, prometheus), stage.clock, deadline_s=_QUIET_S, satisfied=is_calm, poll_s=_POLL_S)
+        return poll(partial(read, prometheus), context.clock, deadline_s=_QUIET_S, satisfied=is_calm, poll_s=_POLL_S)
 
     def watched(prometheus: MetricsServer, since_s: float) -> Mapping[str, Any]:
-        seen, firing = settled(prometheus), about_platform(stage.topology, alertstate=FIRING)
-        fired = prometheus.query(f"max_over_time({firing}[{round(stage.clock.now_s() - since_s)}s])")
+        seen, firing = settled(prometheus), about_platform(context.topology, alertstate=FIRING)
+        fired = prometheus.query(f"max_over_time({firing}[{round(context.clock.now_s() - since_s)}s])")
         active = {*seen["active"], *((labels["alertname"], FIRING) for labels, _ in fired)}
         return {**seen, "active": sorted(active), "watched_s": watched_s}
 
-    prometheuses = [stage.servers.prometheus(spec.name) for spec in stage.plan.of_kind("prometheus")]
+    prometheuses = [context.servers.prometheus(spec.name) for spec in context.plan.of_kind("prometheus")]
     question: Callable[[MetricsServer], Mapping[str, Any]] = settled
     if watched_s:
         for prometheus in prometheuses:
             settled(prometheus)
-        question = partial(watched, since_s=stage.clock.now_s())
-        stage.clock.sleep_s(watched_s)
+        question = partial(watched, since_s=context.clock.now_s())
+        context.clock.sleep_s(watched_s)
     for prometheus in prometheuses:
-        ask(stage, ops.ACTIVE_ALERTS, prometheus.name, partial(question, prometheus))
+        ask(context, ops.ACTIVE_ALERTS, prometheus.name, partial(question, prometheus))
 
 
-def _is_disturbed(stage: ScenarioContext, prometheus: MetricsServer) -> bool:
+def _is_disturbed(context: ScenarioContext, prometheus: MetricsServer) -> bool:
     """Whether this run injected a fault recently, or any container has restarted."""
-    since_s = stage.clock.now_s() - stage.origin_s - _LOOK_BACK_S
-    broken = any(o.op == ops.FAULT and o.t_s >= since_s for o in stage.history)
+    since_s = context.clock.now_s() - context.origin_s - _LOOK_BACK_S
+    broken = any(o.op == ops.FAULT and o.t_s >= since_s for o in context.history)
     return broken or bool(prometheus.query(f"{RESTARTS} > 0"))

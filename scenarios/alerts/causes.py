@@ -35,94 +35,96 @@ _MEMORY_SHARE = 1.1
 """Memory limit as a multiple of what the server uses: 91 % of it are then in use."""
 
 
-def _backlog(stage: ScenarioContext) -> Handle:
-    return Backlog(f"sim.alerts.{stage.rng.getrandbits(48):012x}", _BACKLOG_MESSAGES).inject(stage)
+def _backlog(context: ScenarioContext) -> Handle:
+    return Backlog(f"sim.alerts.{context.rng.getrandbits(48):012x}", _BACKLOG_MESSAGES).inject(context)
 
 
 @contextmanager
-def _crash_loop(stage: ScenarioContext) -> Iterator[bool]:
+def _crash_loop(context: ScenarioContext) -> Iterator[bool]:
     """A service's pod dies right after each start, or, if the rule uses only start times, once these were scraped."""
-    pod = stage.rng.choice(stage.plan.of_kind("service"))
-    rule = next(rule for rule in stage.topology.monitoring.prometheus.rules if rule.name == CRASH_LOOP.alert)
+    pod = context.rng.choice(context.plan.of_kind("service"))
+    rule = next(rule for rule in context.topology.monitoring.prometheus.rules if rule.name == CRASH_LOOP.alert)
     crash = crash_at_start if RESTARTS in rule.expr else _crash_after_scrape
-    with crash(stage, pod) as effective:
+    with crash(context, pod) as effective:
         yield effective
 
 
 @contextmanager
-def crash_at_start(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
+def crash_at_start(context: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
     """The process never lives long enough to be scraped, so a restart count must be stored before the first kill."""
-    if not wait(stage, lambda: _is_counted(stage, pod), _SCRAPED_S):
+    if not wait(context, lambda: _is_counted(context, pod), _SCRAPED_S):
         yield False
         return
-    with CrashLoop(pod.name, lambda: serves(stage, pod.name), deaths=_DEATHS + 1).inject(stage) as effective:
+    with CrashLoop(pod.name, lambda: serves(context, pod.name), deaths=_DEATHS + 1).inject(context) as effective:
         yield effective
 
 
-def _is_counted(stage: ScenarioContext, pod: ServerSpec) -> bool:
+def _is_counted(context: ScenarioContext, pod: ServerSpec) -> bool:
     selector = f'{RESTARTS}{{pod="{pod.hostname}"}}'
-    return all(stage.servers.prometheus(spec.name).query(selector) for spec in stage.plan.of_kind("prometheus"))
+    return all(context.servers.prometheus(spec.name).query(selector) for spec in context.plan.of_kind("prometheus"))
 
 
 @contextmanager
-def _crash_after_scrape(stage: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
+def _crash_after_scrape(context: ScenarioContext, pod: ServerSpec) -> Iterator[bool]:
     """The pod dies again as soon as each Prometheus has scraped its new start time."""
-    endpoint = stage.servers.service(pod.name)
-    effective = _await_new_start(stage, pod, {})
+    endpoint = context.servers.service(pod.name)
+    effective = _await_new_start(context, pod, {})
     for _ in range(_DEATHS):
-        before = _starts(stage, pod)
-        with Kill(pod.name, ready=lambda: endpoint.health("ready").accepted).inject(stage) as killed:
+        before = _starts(context, pod)
+        with Kill(pod.name, ready=lambda: endpoint.health("ready").accepted).inject(context) as killed:
             effective = effective and killed
-        effective = effective and _await_new_start(stage, pod, before)
+        effective = effective and _await_new_start(context, pod, before)
     yield effective
 
 
-def _await_new_start(stage: ScenarioContext, pod: ServerSpec, before: Mapping[str, float]) -> bool:
+def _await_new_start(context: ScenarioContext, pod: ServerSpec, before: Mapping[str, float]) -> bool:
     """Wait until each Prometheus has a start time of the pod that differs from ``before``."""
 
     def seen() -> bool:
-        now = _starts(stage, pod)
-        return all(now.get(spec.name) not in {None, before.get(spec.name)} for spec in stage.plan.of_kind("prometheus"))
+        now = _starts(context, pod)
+        return all(
+            now.get(spec.name) not in {None, before.get(spec.name)} for spec in context.plan.of_kind("prometheus")
+        )
 
-    return wait(stage, seen, _SCRAPED_S)
+    return wait(context, seen, _SCRAPED_S)
 
 
-def _starts(stage: ScenarioContext, pod: ServerSpec) -> Mapping[str, float]:
+def _starts(context: ScenarioContext, pod: ServerSpec) -> Mapping[str, float]:
     """Prometheus → the start time of the pod's process, as stored there."""
     return {
         spec.name: value
-        for spec in stage.plan.of_kind("prometheus")
-        for labels, value in stage.servers.prometheus(spec.name).query("process_start_time_seconds")
+        for spec in context.plan.of_kind("prometheus")
+        for labels, value in context.servers.prometheus(spec.name).query("process_start_time_seconds")
         if labels.get("instance") == pod.hostname
     }
 
 
-def _slow_broker(stage: ScenarioContext) -> Handle:
+def _slow_broker(context: ScenarioContext) -> Handle:
     """Delay traffic between the gateway and RabbitMQ, so that all requests to services take longer."""
-    nodes = tuple(spec.name for spec in stage.plan.of_kind("rabbitmq"))
-    gateways = tuple(spec.name for spec in stage.plan.of_kind("gateway"))
-    return Latency(nodes, _DELAY_S, peers=gateways).inject(stage)
+    nodes = tuple(spec.name for spec in context.plan.of_kind("rabbitmq"))
+    gateways = tuple(spec.name for spec in context.plan.of_kind("gateway"))
+    return Latency(nodes, _DELAY_S, peers=gateways).inject(context)
 
 
-def _send_requests(stage: ScenarioContext, phase: str) -> None:
+def _send_requests(context: ScenarioContext, phase: str) -> None:
     """Send a request. Afterwards send many, because the alert covers all responses of the last five minutes."""
-    gateway = stage.servers.gateway()
+    gateway = context.servers.gateway()
     for _ in range({DURING: 1, AFTER: _FAST_REQUESTS}.get(phase, 0)):
         reply = gateway.request("GET", KINDS["questions"])
         outcome = reply.outcome if reply.answered else Outcome.INDETERMINATE
         latency_s = round(reply.latency_s, 4)
-        stage.record(ops.ANSWER, "questions", outcome, phase=phase, status=reply.status, latency_s=latency_s)
+        context.record(ops.ANSWER, "questions", outcome, phase=phase, status=reply.status, latency_s=latency_s)
 
 
 @contextmanager
-def _low_memory_limit(stage: ScenarioContext) -> Iterator[bool]:
+def _low_memory_limit(context: ScenarioContext) -> Iterator[bool]:
     """Lowers the gateway's memory limit to just above its usage, and records that usage before healing."""
-    server = stage.plan.of_kind("gateway")[0].name
-    with MemorySqueeze(server, lambda: serves(stage, server), _MEMORY_SHARE).inject(stage) as effective:
+    server = context.plan.of_kind("gateway")[0].name
+    with MemorySqueeze(server, lambda: serves(context, server), _MEMORY_SHARE).inject(context) as effective:
         yield effective
-        state, used_bytes = stage.control.state(server), stage.control.usage(server).memory_bytes
+        state, used_bytes = context.control.state(server), context.control.usage(server).memory_bytes
         outcome = Outcome.OK if state.state == "running" and state.memory_limit_bytes else Outcome.FAILED
-        stage.record(ops.MEMORY, server, outcome, used_bytes=used_bytes, limit_bytes=state.memory_limit_bytes)
+        context.record(ops.MEMORY, server, outcome, used_bytes=used_bytes, limit_bytes=state.memory_limit_bytes)
 
 
 BACKLOG = Cause("RabbitMQBacklog", _backlog, fires_s=480.0, clears_s=120.0)

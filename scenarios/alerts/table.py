@@ -25,9 +25,9 @@ _AT_ONCE = (causes.MEMORY, causes.BACKLOG, DEAD_DATABASE)
 """These resolve soon. The alert for a crash loop would go on for a quarter of an hour, into the next scenario."""
 
 
-def _see_at_once(stage: ScenarioContext) -> None:
-    known = {rule.name for rule in stage.topology.monitoring.prometheus.rules}
-    see_alerts(stage, *(cause for cause in _AT_ONCE if cause.alert in known))
+def _see_at_once(context: ScenarioContext) -> None:
+    known = {rule.name for rule in context.topology.monitoring.prometheus.rules}
+    see_alerts(context, *(cause for cause in _AT_ONCE if cause.alert in known))
 
 
 def _scenario(
@@ -45,7 +45,7 @@ def _scenario(
             claim=claim,
             section="9",
             needs=(*needs, *_MONITORING),
-            run=lambda stage: see_alerts(stage, cause),
+            run=lambda context: see_alerts(context, cause),
             judge=judge_alerted(cause.alert, clears=cause.clears_s is not None, shown=shown),
             essential=False,
             source=source,

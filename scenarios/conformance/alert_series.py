@@ -27,9 +27,9 @@ _BUILT_IN = re.compile("up|ALERTS|ALERTS_FOR_STATE|scrape_.*")
 _STAND_IN_TARGETS = frozenset({"object-store", "kube-state-metrics", "kubelet", "microservices"})
 
 
-def observe_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+def observe_series(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     """Record the metrics once every target was scraped, or at the latest after the time a first scrape takes."""
-    wanted = sorted({series.metric for _, alternative in _alternatives(stage.topology) for series in alternative})
+    wanted = sorted({series.metric for _, alternative in _alternatives(context.topology) for series in alternative})
 
     def found() -> dict[str, Any]:
         stored, targets = prometheus.metrics(), prometheus.targets()
@@ -42,7 +42,7 @@ def observe_series(stage: ScenarioContext, spec: ServerSpec, prometheus: Metrics
     def settled(seen: Mapping[str, Any]) -> bool:
         return len(seen["given"]) == len(wanted) or not seen["unseen"]
 
-    ask(stage, ops.ALERT_SERIES, spec.name, lambda: until(stage, found, settled, _FIRST_SCRAPE_S))
+    ask(context, ops.ALERT_SERIES, spec.name, lambda: until(context, found, settled, _FIRST_SCRAPE_S))
 
 
 def and_can_fire(judge: Judge) -> Judge:

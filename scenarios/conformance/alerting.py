@@ -30,9 +30,9 @@ def _scenario(
 
 
 def _each(observe: Callable[[ScenarioContext, ServerSpec, AlertServer], None]) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        for spec in stage.plan.of_kind("alertmanager"):
-            observe(stage, spec, stage.servers.alertmanager(spec.name))
+    def run(context: ScenarioContext) -> None:
+        for spec in context.plan.of_kind("alertmanager"):
+            observe(context, spec, context.servers.alertmanager(spec.name))
 
     return run
 
@@ -41,18 +41,20 @@ def _on_each(value: Callable[[Evidence], Any]) -> Callable[[Evidence], Mapping[s
     return lambda evidence: dict.fromkeys(tables.alertmanagers(evidence), value(evidence))
 
 
-def _peers(stage: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
-    observe_state(stage, spec.name)
-    expected = stage.topology.monitoring.alertmanager.replicas
-    ask(stage, ops.PEERS, spec.name, lambda: until(stage, server.peers, lambda count: count == expected, _PEERING_S))
+def _peers(context: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
+    observe_state(context, spec.name)
+    expected = context.topology.monitoring.alertmanager.replicas
+    ask(
+        context, ops.PEERS, spec.name, lambda: until(context, server.peers, lambda count: count == expected, _PEERING_S)
+    )
 
 
-def _retention(stage: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
-    ask(stage, ops.RETENTION, spec.name, server.retention_s)
+def _retention(context: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
+    ask(context, ops.RETENTION, spec.name, server.retention_s)
 
 
-def _routes(stage: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
-    ask(stage, ops.ROUTES, spec.name, server.routes)
+def _routes(context: ScenarioContext, spec: ServerSpec, server: AlertServer) -> None:
+    ask(context, ops.ROUTES, spec.name, server.routes)
 
 
 def _routes_problem(observed: Any, documented: Any) -> str:
@@ -63,12 +65,12 @@ def _routes_problem(observed: Any, documented: Any) -> str:
 def _delivery(severity: str, claim: str) -> Scenario:
     """Fire one alert and check which channels deliver it. The alert is resolved afterwards in any case."""
 
-    def run(stage: ScenarioContext) -> None:
-        documented = next(r for r in stage.topology.monitoring.alertmanager.routes if r.severity == severity)
-        sink = stage.servers.alert_sink()
+    def run(context: ScenarioContext) -> None:
+        documented = next(r for r in context.topology.monitoring.alertmanager.routes if r.severity == severity)
+        sink = context.servers.alert_sink()
         # To every replica, as Prometheus does: the second of a cluster waits 15 s for the first to send it.
-        replicas = [stage.servers.alertmanager(spec.name) for spec in stage.plan.of_kind("alertmanager")]
-        name = f"SimProbe{severity.capitalize()}{stage.rng.getrandbits(32):08x}"
+        replicas = [context.servers.alertmanager(spec.name) for spec in context.plan.of_kind("alertmanager")]
+        name = f"SimProbe{severity.capitalize()}{context.rng.getrandbits(32):08x}"
 
         def firing() -> list[Delivery]:
             return [delivery for delivery in sink.deliveries(name) if delivery.status == "firing"]
@@ -77,14 +79,14 @@ def _delivery(severity: str, claim: str) -> Scenario:
             try:
                 for replica in replicas:
                     replica.fire(name, severity, {"origin": "sim"})
-                until(stage, firing, lambda seen: _channels(seen) >= set(documented.channels), _DELIVERY_S)
-                until(stage, firing, lambda seen: len(seen) > len(documented.channels), _LATE_DELIVERIES_S)
+                until(context, firing, lambda seen: _channels(seen) >= set(documented.channels), _DELIVERY_S)
+                until(context, firing, lambda seen: len(seen) > len(documented.channels), _LATE_DELIVERIES_S)
                 return [{"channel": d.channel, "receiver": d.receiver} for d in firing()]
             finally:
                 for replica in replicas:
                     replica.resolve(name, severity, {"origin": "sim"})
 
-        ask(stage, ops.alert_delivery(severity), stage.topology.monitoring.alertmanager.name, arrived)
+        ask(context, ops.alert_delivery(severity), context.topology.monitoring.alertmanager.name, arrived)
 
     def expected(evidence: Evidence) -> Mapping[str, Any]:
         alertmanager = evidence.topology.monitoring.alertmanager

@@ -31,10 +31,10 @@ _METRICS = ("rabbitmq_build_info", "rabbitmq_queues")
 def each_node(
     observe: Callable[[ScenarioContext, ServerSpec, BrokerCluster], None],
 ) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        cluster = stage.servers.broker()
-        for spec in stage.plan.of_kind("rabbitmq"):
-            observe(stage, spec, cluster)
+    def run(context: ScenarioContext) -> None:
+        cluster = context.servers.broker()
+        for spec in context.plan.of_kind("rabbitmq"):
+            observe(context, spec, cluster)
 
     return run
 
@@ -45,29 +45,29 @@ def broker_scenario(
     return Scenario(f"conformance/broker-{name}", claim, _SECTION, ("rabbitmq",), run, judge)
 
 
-def _running(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    observe_state(stage, spec.name)
-    ask(stage, ops.RUNNING_NODES, spec.name, lambda: cluster.running_nodes(spec.name))
+def _running(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    observe_state(context, spec.name)
+    ask(context, ops.RUNNING_NODES, spec.name, lambda: cluster.running_nodes(spec.name))
 
 
-def _partitions(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    ask(stage, ops.PARTITIONS, spec.name, lambda: cluster.partitions(spec.name))
+def _partitions(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    ask(context, ops.PARTITIONS, spec.name, lambda: cluster.partitions(spec.name))
 
 
-def _version(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    ask(stage, ops.VERSION, spec.name, lambda: cluster.version(spec.name))
+def _version(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    ask(context, ops.VERSION, spec.name, lambda: cluster.version(spec.name))
 
 
 def not_documented(evidence: Evidence, _observed: Any, _documented: Any) -> str:
     return tables.not_the_documented_image(evidence, "rabbitmq")
 
 
-def _metrics(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+def _metrics(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
     def present() -> dict[str, Any]:
         names = {sample.name for sample in samples(cluster.metrics(spec.name))}
         return {"port": spec.port("metrics").number, "names": sorted(names & set(_METRICS))}
 
-    ask(stage, ops.METRICS, spec.name, present)
+    ask(context, ops.METRICS, spec.name, present)
 
 
 def _metrics_problem(observed: Any, documented: Any) -> str:
@@ -75,11 +75,11 @@ def _metrics_problem(observed: Any, documented: Any) -> str:
     return port or at_least("metrics")(observed["names"], _METRICS)
 
 
-def _management(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+def _management(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
     def answered() -> dict[str, Any]:
         return {"port": spec.port("management").number, "sees_itself": spec.name in cluster.running_nodes(spec.name)}
 
-    ask(stage, ops.MANAGEMENT, spec.name, answered)
+    ask(context, ops.MANAGEMENT, spec.name, answered)
 
 
 def _management_problem(observed: Any, documented: Any) -> str:

@@ -23,9 +23,11 @@ from .broker import broker_scenario, each_node
 _SECTION = "6"
 
 
-def _own_handshake(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    facts, password = spec.facts, stage.servers.secret(spec.facts["password_secret"])
-    ask(stage, ops.HANDSHAKE, spec.name, lambda: cluster.handshake(spec.name, facts["user"], password, facts["vhost"]))
+def _own_handshake(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    facts, password = spec.facts, context.servers.secret(spec.facts["password_secret"])
+    ask(
+        context, ops.HANDSHAKE, spec.name, lambda: cluster.handshake(spec.name, facts["user"], password, facts["vhost"])
+    )
 
 
 def _handshake_with(
@@ -33,10 +35,10 @@ def _handshake_with(
 ) -> Callable[[ScenarioContext, ServerSpec, BrokerCluster], None]:
     """Try the correct login as well as the wrong one, because a node that refuses everybody proves nothing."""
 
-    def observe(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-        _own_handshake(stage, spec, cluster)
-        user, password, vhost = login(stage, spec)
-        ask(stage, op, spec.name, lambda: cluster.handshake(spec.name, user, password, vhost))
+    def observe(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+        _own_handshake(context, spec, cluster)
+        user, password, vhost = login(context, spec)
+        ask(context, op, spec.name, lambda: cluster.handshake(spec.name, user, password, vhost))
 
     return observe
 
@@ -50,10 +52,12 @@ def _login_refused(op: str, code: str, holds: str) -> Fact:
     return Fact(op, _SECTION, lambda e: tables.on_brokers(e, (code,)), refused, holds)
 
 
-def _guest(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    ask(stage, ops.USERS, stage.topology.broker.name, lambda: sorted(cluster.users()))
-    each_node(_handshake_with(ops.HANDSHAKE_GUEST, lambda _stage, spec: ("guest", "guest", spec.facts["vhost"])))(stage)
+def _guest(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    ask(context, ops.USERS, context.topology.broker.name, lambda: sorted(cluster.users()))
+    each_node(_handshake_with(ops.HANDSHAKE_GUEST, lambda _context, spec: ("guest", "guest", spec.facts["vhost"])))(
+        context
+    )
 
 
 def _no_guest(observed: Any, _documented: Any) -> str:
@@ -77,7 +81,7 @@ SCENARIOS = (
         each_node(
             _handshake_with(
                 ops.HANDSHAKE_WRONG_PASSWORD,
-                lambda stage, s: (s.facts["user"], f"wrong-{stage.rng.getrandbits(64):016x}", s.facts["vhost"]),
+                lambda context, s: (s.facts["user"], f"wrong-{context.rng.getrandbits(64):016x}", s.facts["vhost"]),
             )
         ),
         every(
@@ -90,7 +94,7 @@ SCENARIOS = (
         each_node(
             _handshake_with(
                 ops.HANDSHAKE_FOREIGN_VHOST,
-                lambda stage, s: (s.facts["user"], stage.servers.secret(s.facts["password_secret"]), "/"),
+                lambda context, s: (s.facts["user"], context.servers.secret(s.facts["password_secret"]), "/"),
             )
         ),
         every(

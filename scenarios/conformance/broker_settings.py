@@ -26,8 +26,8 @@ from .broker import broker_scenario, each_node, not_documented
 _SECTION = "6"
 
 
-def _tuning(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    ask(stage, ops.TUNING, spec.name, lambda: cluster.tuning(spec.name))
+def _tuning(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    ask(context, ops.TUNING, spec.name, lambda: cluster.tuning(spec.name))
 
 
 def _tuned(name: str, key: str, holds: str) -> Fact:
@@ -39,12 +39,12 @@ def _tuned(name: str, key: str, holds: str) -> Fact:
 def _settings(*keys: str) -> Callable[[ScenarioContext, ServerSpec, BrokerCluster], None]:
     """Record only these keys, because a node's complete environment contains data that reports must not show."""
 
-    def observe(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    def observe(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
         def chosen() -> dict[str, Any]:
             environment = cluster.environment(spec.name)
             return {key: environment[key] for key in keys if key in environment}
 
-        ask(stage, ops.ENVIRONMENT, spec.name, chosen)
+        ask(context, ops.ENVIRONMENT, spec.name, chosen)
 
     return observe
 
@@ -62,34 +62,34 @@ def _setting_scenario(name: str, claim: str, key: str, documented: Callable[[Evi
 def _threshold_scenario(name: str, claim: str, key: str) -> Scenario:
     """Check the threshold in force: ``rabbitmqctl`` can change it without changing the node's environment."""
 
-    def run(stage: ScenarioContext) -> None:
-        in_force = functools.cache(stage.servers.broker().thresholds)
+    def run(context: ScenarioContext) -> None:
+        in_force = functools.cache(context.servers.broker().thresholds)
 
         def threshold(node: str) -> dict[str, float]:
             if node not in in_force():
                 raise Unreachable(f"{node} is not running.")
             return {name: share for name, share in in_force()[node].items() if name == key}
 
-        for node in stage.plan.of_kind("rabbitmq"):
-            ask(stage, ops.ENVIRONMENT, node.name, functools.partial(threshold, node.name))
+        for node in context.plan.of_kind("rabbitmq"):
+            ask(context, ops.ENVIRONMENT, node.name, functools.partial(threshold, node.name))
 
     return broker_scenario(
         name, claim, run, _effective(key, lambda e: e.topology.broker.config[key], f"{key} is as documented")
     )
 
 
-def _plugins(stage: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
-    ask(stage, ops.PLUGINS, spec.name, lambda: cluster.plugins(spec.name))
+def _plugins(context: ScenarioContext, spec: ServerSpec, cluster: BrokerCluster) -> None:
+    ask(context, ops.PLUGINS, spec.name, lambda: cluster.plugins(spec.name))
 
 
-def _vhosts(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    ask(stage, ops.VHOSTS, stage.topology.broker.name, cluster.vhosts)
+def _vhosts(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    ask(context, ops.VHOSTS, context.topology.broker.name, cluster.vhosts)
 
 
-def _exchanges(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    ask(stage, ops.EXCHANGES, stage.topology.broker.name, lambda: cluster.exchanges(stage.topology.broker.vhost))
+def _exchanges(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    ask(context, ops.EXCHANGES, context.topology.broker.name, lambda: cluster.exchanges(context.topology.broker.vhost))
 
 
 def _documented_exchanges(evidence: Evidence) -> Mapping[str, Any]:
@@ -107,14 +107,14 @@ def _exchange_problem(observed: Any, documented: Any) -> str:
     return "; ".join(part for part in (wrong, *types) if part)
 
 
-def _policies(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    broker = stage.topology.broker
+def _policies(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    broker = context.topology.broker
 
     def definitions() -> list[Any]:
         return [policy["definition"] for policy in cluster.policies(broker.vhost).values()]
 
-    ask(stage, ops.POLICIES, broker.name, definitions)
+    ask(context, ops.POLICIES, broker.name, definitions)
 
 
 def _dead_letter_policy(observed: Any, documented: Any) -> str:

@@ -22,49 +22,49 @@ def _scenario(name: str, claim: str, run: Callable[[ScenarioContext], None], jud
     return Scenario(f"conformance/cache-{name}", claim, _SECTION, ("redis",), run, judge)
 
 
-def _key(stage: ScenarioContext) -> str:
-    return f"sim:probe:{stage.rng.getrandbits(48):012x}"
+def _key(context: ScenarioContext) -> str:
+    return f"sim:probe:{context.rng.getrandbits(48):012x}"
 
 
-def _password(stage: ScenarioContext) -> str:
-    return stage.servers.secret(stage.plan.of_kind("redis")[0].facts["password_secret"])
+def _password(context: ScenarioContext) -> str:
+    return context.servers.secret(context.plan.of_kind("redis")[0].facts["password_secret"])
 
 
-def _own_login(stage: ScenarioContext, cache: CacheServer) -> None:
-    ask(stage, ops.LOGIN, cache.name, lambda: cache.authenticate(_password(stage)))
+def _own_login(context: ScenarioContext, cache: CacheServer) -> None:
+    ask(context, ops.LOGIN, cache.name, lambda: cache.authenticate(_password(context)))
 
 
 _LOGIN_ACCEPTED = Fact(ops.LOGIN, _SECTION, lambda e: tables.on_cache(e, None), accepted, "the password is accepted")
 
 
-def _answer(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    observe_state(stage, cache.name)
-    _own_login(stage, cache)
+def _answer(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    observe_state(context, cache.name)
+    _own_login(context, cache)
 
 
-def _no_password(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    _own_login(stage, cache)
-    ask(stage, ops.LOGIN_WITHOUT, cache.name, lambda: cache.authenticate(None))
+def _no_password(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    _own_login(context, cache)
+    ask(context, ops.LOGIN_WITHOUT, cache.name, lambda: cache.authenticate(None))
 
 
-def _wrong_password(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    _own_login(stage, cache)
-    guess = f"wrong-{stage.rng.getrandbits(64):016x}"
-    ask(stage, ops.LOGIN_WRONG, cache.name, lambda: cache.authenticate(guess))
+def _wrong_password(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    _own_login(context, cache)
+    guess = f"wrong-{context.rng.getrandbits(64):016x}"
+    ask(context, ops.LOGIN_WRONG, cache.name, lambda: cache.authenticate(guess))
 
 
-def _version(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    ask(stage, ops.VERSION, cache.name, cache.version)
+def _version(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    ask(context, ops.VERSION, cache.name, cache.version)
 
 
 def _config(*names: str) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        cache = stage.servers.cache()
-        ask(stage, ops.CONFIG, cache.name, lambda: cache.config(*names))
+    def run(context: ScenarioContext) -> None:
+        cache = context.servers.cache()
+        ask(context, ops.CONFIG, cache.name, lambda: cache.config(*names))
 
     return run
 
@@ -74,9 +74,9 @@ def _persistence_problem(observed: Any, _documented: Any) -> str:
     return "" if kept else "neither an append-only file nor snapshots: the documented data volume would stay empty"
 
 
-def _expiry(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    key = _key(stage)
+def _expiry(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    key = _key(context)
 
     def expired() -> dict[str, Any]:
         try:
@@ -84,21 +84,21 @@ def _expiry(stage: ScenarioContext) -> None:
             cache.set(key, "session", expires_s=_LONG_TTL_S)
             first, left_s = cache.get(key), cache.time_to_live_s(key)
             cache.set(key, "session", expires_s=_TTL_S)
-            last = until(stage, lambda: cache.get(key), lambda value: value is None, _EXPIRY_DEADLINE_S)
+            last = until(context, lambda: cache.get(key), lambda value: value is None, _EXPIRY_DEADLINE_S)
             return {"stored": first == "session", "had_limit": left_s >= 0, "gone": last is None}
         finally:
             cache.delete(key)
 
-    ask(stage, ops.EXPIRE, cache.name, expired)
+    ask(context, ops.EXPIRE, cache.name, expired)
 
 
 def _all_true(observed: Any, _documented: Any) -> str:
     return "; ".join(f"{name.replace('_', ' ')}: no, documented yes" for name, value in observed.items() if not value)
 
 
-def _state(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    key = _key(stage)
+def _state(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    key = _key(context)
 
     def kept() -> dict[str, Any]:
         try:
@@ -114,13 +114,13 @@ def _state(stage: ScenarioContext) -> None:
         finally:
             cache.delete(key)
 
-    ask(stage, ops.STATE, cache.name, kept)
+    ask(context, ops.STATE, cache.name, kept)
 
 
-def _stream(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
+def _stream(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
     entry = {"service": "orders", "level": "info"}
-    ask(stage, ops.STREAM, cache.name, lambda: cache.stream_round_trip(_key(stage), entry) == entry)
+    ask(context, ops.STREAM, cache.name, lambda: cache.stream_round_trip(_key(context), entry) == entry)
 
 
 SCENARIOS = (

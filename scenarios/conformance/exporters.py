@@ -14,13 +14,13 @@ _SECTION = "9"
 _NODE_METRICS = ("node_cpu_seconds_total", "node_memory_MemAvailable_bytes", "node_memory_MemTotal_bytes")
 
 
-def _database_exporter(stage: ScenarioContext) -> None:
+def _database_exporter(context: ScenarioContext) -> None:
     """Query the exporter as Prometheus does: one server at a time, by its name on the pod network."""
-    exporter = stage.servers.exporter(stage.plan.of_kind("mysql-exporter")[0].name)
-    for spec in stage.plan.of_kind("mysql"):
+    exporter = context.servers.exporter(context.plan.of_kind("mysql-exporter")[0].name)
+    for spec in context.plan.of_kind("mysql"):
         target = f"{spec.aliases[-1]}:{spec.port('mysql').number}"
         page = functools.partial(exporter.metrics, "/probe", {"target": target})
-        ask(stage, ops.PROBE, spec.name, lambda page=page: _value(page(), "mysql_up"))  # type: ignore[misc]
+        ask(context, ops.PROBE, spec.name, lambda page=page: _value(page(), "mysql_up"))  # type: ignore[misc]
 
 
 def _value(page: str, metric: str) -> float | None:
@@ -32,9 +32,9 @@ def _names(page: str) -> set[str]:
     return {sample.name for sample in samples(page)}
 
 
-def _node_exporter(stage: ScenarioContext) -> None:
-    exporter = stage.servers.exporter(stage.plan.of_kind("node-exporter")[0].name)
-    ask(stage, ops.METRICS, exporter.name, lambda: sorted(_names(exporter.metrics()) & set(_NODE_METRICS)))
+def _node_exporter(context: ScenarioContext) -> None:
+    exporter = context.servers.exporter(context.plan.of_kind("node-exporter")[0].name)
+    ask(context, ops.METRICS, exporter.name, lambda: sorted(_names(exporter.metrics()) & set(_NODE_METRICS)))
 
 
 SCENARIOS = (

@@ -60,8 +60,8 @@ _MESSAGES: Mapping[str, tuple[TestMessage, ...]] = {
 }
 
 
-def _once(stage: ScenarioContext, op: str, question: Callable[[], Any]) -> None:
-    ask(stage, op, stage.topology.broker.name, question)
+def _once(context: ScenarioContext, op: str, question: Callable[[], Any]) -> None:
+    ask(context, op, context.topology.broker.name, question)
 
 
 def _on_cluster(value: Any) -> Callable[[Evidence], Mapping[str, Any]]:
@@ -69,12 +69,12 @@ def _on_cluster(value: Any) -> Callable[[Evidence], Mapping[str, Any]]:
 
 
 def _routing(kind: str, claim: str) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        cluster = stage.servers.broker()
-        for exchange in stage.topology.broker.exchanges:
+    def run(context: ScenarioContext) -> None:
+        cluster = context.servers.broker()
+        for exchange in context.topology.broker.exchanges:
             if exchange.type == kind:
-                question = functools.partial(route, stage, cluster, exchange.name, _BINDINGS[kind], _MESSAGES[kind])
-                ask(stage, ops.ROUTE, exchange.name, question)
+                question = functools.partial(route, context, cluster, exchange.name, _BINDINGS[kind], _MESSAGES[kind])
+                ask(context, ops.ROUTE, exchange.name, question)
 
     def expected(evidence: Evidence) -> Mapping[str, Any]:
         reached = {message.label: sorted(message.reaches) for message in _MESSAGES[kind]}
@@ -92,14 +92,14 @@ def _route_problem(observed: Any, documented: Any) -> str:
     return "; ".join(problem for problem in wrong if problem)
 
 
-def _quorum_by_default(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    name = f"{probe_prefix(stage)}default"
+def _quorum_by_default(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    name = f"{probe_prefix(context)}default"
 
     def declared() -> dict[str, Any]:
         with probe_queues(cluster, {name: None}):
             seen = until(
-                stage, lambda: cluster.queue(name) or {}, lambda q: len(q.get("online", ())) == 3, _ONLINE_DEADLINE_S
+                context, lambda: cluster.queue(name) or {}, lambda q: len(q.get("online", ())) == 3, _ONLINE_DEADLINE_S
             )
         return {
             "type": seen.get("type"),
@@ -107,7 +107,7 @@ def _quorum_by_default(stage: ScenarioContext) -> None:
             "online": len(seen.get("online", ())),
         }
 
-    _once(stage, ops.DECLARE, declared)
+    _once(context, ops.DECLARE, declared)
 
 
 def _quorum_problem(observed: Any, documented: Any) -> str:
@@ -120,35 +120,35 @@ def _quorum_problem(observed: Any, documented: Any) -> str:
     return "; ".join(problem for problem in problems if problem)
 
 
-def _confirms(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    name = f"{probe_prefix(stage)}confirms"
+def _confirms(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    name = f"{probe_prefix(context)}confirms"
 
     def published() -> dict[str, Any]:
         messages = [TestMessage(f"letter-{number}", name) for number in range(_BATCH)]
         with probe_queues(cluster, {name: None}):
-            with publishing(stage, cluster) as publisher:
+            with publishing(context, cluster) as publisher:
                 confirmed = sum(send(publisher, "", message) for message in messages)
-            kept = len(set(collect(stage, cluster, name, _BATCH)))
+            kept = len(set(collect(context, cluster, name, _BATCH)))
         return {"confirmed": confirmed, "kept": kept}
 
-    _once(stage, ops.PUBLISH, published)
+    _once(context, ops.PUBLISH, published)
 
 
-def _unroutable(stage: ScenarioContext) -> None:
+def _unroutable(context: ScenarioContext) -> None:
     """Publish a routable message before and after: if none is confirmed, a missing confirm proves nothing."""
-    cluster = stage.servers.broker()
-    prefix = probe_prefix(stage)
+    cluster = context.servers.broker()
+    prefix = probe_prefix(context)
     kept, nowhere = f"{prefix}kept", f"{prefix}nowhere"
 
     def returned() -> dict[str, Any]:
-        with probe_queues(cluster, {kept: None}), publishing(stage, cluster) as publisher:
+        with probe_queues(cluster, {kept: None}), publishing(context, cluster) as publisher:
             before = send(publisher, "", TestMessage("before", kept))
             lost = send(publisher, "", TestMessage("lost", nowhere))
             after = send(publisher, "", TestMessage("after", kept))
         return {"routable": before and after, "returned": not lost}
 
-    _once(stage, ops.PUBLISH_NOWHERE, returned)
+    _once(context, ops.PUBLISH_NOWHERE, returned)
 
 
 def _unroutable_problem(observed: Any, _documented: Any) -> str:
@@ -157,56 +157,56 @@ def _unroutable_problem(observed: Any, _documented: Any) -> str:
     return "" if observed["returned"] else "an unroutable message was confirmed and dropped, documented returned"
 
 
-def _redelivery(stage: ScenarioContext) -> None:
-    cluster = stage.servers.broker()
-    name = f"{probe_prefix(stage)}redelivery"
+def _redelivery(context: ScenarioContext) -> None:
+    cluster = context.servers.broker()
+    name = f"{probe_prefix(context)}redelivery"
 
     def redelivered() -> dict[str, Any]:
         with probe_queues(cluster, {name: None}):
-            with publishing(stage, cluster) as publisher:
+            with publishing(context, cluster) as publisher:
                 send(publisher, "", TestMessage("failing", name))
             first = until(
-                stage,
+                context,
                 lambda: cluster.get(name, acknowledge=False, requeue=True),
                 lambda body: body is not None,
                 _EXPIRY_DEADLINE_S,
             )
-            again = collect(stage, cluster, name, 1)
+            again = collect(context, cluster, name, 1)
         return {"first": (first or b"").decode(), "again": again}
 
-    _once(stage, ops.REDELIVER, redelivered)
+    _once(context, ops.REDELIVER, redelivered)
 
 
-def _rejection(stage: ScenarioContext) -> None:
-    _dead_letters(stage, ops.REJECT, {})
+def _rejection(context: ScenarioContext) -> None:
+    _dead_letters(context, ops.REJECT, {})
 
 
-def _expiry(stage: ScenarioContext) -> None:
-    _dead_letters(stage, ops.EXPIRE, {"x-message-ttl": _TTL_MS})
+def _expiry(context: ScenarioContext) -> None:
+    _dead_letters(context, ops.EXPIRE, {"x-message-ttl": _TTL_MS})
 
 
-def _dead_letters(stage: ScenarioContext, op: str, arguments: Mapping[str, Any]) -> None:
+def _dead_letters(context: ScenarioContext, op: str, arguments: Mapping[str, Any]) -> None:
     """Follow a message to the dead-letter queue that the broker's own policy selects, and remove it from there."""
-    cluster, dead = stage.servers.broker(), unclaimed_queue(stage.topology.broker)
-    prefix = probe_prefix(stage)
+    cluster, dead = context.servers.broker(), unclaimed_queue(context.topology.broker)
+    prefix = probe_prefix(context)
     work = f"{prefix}work"
 
     def followed() -> dict[str, Any]:
         with probe_queues(cluster, {work: arguments}):
-            with publishing(stage, cluster) as publisher:
+            with publishing(context, cluster) as publisher:
                 send(publisher, "", TestMessage("failing", work), prefix)
             if op == "reject":
                 until(
-                    stage,
+                    context,
                     lambda: cluster.get(work, acknowledge=False),
                     lambda body: body is not None,
                     _EXPIRY_DEADLINE_S,
                 )
-            arrived = until(stage, lambda: cluster.take_marked(dead, PROBE_HEADER, prefix), bool, _EXPIRY_DEADLINE_S)
+            arrived = until(context, lambda: cluster.take_marked(dead, PROBE_HEADER, prefix), bool, _EXPIRY_DEADLINE_S)
             left = cluster.get(work)
         return {"dead_letter": "failing" if arrived else "", "left": (left or b"").decode()}
 
-    _once(stage, op, followed)
+    _once(context, op, followed)
 
 
 def _fields(documented: Mapping[str, Any]) -> Callable[[Any, Any], str]:

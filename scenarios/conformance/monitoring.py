@@ -37,9 +37,9 @@ def _scenario(
 def _each(observe: Callable[[ScenarioContext, ServerSpec, MetricsServer], None]) -> Callable[[ScenarioContext], None]:
     """Observe every Prometheus replica."""
 
-    def run(stage: ScenarioContext) -> None:
-        for spec in stage.plan.of_kind("prometheus"):
-            observe(stage, spec, stage.servers.prometheus(spec.name))
+    def run(context: ScenarioContext) -> None:
+        for spec in context.plan.of_kind("prometheus"):
+            observe(context, spec, context.servers.prometheus(spec.name))
 
     return run
 
@@ -49,13 +49,13 @@ def _on_each(value: Callable[[Evidence], Any]) -> Callable[[Evidence], Mapping[s
     return lambda evidence: dict.fromkeys(tables.prometheuses(evidence), value(evidence))
 
 
-def _retention(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
-    observe_state(stage, spec.name)
-    ask(stage, ops.RETENTION, spec.name, prometheus.retention_s)
+def _retention(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+    observe_state(context, spec.name)
+    ask(context, ops.RETENTION, spec.name, prometheus.retention_s)
 
 
-def _targets(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
-    ask(stage, ops.TARGETS, spec.name, lambda: until(stage, prometheus.targets, _all_scraped, _FIRST_SCRAPE_S))
+def _targets(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+    ask(context, ops.TARGETS, spec.name, lambda: until(context, prometheus.targets, _all_scraped, _FIRST_SCRAPE_S))
 
 
 def _all_scraped(targets: tuple[ScrapeTarget, ...]) -> bool:
@@ -117,21 +117,21 @@ def _scrape_settings_problem(observed: Any, documented: Any) -> str:
     return "; ".join(wrong)
 
 
-def _rules(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+def _rules(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     def evaluated() -> Any:
         return until(
-            stage,
+            context,
             prometheus.rules,
             lambda rules: all(rule["health"] != "unknown" for rule in rules.values()),
             _FIRST_SCRAPE_S,
         )
 
-    ask(stage, ops.RULES, spec.name, evaluated)
+    ask(context, ops.RULES, spec.name, evaluated)
 
 
-def _rules_and_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
-    _rules(stage, spec, prometheus)
-    observe_series(stage, spec, prometheus)
+def _rules_and_series(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+    _rules(context, spec, prometheus)
+    observe_series(context, spec, prometheus)
 
 
 def _documented_rules(evidence: Evidence) -> dict[str, Any]:
@@ -152,29 +152,34 @@ def _rules_problem(observed: Any, documented: Any) -> str:
     return "; ".join(problem for problem in wrong if problem)
 
 
-def _pod_at(stage: ScenarioContext, address: str) -> str:
+def _pod_at(context: ScenarioContext, address: str) -> str:
     """A stack's targets are named after their pods; an operator lists them by their addresses."""
     host = address.partition(":")[0]
-    return next((pod.name for pod in stage.plan.pods if pod.address == host), host.partition(".")[0])
+    return next((pod.name for pod in context.plan.pods if pod.address == host), host.partition(".")[0])
 
 
-def _alertmanagers(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+def _alertmanagers(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     """Record the Alertmanagers by pod name."""
-    expected = stage.topology.monitoring.alertmanager.replicas
+    expected = context.topology.monitoring.alertmanager.replicas
     found = functools.partial(
-        until, stage, prometheus.alertmanagers, lambda seen: len(seen) == expected, _FIRST_SCRAPE_S
+        until, context, prometheus.alertmanagers, lambda seen: len(seen) == expected, _FIRST_SCRAPE_S
     )
-    ask(stage, ops.ALERTMANAGERS, spec.name, lambda: sorted(_pod_at(stage, address) for address in found()))
+    ask(context, ops.ALERTMANAGERS, spec.name, lambda: sorted(_pod_at(context, address) for address in found()))
 
 
-def _broker_series(stage: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
+def _broker_series(context: ScenarioContext, spec: ServerSpec, prometheus: MetricsServer) -> None:
     """Record the nodes whose queue counts Prometheus has stored, by pod name."""
-    replicas = stage.topology.broker.replicas
+    replicas = context.topology.broker.replicas
 
     def nodes() -> set[str]:
-        return {_pod_at(stage, labels.get("instance", "")) for labels, _ in prometheus.query("rabbitmq_queues")}
+        return {_pod_at(context, labels.get("instance", "")) for labels, _ in prometheus.query("rabbitmq_queues")}
 
-    ask(stage, ops.SERIES, spec.name, lambda: until(stage, nodes, lambda seen: len(seen) == replicas, _FIRST_SCRAPE_S))
+    ask(
+        context,
+        ops.SERIES,
+        spec.name,
+        lambda: until(context, nodes, lambda seen: len(seen) == replicas, _FIRST_SCRAPE_S),
+    )
 
 
 _MONITORED: tuple[ServerKind, ...] = (
@@ -215,7 +220,7 @@ SCENARIOS = (
         "prometheus-scrape-settings",
         "Targets are scraped at the documented path and interval.",
         ("prometheus", "object-store"),
-        _each(lambda stage, spec, prometheus: ask(stage, ops.TARGETS, spec.name, prometheus.targets)),
+        _each(lambda context, spec, prometheus: ask(context, ops.TARGETS, spec.name, prometheus.targets)),
         Fact(
             ops.TARGETS,
             _SECTION,

@@ -29,9 +29,9 @@ _SECTION = "5"
 def each_database(
     observe: Callable[[ScenarioContext, ServerSpec, SqlServer], None],
 ) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        for spec in stage.plan.of_kind("mysql"):
-            observe(stage, spec, stage.servers.sql(spec.name))
+    def run(context: ScenarioContext) -> None:
+        for spec in context.plan.of_kind("mysql"):
+            observe(context, spec, context.servers.sql(spec.name))
 
     return run
 
@@ -42,14 +42,14 @@ def database_scenario(
     return Scenario(f"conformance/databases-{name}", claim, _SECTION, ("mysql",), run, judge)
 
 
-def _answer(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    observe_state(stage, spec.name)
-    own_login(stage, spec, sql)
+def _answer(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    observe_state(context, spec.name)
+    own_login(context, spec, sql)
 
 
-def own_login(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    password = stage.servers.secret(spec.facts["password_secret"])
-    ask(stage, ops.LOGIN, spec.name, lambda: sql.login(spec.facts["user"], password, spec.facts["schema"]))
+def own_login(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    password = context.servers.secret(spec.facts["password_secret"])
+    ask(context, ops.LOGIN, spec.name, lambda: sql.login(spec.facts["user"], password, spec.facts["schema"]))
 
 
 LOGGED_IN = Fact(
@@ -61,13 +61,13 @@ LOGGED_IN = Fact(
 )
 
 
-def _version(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    ask(stage, ops.VERSION, spec.name, sql.version)
+def _version(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    ask(context, ops.VERSION, spec.name, sql.version)
 
 
 def _variables(*names: str) -> Callable[[ScenarioContext, ServerSpec, SqlServer], None]:
-    def observe(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-        ask(stage, ops.VARIABLES, spec.name, lambda: sql.variables(*names))
+    def observe(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+        ask(context, ops.VARIABLES, spec.name, lambda: sql.variables(*names))
 
     return observe
 
@@ -82,11 +82,11 @@ def _judge_binary_log(evidence: Evidence) -> Verdict:
     return _variable("log_bin", lambda _: wanted, f"the binary log is {wanted.lower()}")(evidence)
 
 
-def _round_trip(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    password = stage.servers.secret(spec.facts["password_secret"])
-    value = f"{spec.facts['schema']}-{stage.rng.getrandbits(64):016x}"
+def _round_trip(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    password = context.servers.secret(spec.facts["password_secret"])
+    value = f"{spec.facts['schema']}-{context.rng.getrandbits(64):016x}"
     user, schema = spec.facts["user"], spec.facts["schema"]
-    ask(stage, ops.ROUND_TRIP, spec.name, lambda: sql.round_trip(user, password, schema, value) == value)
+    ask(context, ops.ROUND_TRIP, spec.name, lambda: sql.round_trip(user, password, schema, value) == value)
 
 
 SCENARIOS = (

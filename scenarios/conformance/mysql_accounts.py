@@ -33,12 +33,12 @@ _EXPORTER = "exporter"
 _EXPORTER_PRIVILEGES = "PROCESS, REPLICATION CLIENT"
 
 
-def _schemas(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    ask(stage, ops.SCHEMAS, spec.name, lambda: sorted(set(sql.schemas()) - _SYSTEM_SCHEMAS))
+def _schemas(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    ask(context, ops.SCHEMAS, spec.name, lambda: sorted(set(sql.schemas()) - _SYSTEM_SCHEMAS))
 
 
-def _accounts(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    ask(stage, ops.ACCOUNTS, spec.name, sql.accounts)
+def _accounts(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    ask(context, ops.ACCOUNTS, spec.name, sql.accounts)
 
 
 def _remote_accounts(observed: Any, documented: Any) -> str:
@@ -56,20 +56,22 @@ def _root_accounts(observed: Any, _documented: Any) -> str:
     return f"{', '.join(remote)} may log in over the network, documented local root only" if remote else ""
 
 
-def _remote_root(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    password = stage.servers.secret(spec.facts["root_password_secret"])
-    ask(stage, ops.LOGIN_ROOT, spec.name, lambda: sql.login("root", password))
-    _accounts(stage, spec, sql)
+def _remote_root(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    password = context.servers.secret(spec.facts["root_password_secret"])
+    ask(context, ops.LOGIN_ROOT, spec.name, lambda: sql.login("root", password))
+    _accounts(context, spec, sql)
 
 
-def _wrong_password(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    own_login(stage, spec, sql)
-    guess = f"wrong-{stage.rng.getrandbits(64):016x}"
-    ask(stage, ops.LOGIN_WRONG_PASSWORD, spec.name, lambda: sql.login(spec.facts["user"], guess, spec.facts["schema"]))
+def _wrong_password(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    own_login(context, spec, sql)
+    guess = f"wrong-{context.rng.getrandbits(64):016x}"
+    ask(
+        context, ops.LOGIN_WRONG_PASSWORD, spec.name, lambda: sql.login(spec.facts["user"], guess, spec.facts["schema"])
+    )
 
 
-def _own_grants(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
-    ask(stage, ops.GRANTS, spec.name, lambda: sql.grants(spec.facts["user"]))
+def _own_grants(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+    ask(context, ops.GRANTS, spec.name, lambda: sql.grants(spec.facts["user"]))
 
 
 def _documented_grants(evidence: Evidence) -> Mapping[str, Any]:
@@ -88,14 +90,14 @@ def _grants_problem(observed: Any, documented: Any) -> str:
     return exactly("grants")([_bare(grant) for grant in observed], documented)
 
 
-def _remote_grants(stage: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
+def _remote_grants(context: ScenarioContext, spec: ServerSpec, sql: SqlServer) -> None:
     """Record every account that can log in over the network, with its privileges."""
 
     def grants() -> dict[str, tuple[str, ...]]:
         remote = [account for account in sql.accounts() if account.host != "localhost"]
         return {f"{a.user}@{a.host}": sql.grants(a.user, a.host) for a in remote}
 
-    ask(stage, ops.REMOTE_GRANTS, spec.name, grants)
+    ask(context, ops.REMOTE_GRANTS, spec.name, grants)
 
 
 def _global_privileges(observed: Any, _documented: Any) -> str:

@@ -42,9 +42,9 @@ def _scenario(
 
 
 @contextmanager
-def _probe_object(stage: ScenarioContext, store: ObjectStore, bucket: str) -> Iterator[str]:
+def _probe_object(context: ScenarioContext, store: ObjectStore, bucket: str) -> Iterator[str]:
     """A temporary test object, deleted afterwards with all its versions. Raises Refused when it cannot be written."""
-    key = f"sim-probe/{stage.rng.getrandbits(48):012x}.txt"
+    key = f"sim-probe/{context.rng.getrandbits(48):012x}.txt"
     try:
         _granted(store.put(bucket, key, _FIRST), f"PUT {bucket}")
         yield key
@@ -68,11 +68,11 @@ def _each_bucket(
 ) -> Callable[[ScenarioContext], None]:
     """Observe only buckets with the policies that the claim is about."""
 
-    def run(stage: ScenarioContext) -> None:
-        store = stage.servers.object_store()
-        for bucket in stage.topology.object_store.buckets:
+    def run(context: ScenarioContext) -> None:
+        store = context.servers.object_store()
+        for bucket in context.topology.object_store.buckets:
             if bucket.policy in policies:
-                ask(stage, op, bucket.name, functools.partial(observe, stage, store, bucket.name))
+                ask(context, op, bucket.name, functools.partial(observe, context, store, bucket.name))
 
     return run
 
@@ -82,8 +82,8 @@ def _on_probe(
 ) -> Callable[[ScenarioContext, ObjectStore, str], Any]:
     """Run ``do`` on an object that certainly exists: the owner reads it first."""
 
-    def observe(stage: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
-        with _probe_object(stage, store, bucket) as key:
+    def observe(context: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
+        with _probe_object(context, store, bucket) as key:
             _granted(store.get(bucket, key), f"GET {bucket}")
             return _short(do(store, bucket, key))
 
@@ -123,10 +123,10 @@ def _policy_scenario(
     return _scenario(name, claim, _each_bucket(op, observe, policies), fact)
 
 
-def _buckets(stage: ScenarioContext) -> None:
-    store = stage.servers.object_store()
-    observe_state(stage, store.name)
-    ask(stage, ops.BUCKETS, store.name, store.buckets)
+def _buckets(context: ScenarioContext) -> None:
+    store = context.servers.object_store()
+    observe_state(context, store.name)
+    ask(context, ops.BUCKETS, store.name, store.buckets)
 
 
 def _documented_buckets(evidence: Evidence) -> tuple[list[str], str]:
@@ -140,8 +140,8 @@ def _buckets_problem(observed: Any, documented: Any) -> str:
     return exactly("buckets")([name for name in observed if name != backups], always)
 
 
-def _two_versions(stage: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
-    with _probe_object(stage, store, bucket) as key:
+def _two_versions(context: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
+    with _probe_object(context, store, bucket) as key:
         _granted(store.put(bucket, key, _SECOND), f"PUT {bucket}")
         latest = _granted(store.get(bucket, key), f"GET {bucket}").body
         kept = store.versions(bucket, key)
@@ -165,8 +165,8 @@ def _lifecycle_problem(observed: Any, documented: Any) -> str:
     )
 
 
-def _presigned(stage: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
-    with _probe_object(stage, store, bucket) as key:
+def _presigned(context: ScenarioContext, store: ObjectStore, bucket: str) -> Any:
+    with _probe_object(context, store, bucket) as key:
         return {
             "valid": _short(store.presigned_get(bucket, key, _URL_LIFETIME_S)),
             "tampered": _short(store.presigned_get(bucket, key, _URL_LIFETIME_S, tampered=True)),
@@ -185,9 +185,9 @@ def _presigned_problem(observed: Any, _documented: Any) -> str:
     return ""
 
 
-def _console(stage: ScenarioContext) -> None:
-    store = stage.servers.object_store()
-    ask(stage, ops.CONSOLE, store.name, lambda: {"status": store.console().status})
+def _console(context: ScenarioContext) -> None:
+    store = context.servers.object_store()
+    ask(context, ops.CONSOLE, store.name, lambda: {"status": store.console().status})
 
 
 SCENARIOS = (
@@ -249,7 +249,7 @@ SCENARIOS = (
     _scenario(
         "lifecycle",
         "A lifecycle rule expires noncurrent versions after the configured time.",
-        _each_bucket(ops.LIFECYCLE, lambda _stage, store, bucket: store.lifecycle(bucket)),
+        _each_bucket(ops.LIFECYCLE, lambda _context, store, bucket: store.lifecycle(bucket)),
         Fact(
             ops.LIFECYCLE,
             _SECTION,

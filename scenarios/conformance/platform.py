@@ -30,16 +30,16 @@ _CORES_TOLERANCE = 1e-6
 
 
 def _limits_scenario(kind: ServerKind, subject: str, section: str) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        for spec in stage.plan.of_kind(kind):
+    def run(context: ScenarioContext) -> None:
+        for spec in context.plan.of_kind(kind):
             planned = {"memory_bytes": spec.limits.memory_bytes, "cpu_cores": spec.limits.cpu_cores}
 
             def limits(name: str = spec.name, planned: dict[str, Any] = planned) -> dict[str, Any]:
-                state = stage.control.state(name)
+                state = context.control.state(name)
                 applied = {"memory_bytes": state.memory_limit_bytes, "cpu_cores": state.cpu_limit_cores}
                 return {"state": state.state, "planned": planned, "applied": applied}
 
-            ask(stage, ops.LIMITS, spec.name, limits)
+            ask(context, ops.LIMITS, spec.name, limits)
 
     def expected(evidence: Evidence) -> Mapping[str, Any]:
         environment = next(e for n, e in evidence.topology.environments.items() if n == evidence.environment)
@@ -78,28 +78,28 @@ def _is_limit(limits: Any, documented: ResourceList) -> bool:
     return memory and (cores is None or abs((limits["cpu_cores"] or 0.0) - cores) < _CORES_TOLERANCE)
 
 
-def _documented(stage: ScenarioContext) -> list[ServerSpec]:
+def _documented(context: ScenarioContext) -> list[ServerSpec]:
     """The documented servers, without those that sim adds for measuring."""
-    return [spec for spec in stage.plan.servers if spec.kind in {*_EVERY_KIND, *stage.topology.servers}]
+    return [spec for spec in context.plan.servers if spec.kind in {*_EVERY_KIND, *context.topology.servers}]
 
 
-def _states(stage: ScenarioContext) -> None:
-    for spec in _documented(stage):
-        observe_state(stage, spec.name)
+def _states(context: ScenarioContext) -> None:
+    for spec in _documented(context):
+        observe_state(context, spec.name)
 
 
 def _oom_problem(observed: Any, _documented: Any) -> str:
     return "its container was OOM-killed" if observed["oom_killed"] else ""
 
 
-def _images(stage: ScenarioContext) -> None:
-    for spec in _documented(stage):
+def _images(context: ScenarioContext) -> None:
+    for spec in _documented(context):
 
         def image(name: str = spec.name) -> dict[str, str]:
-            state = stage.control.state(name)
+            state = context.control.state(name)
             return {"state": state.state, "digest": state.image_digest}
 
-        ask(stage, ops.IMAGE, spec.name, image)
+        ask(context, ops.IMAGE, spec.name, image)
 
 
 def _recorded_images(evidence: Evidence) -> Mapping[str, Any]:
@@ -126,15 +126,15 @@ def _lookups(
 ) -> Callable[[ScenarioContext], None]:
     """Resolve names inside a pod, and record with each answer the addresses of the pods it should have."""
 
-    def run(stage: ScenarioContext) -> None:
-        pod = source_pod(stage)
-        for name, service in names(stage).items():
-            addresses = sorted(s.address for s in stage.plan.servers if s.app == service)
+    def run(context: ScenarioContext) -> None:
+        pod = source_pod(context)
+        for name, service in names(context).items():
+            addresses = sorted(s.address for s in context.plan.servers if s.app == service)
 
             def resolved(name: str = name, addresses: list[str] = addresses) -> dict[str, Any]:
-                return {"answer": sorted(stage.control.resolve(pod, name)), "pods": addresses}
+                return {"answer": sorted(context.control.resolve(pod, name)), "pods": addresses}
 
-            ask(stage, op, name, resolved, asked_from=pod)
+            ask(context, op, name, resolved, asked_from=pod)
 
     return run
 
@@ -155,12 +155,12 @@ def _main_services(topology: Topology) -> dict[str, str]:
     return {name: name for name in (*(d.deployment for d in topology.databases.values()), *cache_names(topology))}
 
 
-def _database_pod(stage: ScenarioContext) -> str:
-    return stage.plan.of_kind("mysql")[0].name
+def _database_pod(context: ScenarioContext) -> str:
+    return context.plan.of_kind("mysql")[0].name
 
 
-def _messaging_pod(stage: ScenarioContext) -> str:
-    return stage.plan.of_kind("rabbitmq")[0].name
+def _messaging_pod(context: ScenarioContext) -> str:
+    return context.plan.of_kind("rabbitmq")[0].name
 
 
 def _services(topology: Topology, main: str) -> dict[str, str]:
@@ -189,10 +189,10 @@ def _own_name(topology: Topology) -> dict[str, str]:
     return {topology.broker.name: topology.broker.name}
 
 
-def _resolve_unknown_names(stage: ScenarioContext) -> None:
+def _resolve_unknown_names(context: ScenarioContext) -> None:
     """Resolve a valid name as well as the invalid ones, because a resolver that knows no names would prove nothing."""
-    _lookups(ops.RESOLVE_KNOWN, lambda s: _own_name(s.topology), _messaging_pod)(stage)
-    _lookups(ops.RESOLVE_UNKNOWN, lambda s: _unknown_names(s.topology), _messaging_pod)(stage)
+    _lookups(ops.RESOLVE_KNOWN, lambda s: _own_name(s.topology), _messaging_pod)(context)
+    _lookups(ops.RESOLVE_UNKNOWN, lambda s: _unknown_names(s.topology), _messaging_pod)(context)
 
 
 SCENARIOS = (

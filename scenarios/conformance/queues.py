@@ -36,9 +36,9 @@ class TestMessage:
     reaches: tuple[str, ...] = ()
 
 
-def probe_prefix(stage: ScenarioContext) -> str:
+def probe_prefix(context: ScenarioContext) -> str:
     """A prefix for the names of all queues in one run, so that simultaneous runs do not collide."""
-    return f"sim.probe.{stage.rng.getrandbits(48):012x}."
+    return f"sim.probe.{context.rng.getrandbits(48):012x}."
 
 
 @contextmanager
@@ -54,8 +54,8 @@ def probe_queues(cluster: BrokerCluster, queues: Mapping[str, Mapping[str, Any] 
 
 
 @contextmanager
-def publishing(stage: ScenarioContext, cluster: BrokerCluster) -> Iterator[Publisher]:
-    publisher = cluster.publisher(stage.rng.getrandbits(32))
+def publishing(context: ScenarioContext, cluster: BrokerCluster) -> Iterator[Publisher]:
+    publisher = cluster.publisher(context.rng.getrandbits(32))
     try:
         yield publisher
     finally:
@@ -72,32 +72,32 @@ def send(publisher: Publisher, exchange: str, message: TestMessage, mark: str = 
 
 
 def route(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     cluster: BrokerCluster,
     exchange: str,
     bindings: Sequence[Binding],
     messages: Sequence[TestMessage],
 ) -> dict[str, list[str]]:
     """Publish each message to ``exchange``. Returns label → the queues in which it arrived."""
-    prefix = probe_prefix(stage)
-    subscribers = _events_queues(stage, cluster, exchange)
+    prefix = probe_prefix(context)
+    subscribers = _events_queues(context, cluster, exchange)
     names = list(dict.fromkeys(binding.queue for binding in bindings))
     with probe_queues(cluster, {prefix + name: None for name in names}):
         for binding in bindings:
             cluster.bind_queue(prefix + binding.queue, exchange, binding.routing_key, binding.arguments or None)
-        with publishing(stage, cluster) as publisher:
+        with publishing(context, cluster) as publisher:
             for message in messages:
                 send(publisher, exchange, message, prefix)
         expected = {name: sum(name in message.reaches for message in messages) for name in names}
-        found = {name: collect(stage, cluster, prefix + name, expected[name]) for name in names}
-    _remove_test_broadcasts(stage, cluster, subscribers, prefix, len(messages))
+        found = {name: collect(context, cluster, prefix + name, expected[name]) for name in names}
+    _remove_test_broadcasts(context, cluster, subscribers, prefix, len(messages))
     return {message.label: [name for name in names if message.label in found[name]] for message in messages}
 
 
-def _events_queues(stage: ScenarioContext, cluster: BrokerCluster, exchange: str) -> list[QueueSpec]:
+def _events_queues(context: ScenarioContext, cluster: BrokerCluster, exchange: str) -> list[QueueSpec]:
     """The services' event queues, if they exist, which receive whatever is published to ``exchange``."""
-    kinds = {documented.name: documented.type for documented in stage.topology.broker.exchanges}
-    deployments = {key: service.name for key, service in stage.topology.services.items()}
+    kinds = {documented.name: documented.type for documented in context.topology.broker.exchanges}
+    deployments = {key: service.name for key, service in context.topology.services.items()}
 
     def takes_all(binding: BindingSpec) -> bool:
         return binding.exchange == kinds[exchange] and (binding.exchange == "fanout" or binding.routing_key == "#")
@@ -107,7 +107,7 @@ def _events_queues(stage: ScenarioContext, cluster: BrokerCluster, exchange: str
 
 
 def _remove_test_broadcasts(
-    stage: ScenarioContext, cluster: BrokerCluster, subscribers: Sequence[QueueSpec], mark: str, messages: int
+    context: ScenarioContext, cluster: BrokerCluster, subscribers: Sequence[QueueSpec], mark: str, messages: int
 ) -> None:
     """Remove test broadcasts from the services' dead-letter queues, where they end up as unintelligible messages."""
     taken = 0
@@ -117,10 +117,10 @@ def _remove_test_broadcasts(
         taken += sum(cluster.take_marked(dead_letter_queue(q.owner), PROBE_HEADER, mark) for q in subscribers)
         return taken >= len(subscribers) * messages
 
-    until(stage, all_back, bool, _ARRIVAL_S)
+    until(context, all_back, bool, _ARRIVAL_S)
 
 
-def collect(stage: ScenarioContext, cluster: BrokerCluster, queue: str, expected: int) -> list[str]:
+def collect(context: ScenarioContext, cluster: BrokerCluster, queue: str, expected: int) -> list[str]:
     """Take all messages from a queue, waiting until it has ``expected`` many; additional ones are included."""
     bodies: list[str] = []
 
@@ -131,6 +131,6 @@ def collect(stage: ScenarioContext, cluster: BrokerCluster, queue: str, expected
         return body is None
 
     # A deadline that ends while messages still come, on a busy machine, does not show that any is missing.
-    while not until(stage, take, lambda empty: empty and len(bodies) >= expected, _ARRIVAL_S):
+    while not until(context, take, lambda empty: empty and len(bodies) >= expected, _ARRIVAL_S):
         pass
     return bodies

@@ -47,43 +47,43 @@ def scenario(key: str, claim: str) -> Scenario:
     )
 
 
-def _run(stage: ScenarioContext, *, key: str) -> None:
-    deployment = deployment_of(stage.topology, key)
-    pods = [s for s in (*stage.plan.of_kind("gateway"), *stage.plan.of_kind("service")) if s.app == deployment]
+def _run(context: ScenarioContext, *, key: str) -> None:
+    deployment = deployment_of(context.topology, key)
+    pods = [s for s in (*context.plan.of_kind("gateway"), *context.plan.of_kind("service")) if s.app == deployment]
     if not pods:
         raise RigError(f"this stack has no {deployment}", next_step="start it, too: sim up without --only")
     if key != GATEWAY:
-        ask(stage, ops.PING, deployment, lambda: _ping(stage, key))
-        _ping_every_replica(stage, key, len(pods))
+        ask(context, ops.PING, deployment, lambda: _ping(context, key))
+        _ping_every_replica(context, key, len(pods))
     for pod in pods:
-        _observe_pod(stage, pod)
-    ask(stage, ops.BROKER_USER, deployment, lambda: _permissions(stage, deployment))
+        _observe_pod(context, pod)
+    ask(context, ops.BROKER_USER, deployment, lambda: _permissions(context, deployment))
     if key != GATEWAY:
-        _messaging(stage, key, deployment, pods)
-        _database(stage, key)
-    _drain(stage, pods[0])
+        _messaging(context, key, deployment, pods)
+        _database(context, key)
+    _drain(context, pods[0])
 
 
-def _ping_every_replica(stage: ScenarioContext, key: str, pods: int) -> None:
+def _ping_every_replica(context: ScenarioContext, key: str, pods: int) -> None:
     """Send requests until every replica has answered one, so that each has metrics to report."""
     answered: set[str] = set()
     for _ in range(_PINGS_FOR_EACH * pods):
-        reply = stage.servers.gateway().request("GET", f"/api/{key}/ping")
+        reply = context.servers.gateway().request("GET", f"/api/{key}/ping")
         document = reply.document()
         answered.add(str(document.get("pod")) if isinstance(document, Mapping) else "")
         if len(answered - {""}) >= pods:
             return
 
 
-def _observe_pod(stage: ScenarioContext, pod: ServerSpec) -> None:
-    service = stage.servers.service(pod.name)
-    observe_state(stage, pod.name)
-    ask(stage, ops.ENVIRONMENT, pod.name, lambda: stage.control.environment(pod.name))
+def _observe_pod(context: ScenarioContext, pod: ServerSpec) -> None:
+    service = context.servers.service(pod.name)
+    observe_state(context, pod.name)
+    ask(context, ops.ENVIRONMENT, pod.name, lambda: context.control.environment(pod.name))
 
     def health() -> Mapping[str, int]:
         return {kind: _answered(pod, service.health(kind)).status for kind in ("", "live", "ready")}
 
-    ask(stage, ops.HEALTH, pod.name, health)
+    ask(context, ops.HEALTH, pod.name, health)
 
     def metrics() -> Mapping[str, Any]:
         reply = _answered(pod, service.metrics())
@@ -94,7 +94,7 @@ def _observe_pod(stage: ScenarioContext, pod: ServerSpec) -> None:
             name: labels for name, labels in samples(reply.body.decode("utf-8", "replace")).items() if name in wanted
         }
 
-    ask(stage, ops.METRICS, pod.name, metrics)
+    ask(context, ops.METRICS, pod.name, metrics)
 
 
 def _answered(pod: ServerSpec, reply: HttpReply) -> HttpReply:
@@ -103,8 +103,8 @@ def _answered(pod: ServerSpec, reply: HttpReply) -> HttpReply:
     return reply
 
 
-def _ping(stage: ScenarioContext, key: str) -> Mapping[str, Any]:
-    reply = stage.servers.gateway().request("GET", f"/api/{key}/ping")
+def _ping(context: ScenarioContext, key: str) -> Mapping[str, Any]:
+    reply = context.servers.gateway().request("GET", f"/api/{key}/ping")
     if not reply.answered:
         raise Unreachable("The gateway did not answer.", evidence=reply.message)
     document = reply.document()
@@ -112,8 +112,8 @@ def _ping(stage: ScenarioContext, key: str) -> Mapping[str, Any]:
     return {"status": reply.status, "service": said.get("service", ""), "pod": said.get("pod", "")}
 
 
-def _permissions(stage: ScenarioContext, user: str) -> Mapping[str, Any]:
-    broker, vhost = stage.servers.broker(), stage.topology.broker.vhost
+def _permissions(context: ScenarioContext, user: str) -> Mapping[str, Any]:
+    broker, vhost = context.servers.broker(), context.topology.broker.vhost
     permissions = broker.permissions(vhost).get(user)
     if permissions is None:
         raise Refused(f"The broker has no user {user} in {vhost}.", "404")
@@ -121,8 +121,8 @@ def _permissions(stage: ScenarioContext, user: str) -> Mapping[str, Any]:
     return {"tags": broker.users().get(user, ()), "configure": configure, "write": write, "read": read}
 
 
-def _messaging(stage: ScenarioContext, key: str, deployment: str, pods: list[ServerSpec]) -> None:
-    broker, vhost = stage.servers.broker(), stage.topology.broker.vhost
+def _messaging(context: ScenarioContext, key: str, deployment: str, pods: list[ServerSpec]) -> None:
+    broker, vhost = context.servers.broker(), context.topology.broker.vhost
 
     def queue() -> Mapping[str, Any]:
         own, dead = broker.queue(deployment), broker.queue(dead_letter_queue(deployment))
@@ -136,23 +136,23 @@ def _messaging(stage: ScenarioContext, key: str, deployment: str, pods: list[Ser
             "dead_letter_queue": dead["type"] if dead else "",
         }
 
-    ask(stage, ops.QUEUE, deployment, queue)
+    ask(context, ops.QUEUE, deployment, queue)
     # The management plugin updates its list of consumers only every few seconds.
     ask(
-        stage,
+        context,
         ops.CONSUMERS,
         deployment,
-        lambda: until(stage, lambda: broker.consumers(vhost).get(deployment, ()), bool, _CONSUMERS_DEADLINE_S),
+        lambda: until(context, lambda: broker.consumers(vhost).get(deployment, ()), bool, _CONSUMERS_DEADLINE_S),
     )
-    ask(stage, ops.POISON, deployment, lambda: _poison(stage, key, deployment, pods))
+    ask(context, ops.POISON, deployment, lambda: _poison(context, key, deployment, pods))
 
 
-def _poison(stage: ScenarioContext, key: str, deployment: str, pods: list[ServerSpec]) -> Mapping[str, Any]:
+def _poison(context: ScenarioContext, key: str, deployment: str, pods: list[ServerSpec]) -> Mapping[str, Any]:
     """Publish malformed messages to the service's queue, then remove them from its dead-letter queue."""
-    broker, mark = stage.servers.broker(), f"{stage.rng.getrandbits(48):012x}"
-    exchange = next(e.name for e in stage.topology.broker.exchanges if e.type == "direct")
-    before = {pod.name: stage.control.state(pod.name).started_at for pod in pods}
-    publisher = broker.publisher(stage.rng.getrandbits(32))
+    broker, mark = context.servers.broker(), f"{context.rng.getrandbits(48):012x}"
+    exchange = next(e.name for e in context.topology.broker.exchanges if e.type == "direct")
+    before = {pod.name: context.control.state(pod.name).started_at for pod in pods}
+    publisher = broker.publisher(context.rng.getrandbits(32))
     try:
         for body, headers, properties in _MALFORMED:
             publisher.publish(
@@ -167,30 +167,30 @@ def _poison(stage: ScenarioContext, key: str, deployment: str, pods: list[Server
         dead += broker.take_marked(dead_letter_queue(deployment), PROBE_HEADER, mark)
         return dead
 
-    until(stage, taken, lambda count: count >= len(_MALFORMED), _DEAD_LETTERS_S)
-    after = {pod.name: stage.control.state(pod.name).started_at for pod in pods}
+    until(context, taken, lambda count: count >= len(_MALFORMED), _DEAD_LETTERS_S)
+    after = {pod.name: context.control.state(pod.name).started_at for pod in pods}
     return {
         "sent": len(_MALFORMED),
         "dead_lettered": dead,
         "restarted": sorted(name for name, started_at in after.items() if started_at != before[name]),
-        "ping": _ping(stage, key)["status"],
+        "ping": _ping(context, key)["status"],
     }
 
 
-def _database(stage: ScenarioContext, key: str) -> None:
-    owned = stage.topology.services[key].database
+def _database(context: ScenarioContext, key: str) -> None:
+    owned = context.topology.services[key].database
     if owned is not None:
-        server = stage.topology.databases[owned].deployment
-        ask(stage, ops.DATABASE_SESSION, server, stage.servers.sql(server).sessions)
+        server = context.topology.databases[owned].deployment
+        ask(context, ops.DATABASE_SESSION, server, context.servers.sql(server).sessions)
 
 
-def _drain(stage: ScenarioContext, pod: ServerSpec) -> None:
+def _drain(context: ScenarioContext, pod: ServerSpec) -> None:
     """Stop one pod with SIGTERM, record how it exits, and start it again."""
-    service = stage.servers.service(pod.name)
-    began_s = stage.clock.now_s()
-    with Terminate(pod.name, ready=lambda: service.health("ready").accepted).inject(stage):
-        took_s = stage.clock.now_s() - began_s
-        state = stage.control.state(pod.name)
+    service = context.servers.service(pod.name)
+    began_s = context.clock.now_s()
+    with Terminate(pod.name, ready=lambda: service.health("ready").accepted).inject(context):
+        took_s = context.clock.now_s() - began_s
+        state = context.control.state(pod.name)
         if state.state == "exited":
             drained = {"exit_code": state.exit_code, "took_s": round(took_s, 2), "grace_s": pod.stop_grace_s}
-            ask(stage, ops.DRAIN, pod.name, lambda: drained)
+            ask(context, ops.DRAIN, pod.name, lambda: drained)

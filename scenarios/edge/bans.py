@@ -57,7 +57,7 @@ _UNDO = ("fail2ban-client", "reload", "--restart", "--unban", "--all")
 class _Clients:
     """The two pods at the ingress, and the ban under test."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     network: PodNetwork
     target: Target
     ban: Ban
@@ -65,12 +65,12 @@ class _Clients:
 
     def call(self, pod: Pod, *phases: tuple[str, Series]) -> tuple[tuple[Called, ...], ...]:
         """Send the series one after the other, and record each request with its phase."""
-        began_s = self.stage.clock.now_s()
+        began_s = self.context.clock.now_s()
         answered = self.network.call(pod.full_name, self.target, [series for _, series in phases])
         for (phase, series), calls in zip(phases, answered, strict=True):
             for one in calls:
                 by = _by(one)
-                self.stage.record_at(
+                self.context.record_at(
                     began_s + one.sent_s,
                     ops.INGRESS_REQUEST,
                     series.path,
@@ -89,31 +89,31 @@ class _Clients:
 
     def record_banned(self) -> None:
         addresses = sorted(self.bans.banned().get(self.ban.name, ()))
-        self.stage.record(ops.BANNED, self.ban.name, Outcome.OK, addresses=addresses, culprit=self.address(_CULPRIT))
+        self.context.record(ops.BANNED, self.ban.name, Outcome.OK, addresses=addresses, culprit=self.address(_CULPRIT))
 
     def timed_call(self, within_s: float, failures: Sequence[Series], *watches: tuple[str, Series]) -> bool:
         """Send the culprit's failures and then the watches, and record the machine's load meanwhile.
 
         Returns False for an invalid measurement: the last watch ended late, and the machine was starved.
         """
-        control, clock = self.stage.control, self.stage.clock
+        control, clock = self.context.control, self.context.clock
         began_s, before = clock.now_s(), control.host()
         calls = self.call(_CULPRIT, *((FAILING, one) for one in failures), *watches)
         after, share = control.host(), None
         if before and after:
             share = round((after.busy_s - before.busy_s) / (after.cpus * (clock.now_s() - began_s)), 3)
-        self.stage.record(ops.MACHINE_LOAD, "", Outcome.OK, busy_share=share)
+        self.context.record(ops.MACHINE_LOAD, "", Outcome.OK, busy_share=share)
         last_failure = calls[len(failures) - 1][-1]
         return calls[-1][-1].sent_s - last_failure.sent_s - last_failure.took_s <= within_s or not is_starved(share)
 
     def health_check(self) -> Series:
-        return Series(health(self.stage), timeout_s=_TIMEOUT_S)
+        return Series(health(self.context), timeout_s=_TIMEOUT_S)
 
     def watch(self, *, until: int, for_s: float = _WATCH_S) -> Series:
         """Poll over new connections until a request gets the status ``until``."""
         most = int(for_s / _PACE_S)
         return Series(
-            health(self.stage),
+            health(self.context),
             times=most,
             every_s=_PACE_S,
             until=(until,),
@@ -128,62 +128,62 @@ def _by(one: Called) -> str:
 
 
 @contextmanager
-def _clients(stage: ScenarioContext, status: int) -> Iterator[_Clients]:
+def _clients(context: ScenarioContext, status: int) -> Iterator[_Clients]:
     """Lifts all bans and clears the failure counts at the end, even if this process dies."""
-    (fail2ban,), (traefik,) = stage.plan.of_kind("fail2ban"), stage.plan.of_kind("traefik")
-    bans: BanServer = stage.servers.client(fail2ban.name)
-    target = Target(traefik.address, traefik.port("https").number, stage.servers.ingress().host)
+    (fail2ban,), (traefik,) = context.plan.of_kind("fail2ban"), context.plan.of_kind("traefik")
+    bans: BanServer = context.servers.client(fail2ban.name)
+    target = Target(traefik.address, traefik.port("https").number, context.servers.ingress().host)
     undo = UndoStep("inside", fail2ban.name, _UNDO)
     held = ActiveFault("bans", (fail2ban.name,), (undo,), datetime.now(UTC).isoformat(timespec="seconds"))
-    with stage.control.network((_CULPRIT, _BYSTANDER)) as network:
-        stage.control.record_fault(held)
+    with context.control.network((_CULPRIT, _BYSTANDER)) as network:
+        context.control.record_fault(held)
         try:
-            yield _Clients(stage, network, target, ban_for(stage.topology, status), bans)
+            yield _Clients(context, network, target, ban_for(context.topology, status), bans)
         finally:
             bans.start_over()
-            stage.control.clear_fault(held)
+            context.control.clear_fault(held)
 
 
-def _failures(stage: ScenarioContext, ban: Ban, count: int, *, forged_address: str = "") -> Sequence[Series]:
+def _failures(context: ScenarioContext, ban: Ban, count: int, *, forged_address: str = "") -> Sequence[Series]:
     """``count`` requests that get the status which the ban counts; each login attempt uses another account.
 
     ``forged_address``: an address that the client forges in its headers, to get that one banned instead.
     """
     headers = {"X-Forwarded-For": forged_address, "X-Real-Ip": forged_address} if forged_address else {}
     if ban.status == _LOGIN:
-        guesses = (stage.rng.getrandbits(64) for _ in range(count))
+        guesses = (context.rng.getrandbits(64) for _ in range(count))
         bodies = [json.dumps({"email": f"sim-{g:x}@example.com", "password": f"guess-{g:x}"}) for g in guesses]
         return [Series(ban.path, "POST", body, headers, timeout_s=_TIMEOUT_S) for body in bodies]
-    paths = [f"{ban.path}/sim-{stage.rng.getrandbits(48):x}.php" for _ in range(count)]
+    paths = [f"{ban.path}/sim-{context.rng.getrandbits(48):x}.php" for _ in range(count)]
     return [Series(path, headers=headers, timeout_s=_TIMEOUT_S) for path in paths]
 
 
-def _until_valid(stage: ScenarioContext, status: int, attempt: Callable[[_Clients], bool]) -> None:
+def _until_valid(context: ScenarioContext, status: int, attempt: Callable[[_Clients], bool]) -> None:
     """Repeat an attempt whose measurement was invalid. Each begins with an intent, and the last one is judged."""
     for _ in range(_ATTEMPTS):
-        stage.record(ops.INTENT, "", Outcome.OK, tries=[ops.MACHINE_LOAD])
-        with _clients(stage, status) as clients:
+        context.record(ops.INTENT, "", Outcome.OK, tries=[ops.MACHINE_LOAD])
+        with _clients(context, status) as clients:
             if attempt(clients):
                 return
 
 
-def guessed_passwords(stage: ScenarioContext) -> None:
-    _until_valid(stage, _LOGIN, _time_ban)
+def guessed_passwords(context: ScenarioContext) -> None:
+    _until_valid(context, _LOGIN, _time_ban)
 
 
-def scanned_paths(stage: ScenarioContext) -> None:
-    _until_valid(stage, _SCAN, _time_ban)
+def scanned_paths(context: ScenarioContext) -> None:
+    _until_valid(context, _SCAN, _time_ban)
 
 
-def ban_ends(stage: ScenarioContext) -> None:
-    _until_valid(stage, _SCAN, _time_unban)
+def ban_ends(context: ScenarioContext) -> None:
+    _until_valid(context, _SCAN, _time_unban)
 
 
 def _time_ban(clients: _Clients) -> bool:
     """One client reaches the limit and forges the address of the other, which stays one failure below it."""
-    stage, ban = clients.stage, clients.ban
-    few = _failures(stage, ban, ban.max_retry - 1)
-    enough = _failures(stage, ban, ban.max_retry, forged_address=clients.address(_BYSTANDER))
+    context, ban = clients.context, clients.ban
+    few = _failures(context, ban, ban.max_retry - 1)
+    enough = _failures(context, ban, ban.max_retry, forged_address=clients.address(_BYSTANDER))
     clients.call(_BYSTANDER, *((WITHIN, one) for one in few), (WITHIN, clients.health_check()))
     valid = clients.timed_call(BANNED_WITHIN_S, enough, (WATCHED, clients.watch(until=_SILENT)))
     clients.record_banned()
@@ -193,28 +193,28 @@ def _time_ban(clients: _Clients) -> bool:
 
 def _time_unban(clients: _Clients) -> bool:
     """The ban time is shortened to a few seconds."""
-    stage, ban = clients.stage, clients.ban
-    shortened_s, configured_s = stage.parameters["ban_s"], clients.bans.ban_time_s(ban.name)
+    context, ban = clients.context, clients.ban
+    shortened_s, configured_s = context.parameters["ban_s"], clients.bans.ban_time_s(ban.name)
     clients.bans.set_ban_time(ban.name, shortened_s)
-    stage.record(ops.BAN_TIME, ban.name, Outcome.OK, configured_s=configured_s, shortened_s=shortened_s)
+    context.record(ops.BAN_TIME, ban.name, Outcome.OK, configured_s=configured_s, shortened_s=shortened_s)
     return clients.timed_call(
         shortened_s + ENDS_WITHIN_S,
-        _failures(stage, ban, ban.max_retry),
+        _failures(context, ban, ban.max_retry),
         (WATCHED, clients.watch(until=_SILENT)),
         (SERVED_AGAIN, clients.watch(until=_SERVED, for_s=shortened_s + _WATCH_S)),
     )
 
 
-def ban_outlives_restart(stage: ScenarioContext) -> None:
+def ban_outlives_restart(context: ScenarioContext) -> None:
     """Restart Fail2Ban as Kubernetes would. The control: once the ban is lifted, the client is served."""
-    (fail2ban,) = stage.plan.of_kind("fail2ban")
-    with _clients(stage, _SCAN) as clients:
+    (fail2ban,) = context.plan.of_kind("fail2ban")
+    with _clients(context, _SCAN) as clients:
         clients.call(
             _CULPRIT,
-            *((FAILING, one) for one in _failures(stage, clients.ban, clients.ban.max_retry)),
+            *((FAILING, one) for one in _failures(context, clients.ban, clients.ban.max_retry)),
             (WATCHED, clients.watch(until=_SILENT)),
         )
-        with Terminate(fail2ban.name, lambda: serves(stage, fail2ban.name)).inject(stage):
+        with Terminate(fail2ban.name, lambda: serves(context, fail2ban.name)).inject(context):
             pass
         clients.call(_CULPRIT, (AFTER_RESTART, clients.watch(until=_SILENT)))
         clients.record_banned()
@@ -223,17 +223,17 @@ def ban_outlives_restart(stage: ScenarioContext) -> None:
         clients.call(_CULPRIT, (LIFTED, clients.watch(until=_SERVED)))
 
 
-def flood(stage: ScenarioContext) -> None:
-    repeat_doubtful_flood(stage, partial(_flood_until_banned, stage))
+def flood(context: ScenarioContext) -> None:
+    repeat_doubtful_flood(context, partial(_flood_until_banned, context))
 
 
-def _flood_until_banned(stage: ScenarioContext) -> Mapping[str, Any]:
+def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
     """One client sends requests without a pause, over several connections, until it is banned."""
-    parameters = stage.parameters
-    with _clients(stage, _FLOOD) as clients:
+    parameters = context.parameters
+    with _clients(context, _FLOOD) as clients:
         clients.call(_BYSTANDER, (WITHIN, clients.health_check()))
         series = Series(
-            health(stage),
+            health(context),
             times=int(parameters["requests"]),
             until=(_SILENT,),
             lasts_s=parameters["longest_s"],
@@ -251,7 +251,7 @@ def _flood_until_banned(stage: ScenarioContext) -> Mapping[str, Any]:
             "lasted_s": round(ended_s - calls[0].sent_s, 4),
             "slowest_s": round(max((one.took_s for one in answered), default=0.0), 4),
         }
-        stage.record(ops.FLOOD, series.path, Outcome.OK, actor=_CULPRIT.name, **figures)
+        context.record(ops.FLOOD, series.path, Outcome.OK, actor=_CULPRIT.name, **figures)
         clients.call(_CULPRIT, (WATCHED, clients.watch(until=_SILENT)))
         clients.record_banned()
         clients.call(_BYSTANDER, (OTHERS, clients.health_check()))

@@ -30,19 +30,19 @@ _REQUESTS_PER_HANDSHAKE = 10
 _SHOWN_FAILURES = 3
 
 
-def acme_server(stage: ScenarioContext) -> ServerSpec:
-    (server,) = stage.plan.of_kind("acme-server")
+def acme_server(context: ScenarioContext) -> ServerSpec:
+    (server,) = context.plan.of_kind("acme-server")
     return server
 
 
-def acme_site(stage: ScenarioContext, phase: str) -> tuple[IngressServer, Handshake]:
+def acme_site(context: ScenarioContext, phase: str) -> tuple[IngressServer, Handshake]:
     """The ingress under the host that has such a certificate, and the first successful handshake."""
-    server = acme_server(stage)
-    root: str = stage.servers.client(server.name).root()
-    site = stage.servers.ingress().site(server.facts["certified_host"], root)
+    server = acme_server(context)
+    root: str = context.servers.client(server.name).root()
+    site = context.servers.ingress().site(server.facts["certified_host"], root)
     shown = poll(
-        lambda: shake_hands(stage, site, phase),
-        stage.clock,
+        lambda: shake_hands(context, site, phase),
+        context.clock,
         deadline_s=_ISSUED_S,
         satisfied=lambda found: found.serial,
         poll_s=0.5,
@@ -50,34 +50,34 @@ def acme_site(stage: ScenarioContext, phase: str) -> tuple[IngressServer, Handsh
     return site, shown
 
 
-def issued(stage: ScenarioContext) -> None:
+def issued(context: ScenarioContext) -> None:
     """The control is a client that does not trust the authority: it must refuse the same certificate."""
-    site, _ = acme_site(stage, KNOWN)
-    shake_hands(stage, site, OUTSIDER, trusts_authority=False)
+    site, _ = acme_site(context, KNOWN)
+    shake_hands(context, site, OUTSIDER, trusts_authority=False)
 
 
-def renewed(stage: ScenarioContext) -> None:
-    site, first = acme_site(stage, BEFORE)
-    _send_load(stage, site, DURING, until=lambda shown: shown.serial not in {"", first.serial})
+def renewed(context: ScenarioContext) -> None:
+    site, first = acme_site(context, BEFORE)
+    _send_load(context, site, DURING, until=lambda shown: shown.serial not in {"", first.serial})
 
 
-def authority_away(stage: ScenarioContext) -> None:
+def authority_away(context: ScenarioContext) -> None:
     """Freeze the ACME server until a renewal is overdue, then thaw it and wait for the renewal."""
-    site, _ = acme_site(stage, BEFORE)
-    with Pause(acme_server(stage).name).inject(stage):
-        last = _send_load(stage, site, DURING, until=lambda shown: 0 < shown.valid_for_s < VALID_S - OVERDUE_S)
-    _send_load(stage, site, AFTER, until=lambda shown: shown.serial not in {"", last.serial})
+    site, _ = acme_site(context, BEFORE)
+    with Pause(acme_server(context).name).inject(context):
+        last = _send_load(context, site, DURING, until=lambda shown: 0 < shown.valid_for_s < VALID_S - OVERDUE_S)
+    _send_load(context, site, AFTER, until=lambda shown: shown.serial not in {"", last.serial})
 
 
 def _send_load(
-    stage: ScenarioContext, site: IngressServer, phase: str, *, until: Callable[[Handshake], bool]
+    context: ScenarioContext, site: IngressServer, phase: str, *, until: Callable[[Handshake], bool]
 ) -> Handshake:
     """Send requests over a keep-alive connection and new ones, until the condition holds or a lifetime has passed.
 
     Returns the last handshake.
     """
-    path, sent, failed = health(stage), 0, list[str]()
-    ends_s = stage.clock.now_s() + VALID_S
+    path, sent, failed = health(context), 0, list[str]()
+    ends_s = context.clock.now_s() + VALID_S
     with closing(site.visitor()) as kept:
         while True:
             for _ in range(_REQUESTS_PER_HANDSHAKE):
@@ -85,23 +85,23 @@ def _send_load(
                     replies = [visitor.request("GET", path) for visitor in (kept, new)]
                 sent += len(replies)
                 failed += [reply.message or by for reply in replies if (by := answered_by(reply)) != GATEWAY]
-                stage.clock.sleep_s(_PACE_S)
-            shown = shake_hands(stage, site, phase)
-            if until(shown) or stage.clock.now_s() > ends_s:
+                context.clock.sleep_s(_PACE_S)
+            shown = shake_hands(context, site, phase)
+            if until(shown) or context.clock.now_s() > ends_s:
                 break
     first = failed[:_SHOWN_FAILURES]
-    stage.record(
+    context.record(
         ops.INGRESS_LOAD, path, Outcome.OK, phase=phase, sent=sent, failed=len(failed), first=first, lifetime_s=VALID_S
     )
     return shown
 
 
-def expired(stage: ScenarioContext) -> None:
+def expired(context: ScenarioContext) -> None:
     """Freeze the ACME server until the certificate has expired and its alert fires."""
-    site, _ = acme_site(stage, BEFORE)
+    site, _ = acme_site(context, BEFORE)
 
-    def look(stage: ScenarioContext, phase: str) -> None:
-        shake_hands(stage, site, phase)
+    def look(context: ScenarioContext, phase: str) -> None:
+        shake_hands(context, site, phase)
 
-    fires_s, clears_s = stage.parameters["fires_within_s"], stage.parameters["clears_within_s"]
-    see_alerts(stage, Cause(EXPIRED, Pause(acme_server(stage).name).inject, fires_s, clears_s, meanwhile=look))
+    fires_s, clears_s = context.parameters["fires_within_s"], context.parameters["clears_within_s"]
+    see_alerts(context, Cause(EXPIRED, Pause(acme_server(context).name).inject, fires_s, clears_s, meanwhile=look))

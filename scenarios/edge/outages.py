@@ -41,101 +41,101 @@ _CONNECTIONS = 80
 """With more, the last burst could bring the 100 refusals after which Fail2Ban bans the client."""
 
 
-def unhealthy_gateway(stage: ScenarioContext) -> None:
+def unhealthy_gateway(context: ScenarioContext) -> None:
     """Freeze a gateway pod: it accepts connections and answers nothing, not even its health check."""
-    victim = stage.rng.choice(stage.plan.of_kind("gateway"))
-    ingress = stage.servers.ingress()
+    victim = context.rng.choice(context.plan.of_kind("gateway"))
+    ingress = context.servers.ingress()
     with closing(ingress.visitor()) as visitor:
-        visit(stage, visitor, health(stage), BEFORE)
-        with Pause(victim.name).inject(stage):
-            _await_backend(stage, victim, up=False, deadline_s=_MARKED_DOWN_S)
+        visit(context, visitor, health(context), BEFORE)
+        with Pause(victim.name).inject(context):
+            _await_backend(context, victim, up=False, deadline_s=_MARKED_DOWN_S)
             for _ in range(_WHILE_UNHEALTHY):
-                if visit(stage, visitor, health(stage), DURING, timeout_s=_HUNG_S) == NOBODY:
+                if visit(context, visitor, health(context), DURING, timeout_s=_HUNG_S) == NOBODY:
                     break
-        _await_backend(stage, victim, up=True, deadline_s=_RECOVERY_S)
-        visit(stage, visitor, health(stage), AFTER)
+        _await_backend(context, victim, up=True, deadline_s=_RECOVERY_S)
+        visit(context, visitor, health(context), AFTER)
 
 
-def _await_backend(stage: ScenarioContext, victim: ServerSpec, *, up: bool, deadline_s: float) -> None:
+def _await_backend(context: ScenarioContext, victim: ServerSpec, *, up: bool, deadline_s: float) -> None:
     """Wait until the ingress marks the pod as up or down."""
-    began_s, ingress = stage.clock.now_s(), stage.servers.ingress()
+    began_s, ingress = context.clock.now_s(), context.servers.ingress()
 
     def gets_requests() -> bool:
         return any(found for host, found in ingress.backends().items() if host in victim.aliases)
 
-    found = poll(gets_requests, stage.clock, deadline_s=deadline_s, satisfied=lambda seen: seen is up)
-    after_s = round(stage.clock.now_s() - began_s, 3)
-    stage.record(ops.BACKENDS, victim.name, Outcome.OK, up=found, wanted=up, after_s=after_s)
+    found = poll(gets_requests, context.clock, deadline_s=deadline_s, satisfied=lambda seen: seen is up)
+    after_s = round(context.clock.now_s() - began_s, 3)
+    context.record(ops.BACKENDS, victim.name, Outcome.OK, up=found, wanted=up, after_s=after_s)
 
 
-def circuit_breaker(stage: ScenarioContext) -> None:
+def circuit_breaker(context: ScenarioContext) -> None:
     """Kill every gateway pod and keep sending requests until the circuit breaker answers; then start them and wait."""
-    gateways = [spec.name for spec in stage.plan.of_kind("gateway")]
-    with closing(stage.servers.ingress().visitor()) as visitor:
-        visit(stage, visitor, health(stage), BEFORE)
+    gateways = [spec.name for spec in context.plan.of_kind("gateway")]
+    with closing(context.servers.ingress().visitor()) as visitor:
+        visit(context, visitor, health(context), BEFORE)
         for attempt in range(1, _KILLS + 1):
-            with Together(tuple(Kill(name, partial(ready(stage), name)) for name in gateways)).inject(stage):
+            with Together(tuple(Kill(name, partial(ready(context), name)) for name in gateways)).inject(context):
                 last = poll(
-                    lambda: visit(stage, visitor, health(stage), DURING),
-                    stage.clock,
+                    lambda: visit(context, visitor, health(context), DURING),
+                    context.clock,
                     deadline_s=_OPENS_S,
                     satisfied=lambda by: by in {BREAKER, UNHEALTHY},
                     poll_s=_FAILING_PACE_S,
                 )
             if last == BREAKER or attempt == _KILLS:
                 break
-            _until_served(stage, health(stage), for_s=_OPEN_S)
-    _until_served(stage, health(stage), for_s=CLOSED_S)
+            _until_served(context, health(context), for_s=_OPEN_S)
+    _until_served(context, health(context), for_s=CLOSED_S)
 
 
-def _until_served(stage: ScenarioContext, path: str, *, for_s: float) -> None:
+def _until_served(context: ScenarioContext, path: str, *, for_s: float) -> None:
     """Send requests over new connections until only the gateway has answered for ``for_s``."""
-    since_s = stage.clock.now_s()
+    since_s = context.clock.now_s()
 
     def served() -> bool:
         nonlocal since_s
-        sent_s = stage.clock.now_s()  # the check counts up to when the last request was sent, too
-        with closing(stage.servers.ingress().visitor()) as visitor:
-            if visit(stage, visitor, path, AFTER) != GATEWAY:
-                since_s = stage.clock.now_s()
+        sent_s = context.clock.now_s()  # the check counts up to when the last request was sent, too
+        with closing(context.servers.ingress().visitor()) as visitor:
+            if visit(context, visitor, path, AFTER) != GATEWAY:
+                since_s = context.clock.now_s()
         return sent_s - since_s >= for_s
 
-    poll(served, stage.clock, deadline_s=_RECOVERY_S, poll_s=_PACE_S)
+    poll(served, context.clock, deadline_s=_RECOVERY_S, poll_s=_PACE_S)
 
 
-def repeat_doubtful_flood(stage: ScenarioContext, flood: Callable[[], Mapping[str, Any]]) -> None:
+def repeat_doubtful_flood(context: ScenarioContext, flood: Callable[[], Mapping[str, Any]]) -> None:
     """Call ``flood``, which returns the figures that it recorded, until they are clear or no attempt is left."""
-    limit = stage.topology.ingress.rate_limit if stage.topology.ingress else None
+    limit = context.topology.ingress.rate_limit if context.topology.ingress else None
     for _ in range(_FLOODS):
         figures = flood()
         if limit is None or not is_doubtful(figures, limit):
             return
         # The next flood may have the same address, and must find its bucket full again.
-        stage.clock.sleep_s(limit.burst / limit.requests_per_s)
+        context.clock.sleep_s(limit.burst / limit.requests_per_s)
 
 
-def rate_limit(stage: ScenarioContext) -> None:
-    repeat_doubtful_flood(stage, partial(_send_bursts, stage))
+def rate_limit(context: ScenarioContext) -> None:
+    repeat_doubtful_flood(context, partial(_send_bursts, context))
 
 
-def _send_bursts(stage: ScenarioContext) -> Mapping[str, Any]:
+def _send_bursts(context: ScenarioContext) -> Mapping[str, Any]:
     """One client sends bursts over many connections; a few requests of each burst come from another address.
 
     A burst is sent before any response is read, so slow responses hardly lower the request rate.
     """
-    path, clock, ingress = health(stage), stage.clock, stage.servers.ingress()
-    flooding, neighbour = address(stage), address(stage)
+    path, clock, ingress = health(context), context.clock, context.servers.ingress()
+    flooding, neighbour = address(context), address(context)
     clients = [neighbour if n % _NEIGHBOUR_EVERY == 0 else flooding for n in range(1, _CONNECTIONS + 1)]
     answers, slowest_s = Counter[str](), 0.0
     with ExitStack() as opened:
         visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
         began_s = clock.now_s()
-        ends_s = began_s + stage.parameters["longest_s"]
-        while answers[RATE_LIMIT] < stage.parameters["refusals"] and not answers[NOBODY] and clock.now_s() < ends_s:
+        ends_s = began_s + context.parameters["longest_s"]
+        while answers[RATE_LIMIT] < context.parameters["refusals"] and not answers[NOBODY] and clock.now_s() < ends_s:
             pending = [(clock.now_s(), visitor.send(path, timeout_s=_HUNG_S)) for visitor in visitors]
             for client, (sent_s, receive) in zip(clients, pending, strict=True):
                 if client == neighbour:
-                    record_reply(stage, sent_s, path, receive(), phase=NEIGHBOUR)
+                    record_reply(context, sent_s, path, receive(), phase=NEIGHBOUR)
                 else:
                     answers[answered_by(receive())] += 1
                     slowest_s = max(slowest_s, clock.now_s() - sent_s)
@@ -147,24 +147,24 @@ def _send_bursts(stage: ScenarioContext) -> Mapping[str, Any]:
         "lasted_s": lasted_s,
         "slowest_s": round(slowest_s, 4),
     }
-    stage.record(ops.FLOOD, path, Outcome.OK, **figures)
+    context.record(ops.FLOOD, path, Outcome.OK, **figures)
     return figures
 
 
-def killed(stage: ScenarioContext) -> None:
+def killed(context: ScenarioContext) -> None:
     """Kill the ingress controller; its container starts again at once, as a node would start it."""
-    ingress, path = stage.servers.ingress(), health(stage)
+    ingress, path = context.servers.ingress(), health(context)
 
     def request(phase: str) -> str:
         with closing(ingress.visitor()) as visitor:
-            return visit(stage, visitor, path, phase, timeout_s=_HUNG_S)
+            return visit(context, visitor, path, phase, timeout_s=_HUNG_S)
 
     def is_up() -> bool:
         request(AFTER)
-        return serves(stage, ingress.name)
+        return serves(context, ingress.name)
 
     request(BEFORE)
-    with Kill(ingress.name, is_up).inject(stage) as effective:
+    with Kill(ingress.name, is_up).inject(context) as effective:
         if effective:
             request(DURING)
-    _until_served(stage, path, for_s=_OPEN_S)
+    _until_served(context, path, for_s=_OPEN_S)

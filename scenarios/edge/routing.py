@@ -40,93 +40,93 @@ _LOGGED_S = 30.0
 _REACH_S = 1.0
 
 
-def certificate(stage: ScenarioContext) -> None:
+def certificate(context: ScenarioContext) -> None:
     """The control is a client that does not trust the authority: it must refuse the same certificate."""
     for phase in (KNOWN, OUTSIDER):
-        shake_hands(stage, stage.servers.ingress(), phase, trusts_authority=phase == KNOWN)
+        shake_hands(context, context.servers.ingress(), phase, trusts_authority=phase == KNOWN)
 
 
-def redirect(stage: ScenarioContext) -> None:
+def redirect(context: ScenarioContext) -> None:
     """The same request without and with TLS."""
-    path = f"{health(stage)}?sim={stage.rng.getrandbits(32):08x}"
+    path = f"{health(context)}?sim={context.rng.getrandbits(32):08x}"
     for phase in (PLAIN, SECURE):
-        with closing(stage.servers.ingress().visitor(tls=phase == SECURE)) as visitor:
-            visit(stage, visitor, path, phase)
+        with closing(context.servers.ingress().visitor(tls=phase == SECURE)) as visitor:
+            visit(context, visitor, path, phase)
 
 
-def unknown_host(stage: ScenarioContext) -> None:
+def unknown_host(context: ScenarioContext) -> None:
     """The control is a request to the right host, sent last: once the gateway has logged that, no other will come."""
-    since_s = stage.clock.now_s()
-    shake_hands(stage, stage.servers.ingress(), BY_HOST, _UNKNOWN_HOST)
-    nowhere = f"/sim-{stage.rng.getrandbits(48):012x}"
-    tries = [(BY_HOST, logged_path(stage), {"Host": _UNKNOWN_HOST})]
-    tries += [(BY_PATH, nowhere, {})] if stage.topology.ingress and stage.topology.ingress.paths else []
-    tries.append((KNOWN, logged_path(stage), {}))
+    since_s = context.clock.now_s()
+    shake_hands(context, context.servers.ingress(), BY_HOST, _UNKNOWN_HOST)
+    nowhere = f"/sim-{context.rng.getrandbits(48):012x}"
+    tries = [(BY_HOST, logged_path(context), {"Host": _UNKNOWN_HOST})]
+    tries += [(BY_PATH, nowhere, {})] if context.topology.ingress and context.topology.ingress.paths else []
+    tries.append((KNOWN, logged_path(context), {}))
     traces: list[str] = []
-    with closing(stage.servers.ingress().visitor()) as visitor:
+    with closing(context.servers.ingress().visitor()) as visitor:
         for phase, path, headers in tries:
-            trace_id, started = traced(stage)
-            visit(stage, visitor, path, phase, headers={**headers, **started}, trace_id=trace_id)
+            trace_id, started = traced(context)
+            visit(context, visitor, path, phase, headers={**headers, **started}, trace_id=trace_id)
             traces.append(trace_id)
-    record_gateway_log(stage, since_s, traces, traces[-1])
+    record_gateway_log(context, since_s, traces, traces[-1])
 
 
-def client_address(stage: ScenarioContext) -> None:
+def client_address(context: ScenarioContext) -> None:
     """Two clients, of which the second forges its address."""
-    since_s = stage.clock.now_s()
+    since_s = context.clock.now_s()
     traces: list[str] = []
     for phase in (HONEST, FORGED):
-        client = address(stage)
-        trace_id, headers = traced(stage)
+        client = address(context)
+        trace_id, headers = traced(context)
         headers |= _FORGED_HEADERS if phase == FORGED else {}
-        with closing(stage.servers.ingress().visitor(client)) as visitor:
-            visit(stage, visitor, logged_path(stage), phase, headers=headers, client=client, trace_id=trace_id)
+        with closing(context.servers.ingress().visitor(client)) as visitor:
+            visit(context, visitor, logged_path(context), phase, headers=headers, client=client, trace_id=trace_id)
         traces.append(trace_id)
-    record_gateway_log(stage, since_s, traces, traces[-1])
+    record_gateway_log(context, since_s, traces, traces[-1])
 
 
-def access_log(stage: ScenarioContext) -> None:
+def access_log(context: ScenarioContext) -> None:
     """Numbered requests from two clients in turn."""
-    ingress, since_s, path = stage.servers.ingress(), stage.clock.now_s(), logged_path(stage)
-    clients = [address(stage) for _ in range(2)]
-    numbered = int(stage.parameters["requests"])
+    ingress, since_s, path = context.servers.ingress(), context.clock.now_s(), logged_path(context)
+    clients = [address(context) for _ in range(2)]
+    numbered = int(context.parameters["requests"])
     with ExitStack() as opened:
         visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
         for number in range(numbered):
             turn = number % len(visitors)
-            visit(stage, visitors[turn], f"{path}?number={number}", NUMBERED, client=clients[turn])
+            visit(context, visitors[turn], f"{path}?number={number}", NUMBERED, client=clients[turn])
 
     def lines() -> list[list[object]]:
         return [
             [line["RequestPath"], line.get("DownstreamStatus"), line.get("ClientHost")]
-            for line in json_lines(stage, ingress.name, since_s)
+            for line in json_lines(context, ingress.name, since_s)
             if str(line.get("RequestPath", "")).startswith(path)
         ]
 
-    found = poll(lines, stage.clock, deadline_s=_LOGGED_S, satisfied=lambda seen: len(seen) >= numbered)
-    stage.record(ops.ACCESS_LOG, ingress.name, Outcome.OK, lines=found)
+    found = poll(lines, context.clock, deadline_s=_LOGGED_S, satisfied=lambda seen: len(seen) >= numbered)
+    context.record(ops.ACCESS_LOG, ingress.name, Outcome.OK, lines=found)
 
 
-def no_other_way(stage: ScenarioContext) -> None:
+def no_other_way(context: ScenarioContext) -> None:
     """One pod of each namespace tries to connect to the gateway, with the policies in force and then without any."""
     stranger = Pod("stranger", "default", {"app": "stranger"})
-    with stage.control.network((stranger,)) as network:
+    with context.control.network((stranger,)) as network:
         if not network.enforced:
             return
-        with closing(stage.servers.ingress().visitor()) as visitor:
-            visit(stage, visitor, health(stage), UNDER_POLICIES)
-        _connect(stage, network, UNDER_POLICIES)
+        with closing(context.servers.ingress().visitor()) as visitor:
+            visit(context, visitor, health(context), UNDER_POLICIES)
+        _connect(context, network, UNDER_POLICIES)
         network.remove_policies()
-        _connect(stage, network, AFTER_LIFTING)
+        _connect(context, network, AFTER_LIFTING)
 
 
-def _connect(stage: ScenarioContext, network: PodNetwork, phase: str) -> None:
-    gateways = {f"{spec.namespace}/{spec.name}": spec for spec in stage.plan.of_kind("gateway")}
+def _connect(context: ScenarioContext, network: PodNetwork, phase: str) -> None:
+    gateways = {f"{spec.namespace}/{spec.name}": spec for spec in context.plan.of_kind("gateway")}
     placed = [pod for pod in network.cluster.pods if not all(address.startswith("127.") for address in pod.addresses)]
     sources = {pod.namespace: pod.full_name for pod in placed if pod.full_name not in gateways}
-    port = stage.topology.gateway.http_port
+    port = context.topology.gateway.http_port
     edges = [Edge(source, target, Protocol.TCP, port) for source in sources.values() for target in gateways]
     answers = network.probe([Question(edge) for edge in edges], _REACH_S)
     for edge, answer in zip(edges, answers, strict=True):
         reach = answer.reach.value
-        stage.record(ops.GATEWAY_CONNECTION, edge.target, Outcome.OK, actor=edge.source, phase=phase, reach=reach)
+        context.record(ops.GATEWAY_CONNECTION, edge.target, Outcome.OK, actor=edge.source, phase=phase, reach=reach)

@@ -10,10 +10,10 @@ from sim.scenario import Scenario, ScenarioContext
 from ..alerting import Cause, see_alerts
 
 
-def _dead_database(stage: ScenarioContext) -> Handle:
-    database = stage.rng.choice(stage.plan.of_kind("mysql")).name
-    server = stage.servers.sql(database)
-    return Kill(database, ready=lambda: bool(server.version())).inject(stage)
+def _dead_database(context: ScenarioContext) -> Handle:
+    database = context.rng.choice(context.plan.of_kind("mysql")).name
+    server = context.servers.sql(database)
+    return Kill(database, ready=lambda: bool(server.version())).inject(context)
 
 
 DEAD_DATABASE = Cause("DatabaseConnectionFailure", _dead_database, fires_s=180.0, clears_s=120.0)
@@ -25,7 +25,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         "channels, and resolves again.",
         section="9",
         needs=("mysql", "mysql-exporter", "prometheus", "alertmanager", "alert-sink"),
-        run=lambda stage: see_alerts(stage, DEAD_DATABASE),
+        run=lambda context: see_alerts(context, DEAD_DATABASE),
         judge=judge_alerted(DEAD_DATABASE.alert),
         essential=False,
         source="Prometheus documentation, Alerting rules; Chaos Toolkit, steady-state hypothesis",

@@ -59,7 +59,7 @@ _EARLY_ACK_PER_S = 5.0
 class Drill:
     """The state of a running drill, for use by its fault. ``early_ack`` is the control's consumer, if there is one."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     broker: BrokerCluster
     queue: str
     pipeline: Pipeline
@@ -83,14 +83,14 @@ class Drill:
 
     def wait_under_load(self, seconds: float) -> None:
         """Wait this long under load; less if the publisher has failed."""
-        wait_under_load(self.stage, self.load, seconds)
+        wait_under_load(self.context, self.load, seconds)
 
     def wait(self, condition: Callable[[], bool], deadline_s: float) -> bool:
         """Wait until the condition holds or the deadline passes.
 
         False if it did not hold, which the judge evaluates.
         """
-        return wait(self.stage, lambda: bool(self.load.failure) or condition(), deadline_s)
+        return wait(self.context, lambda: bool(self.load.failure) or condition(), deadline_s)
 
     def recover(self, *, at_least_s: float = OUTAGE_S, not_led_by: str = "") -> bool:
         """Wait until new messages are confirmed and, with ``not_led_by``, another node leads the queue.
@@ -98,10 +98,13 @@ class Drill:
         Inside a fault's block only messages sent since the fault took effect count, because earlier confirms prove no
         recovery.
         """
-        since_s = self.stage.clock.now_s()
+        since_s = self.context.clock.now_s()
 
         def recovered() -> bool:
-            if self.stage.clock.now_s() < since_s + at_least_s or self.load.confirmed_since(since_s) < _CONFIRMS_AFTER:
+            if (
+                self.context.clock.now_s() < since_s + at_least_s
+                or self.load.confirmed_since(since_s) < _CONFIRMS_AFTER
+            ):
                 return False
             return not not_led_by or (self.watch.seen_s >= since_s and self.watch.leader not in {"", not_led_by})
 
@@ -144,7 +147,7 @@ def broker_drill(
         claim=claim,
         section=section,
         needs=("rabbitmq",),
-        run=lambda stage: _run(stage, trouble, consumers, control=promise.control),
+        run=lambda context: _run(context, trouble, consumers, control=promise.control),
         judge=judge_broker_drill(held),
         essential=essential,
         source=source,
@@ -152,39 +155,39 @@ def broker_drill(
     )
 
 
-def _run(stage: ScenarioContext, trouble: Trouble, consumers: Sequence[ConsumerMode], *, control: str) -> None:
-    broker = stage.servers.broker()
-    prefix = f"sim.failover.{stage.rng.getrandbits(48):012x}"
+def _run(context: ScenarioContext, trouble: Trouble, consumers: Sequence[ConsumerMode], *, control: str) -> None:
+    broker = context.servers.broker()
+    prefix = f"sim.failover.{context.rng.getrandbits(48):012x}"
     main, lossy = f"{prefix}.main", f"{prefix}.control"
     with ExitStack() as cleanup:
         cleanup.callback(broker.delete_queue, main)
-        broker.declare_queue(main, MAIN_QUEUE_ARGUMENTS, node=stage.rng.choice(broker.nodes))
-        leader = record_queue_state(stage, broker, main, BEFORE)
+        broker.declare_queue(main, MAIN_QUEUE_ARGUMENTS, node=context.rng.choice(broker.nodes))
+        leader = record_queue_state(context, broker, main, BEFORE)
         if control:
             cleanup.callback(broker.delete_queue, lossy)
             arguments = CONTROL_QUEUE_ARGUMENTS if control == UNREPLICATED else MAIN_QUEUE_ARGUMENTS
             broker.declare_queue(lossy, arguments, node=leader)
-            _fill_control(stage, broker, lossy)
-        with _early_ack_consumer(stage, lossy, wanted=control == EARLY_ACK) as early_ack:
-            _under_load(stage, broker, main, trouble, consumers, early_ack=early_ack)
-        record_queue_state(stage, broker, main, AFTER)
-        drain_to_the_end(stage, broker, main, deadline_s=LATE_S)
+            _fill_control(context, broker, lossy)
+        with _early_ack_consumer(context, lossy, wanted=control == EARLY_ACK) as early_ack:
+            _under_load(context, broker, main, trouble, consumers, early_ack=early_ack)
+        record_queue_state(context, broker, main, AFTER)
+        drain_to_the_end(context, broker, main, deadline_s=LATE_S)
         if control:
-            drain(stage, broker, lossy, ops.CONTROL_DRAIN, ops.CONTROL_CONSUME)
+            drain(context, broker, lossy, ops.CONTROL_DRAIN, ops.CONTROL_CONSUME)
 
 
 @contextmanager
-def _early_ack_consumer(stage: ScenarioContext, queue: str, *, wanted: bool) -> Iterator[ConsumerState | None]:
+def _early_ack_consumer(context: ScenarioContext, queue: str, *, wanted: bool) -> Iterator[ConsumerState | None]:
     if not wanted:
         yield None
         return
     readers = ConsumerSpec(ops.CONTROL_CONSUME, queue, ASYNC, _EARLY_ACK_PER_S, acknowledges_first=True)
-    with consuming(stage, readers) as reading:
+    with consuming(context, readers) as reading:
         yield reading
 
 
 def _under_load(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     broker: BrokerCluster,
     queue: str,
     trouble: Trouble,
@@ -193,17 +196,17 @@ def _under_load(
     early_ack: ConsumerState | None,
 ) -> None:
     spec = PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)
-    pipeline = broker.pipeline(stage.rng.getrandbits(32))
+    pipeline = broker.pipeline(context.rng.getrandbits(32))
     with (
-        watching(stage, broker, queue) as watch,
-        consuming(stage, ConsumerSpec(ops.CONSUME, queue, consumers, READ_PER_S)) as reading,
-        pipelining(stage, pipeline, spec) as load,
-        new_connections(stage, newcomers(queue), load),
+        watching(context, broker, queue) as watch,
+        consuming(context, ConsumerSpec(ops.CONSUME, queue, consumers, READ_PER_S)) as reading,
+        pipelining(context, pipeline, spec) as load,
+        new_connections(context, newcomers(queue), load),
     ):
-        drill = Drill(stage, broker, queue, pipeline, load, watch, reading, early_ack)
+        drill = Drill(context, broker, queue, pipeline, load, watch, reading, early_ack)
         drill.wait_under_load(STEADY_S)
         # On a busy machine the load may start late, and a fault is measured against the time before it.
-        wait_for_confirms(stage, load, _CONFIRMS_BEFORE, since_s=load.began_s)
+        wait_for_confirms(context, load, _CONFIRMS_BEFORE, since_s=load.began_s)
         trouble(drill)
         drill.wait_for_members()
         # A returning node must not cause disturbances either: more time under load would reveal them.
@@ -223,15 +226,15 @@ def fully_online_queue(broker: BrokerCluster, queue: str) -> Mapping[str, Any] |
     return None
 
 
-def record_queue_state(stage: ScenarioContext, broker: BrokerCluster, queue: str, phase: str) -> str:
+def record_queue_state(context: ScenarioContext, broker: BrokerCluster, queue: str, phase: str) -> str:
     """Wait until the queue has all members online, and record its state.
 
     Returns its leader. Raises Unreachable if it has none at the start of the drill.
     """
-    wait(stage, lambda: fully_online_queue(broker, queue) is not None, MEMBERS_DEADLINE_S)
+    wait(context, lambda: fully_online_queue(broker, queue) is not None, MEMBERS_DEADLINE_S)
     found = broker.queue(queue) or {}
     leader = str(found.get("leader", ""))
-    stage.record(
+    context.record(
         ops.QUEUE,
         queue,
         Outcome.OK if leader and set(found["members"]) == set(found["online"]) else Outcome.FAILED,
@@ -246,31 +249,31 @@ def record_queue_state(stage: ScenarioContext, broker: BrokerCluster, queue: str
     return leader
 
 
-def _fill_control(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
+def _fill_control(context: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
     """Publish messages that the same fault must destroy."""
     spec = PublishSpec(ops.CONTROL_PUBLISH, queue, "c", RATE_PER_S)
-    publisher = broker.publisher(stage.rng.getrandbits(32))
+    publisher = broker.publisher(context.rng.getrandbits(32))
     try:
         for number in range(CONTROL_MESSAGES):
-            publish_one(stage, publisher, spec, number, stage.clock.now_s())
+            publish_one(context, publisher, spec, number, context.clock.now_s())
     finally:
         publisher.close()
 
 
-def wait_under_load(stage: ScenarioContext, load: Progress, seconds: float) -> None:
+def wait_under_load(context: ScenarioContext, load: Progress, seconds: float) -> None:
     """Wait this long; less if the load has failed."""
-    ends_s = stage.clock.now_s() + seconds
-    wait(stage, lambda: bool(load.failure) or stage.clock.now_s() >= ends_s, seconds + 1.0)
+    ends_s = context.clock.now_s() + seconds
+    wait(context, lambda: bool(load.failure) or context.clock.now_s() >= ends_s, seconds + 1.0)
 
 
-def wait_for_confirms(stage: ScenarioContext, load: Progress, count: int, *, since_s: float) -> None:
+def wait_for_confirms(context: ScenarioContext, load: Progress, count: int, *, since_s: float) -> None:
     """Wait until this many operations begun since then are confirmed. If they never are, the judge reports it."""
-    wait(stage, lambda: bool(load.failure) or load.confirmed_since(since_s) >= count, _CONFIRMS_DEADLINE_S)
+    wait(context, lambda: bool(load.failure) or load.confirmed_since(since_s) >= count, _CONFIRMS_DEADLINE_S)
 
 
-def wait(stage: ScenarioContext, condition: Callable[[], bool], deadline_s: float) -> bool:
+def wait(context: ScenarioContext, condition: Callable[[], bool], deadline_s: float) -> bool:
     """Wait until the condition holds or the deadline passes; returns whether it held."""
     try:
-        return poll(condition, stage.clock, deadline_s=deadline_s, retry=SimError)
+        return poll(condition, context.clock, deadline_s=deadline_s, retry=SimError)
     except SimError:  # a stopped node cannot answer
         return False

@@ -15,7 +15,7 @@ _PARAMETERS = {"control_messages": float(CONTROL_MESSAGES), "recovery_deadline_s
 
 def kill_leader(drill: Drill) -> None:
     victim = drill.leader
-    with Kill(victim, ready=drill.serves(victim)).inject(drill.stage) as killed:
+    with Kill(victim, ready=drill.serves(victim)).inject(drill.context) as killed:
         if killed:
             drill.recover(not_led_by=victim)
 

@@ -19,7 +19,7 @@ _RAFT_NOTE = "Raft elects the leader: cluster_partition_handling (autoheal) is n
 def kill_follower(drill: Drill) -> None:
     """Kill a follower that the publisher is not connected to: a lost connection would look like an outage."""
     victim = next(node for node in drill.followers if node != drill.pipeline.node)
-    with Kill(victim, ready=drill.serves(victim)).inject(drill.stage) as killed:
+    with Kill(victim, ready=drill.serves(victim)).inject(drill.context) as killed:
         if killed:
             drill.recover()
 
@@ -29,7 +29,7 @@ def kill_majority(drill: Drill) -> None:
     victims = (drill.leader, drill.followers[0])
     with ExitStack() as faults:
         killed = [
-            faults.enter_context(Kill(victim, ready=drill.serves(victim)).inject(drill.stage)) for victim in victims
+            faults.enter_context(Kill(victim, ready=drill.serves(victim)).inject(drill.context)) for victim in victims
         ]
         if all(killed):
             drill.wait_under_load(OUTAGE_S)

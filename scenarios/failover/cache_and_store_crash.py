@@ -28,37 +28,37 @@ _CONTROL_ENTRIES = 30
 _SAFE_SETTING = "appendonly"
 
 
-def _run_cache(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    prefix = f"sim.ledger.{stage.rng.getrandbits(48):012x}."
-    storage, unsynced = redis_storage(stage, prefix), redis_storage(stage, f"{prefix}control.")
+def _run_cache(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    prefix = f"sim.ledger.{context.rng.getrandbits(48):012x}."
+    storage, unsynced = redis_storage(context, prefix), redis_storage(context, f"{prefix}control.")
     with ExitStack() as cleanup:
         for one in (unsynced, storage):
             cleanup.callback(clear, one)
-        kill_under_load(stage, storage, _CACHE)
+        kill_under_load(context, storage, _CACHE)
         cache.configure(_SAFE_SETTING, "no")
-        _fill_control(stage, unsynced)
-        with Kill(cache.name, ready=storage.ready, name=f"kill -9 {CONTROL_MARK}").inject(stage):
+        _fill_control(context, unsynced)
+        with Kill(cache.name, ready=storage.ready, name=f"kill -9 {CONTROL_MARK}").inject(context):
             pass  # after the restart it uses its configured settings again
-        take_inventory(stage, unsynced, ops.CONTROL_INVENTORY)
+        take_inventory(context, unsynced, ops.CONTROL_INVENTORY)
 
 
-def _run_objects(stage: ScenarioContext) -> None:
-    storage, emptied = (bucket_storage(stage, f"sim.ledger/{stage.rng.getrandbits(48):012x}/") for _ in range(2))
+def _run_objects(context: ScenarioContext) -> None:
+    storage, emptied = (bucket_storage(context, f"sim.ledger/{context.rng.getrandbits(48):012x}/") for _ in range(2))
     with ExitStack() as cleanup:
         for one in (emptied, storage):
             cleanup.callback(clear, one)
-        _fill_control(stage, emptied)
+        _fill_control(context, emptied)
         clear(emptied)
-        kill_under_load(stage, storage, _OBJECTS)
-        take_inventory(stage, emptied, ops.CONTROL_INVENTORY)
+        kill_under_load(context, storage, _OBJECTS)
+        take_inventory(context, emptied, ops.CONTROL_INVENTORY)
 
 
-def _fill_control(stage: ScenarioContext, storage: StorageServer) -> None:
+def _fill_control(context: ScenarioContext, storage: StorageServer) -> None:
     entries = Entries(ops.CONTROL_WRITE, storage.server, "control", 1.0)
     ledger_store = storage.ledger_store()
     for number in range(_CONTROL_ENTRIES):
-        put(stage, entries, ledger_store, entries.id(0, number), stage.clock.now_s())
+        put(context, entries, ledger_store, entries.id(0, number), context.clock.now_s())
     ledger_store.close()
 
 

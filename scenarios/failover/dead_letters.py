@@ -47,64 +47,66 @@ def _arguments(target: str, strategy: str) -> Mapping[str, Any]:
     }
 
 
-def _services_strategy(stage: ScenarioContext, broker: BrokerCluster) -> str:
+def _services_strategy(context: ScenarioContext, broker: BrokerCluster) -> str:
     """The weakest dead-letter strategy among the services' queues; each queue's strategy is recorded."""
-    documented = stage.topology.broker
+    documented = context.topology.broker
     policies = broker.policies(documented.vhost)
     weakest = AT_LEAST_ONCE
-    for spec in service_queues({key: service.name for key, service in stage.topology.services.items()}):
+    for spec in service_queues({key: service.name for key, service in context.topology.services.items()}):
         try:
             found = broker.queue(spec.name)
         except SimError as error:
-            stage.record(ops.DEAD_LETTERING, spec.name, Outcome.INDETERMINATE, message=str(error))
+            context.record(ops.DEAD_LETTERING, spec.name, Outcome.INDETERMINATE, message=str(error))
             continue
         arguments = found["arguments"] if found else spec.arguments(documented.dead_letter_exchange)
         strategy = dead_letter_strategy(arguments, policy_in_force(policies, spec.name))
-        stage.record(ops.DEAD_LETTERING, spec.name, Outcome.OK, strategy=strategy, declared=found is not None)
+        context.record(ops.DEAD_LETTERING, spec.name, Outcome.OK, strategy=strategy, declared=found is not None)
         if strategy != AT_LEAST_ONCE:
             weakest = AT_MOST_ONCE
     return weakest
 
 
-def _see_own(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
+def _see_own(context: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
     """Record the strategy that the broker derived from the queue's arguments."""
     arguments = (broker.queue(queue) or {})["arguments"]
-    policy = policy_in_force(broker.policies(stage.topology.broker.vhost), queue)
-    stage.record(ops.DEAD_LETTERING, queue, Outcome.OK, strategy=dead_letter_strategy(arguments, policy), declared=True)
+    policy = policy_in_force(broker.policies(context.topology.broker.vhost), queue)
+    context.record(
+        ops.DEAD_LETTERING, queue, Outcome.OK, strategy=dead_letter_strategy(arguments, policy), declared=True
+    )
 
 
-def _run(stage: ScenarioContext) -> None:
-    broker = stage.servers.broker()
-    prefix = f"sim.failover.{stage.rng.getrandbits(48):012x}"
+def _run(context: ScenarioContext) -> None:
+    broker = context.servers.broker()
+    prefix = f"sim.failover.{context.rng.getrandbits(48):012x}"
     expiring, dead = f"{prefix}.expiring", f"{prefix}.dead"
-    stage.record(ops.INTENT, expiring, Outcome.OK, tries=[ops.DEAD_LETTERING])
-    strategy = _services_strategy(stage, broker)
+    context.record(ops.INTENT, expiring, Outcome.OK, tries=[ops.DEAD_LETTERING])
+    strategy = _services_strategy(context, broker)
     with ExitStack() as cleanup:
         for name, arguments in ((dead, {**SELF_REMOVAL}), (expiring, _arguments(dead, strategy))):
             cleanup.callback(broker.delete_queue, name)
             broker.declare_queue(name, arguments)
-        _see_own(stage, broker, expiring)
-        record_queue_state(stage, broker, expiring, BEFORE)
-        _under_load(stage, expiring)
-        record_queue_state(stage, broker, expiring, AFTER)
+        _see_own(context, broker, expiring)
+        record_queue_state(context, broker, expiring, BEFORE)
+        _under_load(context, expiring)
+        record_queue_state(context, broker, expiring, AFTER)
         # Messages that have left the first queue may not be in the second yet: a few at a time are sent and confirmed.
-        drain_to_the_end(stage, broker, dead, source=expiring, deadline_s=_ARRIVAL_DEADLINE_S)
+        drain_to_the_end(context, broker, dead, source=expiring, deadline_s=_ARRIVAL_DEADLINE_S)
 
 
-def _under_load(stage: ScenarioContext, queue: str) -> None:
-    broker, clock = stage.servers.broker(), stage.clock
-    pipeline = broker.pipeline(stage.rng.getrandbits(32))
+def _under_load(context: ScenarioContext, queue: str) -> None:
+    broker, clock = context.servers.broker(), context.clock
+    pipeline = broker.pipeline(context.rng.getrandbits(32))
     with (
-        pipelining(stage, pipeline, PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)) as load,
-        new_connections(stage, newcomers(queue), load),
+        pipelining(context, pipeline, PublishSpec(ops.PUBLISH, queue, "m", RATE_PER_S)) as load,
+        new_connections(context, newcomers(queue), load),
     ):
-        wait_under_load(stage, load, STEADY_S)
-        with Partition(*halves(broker.nodes, stage.rng)).inject(stage) as effective:
+        wait_under_load(context, load, STEADY_S)
+        with Partition(*halves(broker.nodes, context.rng)).inject(context) as effective:
             if effective:
-                wait_under_load(stage, load, CUT_S)
+                wait_under_load(context, load, CUT_S)
         healed_s = clock.now_s()
-        wait(stage, lambda: load.confirmed_since(healed_s) >= 20, _CONFIRMED_DEADLINE_S)
-        wait_under_load(stage, load, STEADY_S)
+        wait(context, lambda: load.confirmed_since(healed_s) >= 20, _CONFIRMED_DEADLINE_S)
+        wait_under_load(context, load, STEADY_S)
 
 
 SCENARIOS: tuple[Scenario, ...] = (

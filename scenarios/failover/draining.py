@@ -16,20 +16,20 @@ _DRAIN_IDLE_S = 0.5
 _DRAIN_DEADLINE_S = 40.0
 
 
-def drain(stage: ScenarioContext, broker: BrokerCluster, queue: str, op: str, consume_op: str) -> None:
+def drain(context: ScenarioContext, broker: BrokerCluster, queue: str, op: str, consume_op: str) -> None:
     """Consume all remaining messages; record each one, and whether the queue was emptied."""
     try:
         bodies = broker.drain(queue, _DRAIN_IDLE_S, _DRAIN_DEADLINE_S)
     except SimError as error:
-        stage.record(op, queue, Outcome.INDETERMINATE, actor="drain", message=str(error))
+        context.record(op, queue, Outcome.INDETERMINATE, actor="drain", message=str(error))
         return
     for body in bodies:
-        stage.record(consume_op, queue, Outcome.OK, actor="drain", id=body.decode("utf-8", "backslashreplace"))
-    stage.record(op, queue, Outcome.OK, actor="drain", messages=len(bodies))
+        context.record(consume_op, queue, Outcome.OK, actor="drain", id=body.decode("utf-8", "backslashreplace"))
+    context.record(op, queue, Outcome.OK, actor="drain", messages=len(bodies))
 
 
 def drain_to_the_end(
-    stage: ScenarioContext, broker: BrokerCluster, queue: str, *, deadline_s: float, source: str = ""
+    context: ScenarioContext, broker: BrokerCluster, queue: str, *, deadline_s: float, source: str = ""
 ) -> None:
     """Drain until all acknowledged messages have arrived and every node reports an empty queue, or until the deadline.
 
@@ -38,23 +38,23 @@ def drain_to_the_end(
     which may take as long after the partition as it lasted. If messages reach ``queue`` from another one, ``source`` is
     the queue whose length is checked. The nodes' last reports are recorded.
     """
-    ends_s = stage.clock.now_s() + deadline_s
+    ends_s = context.clock.now_s() + deadline_s
     while True:
-        drain(stage, broker, queue, ops.DRAIN, ops.CONSUME)
+        drain(context, broker, queue, ops.DRAIN, ops.CONSUME)
         counts = _ready_counts(broker, source or queue)
-        more = any(isinstance(found, int) and found for found in counts.values()) or _missing(stage)
-        if not more or stage.clock.now_s() >= ends_s:
+        more = any(isinstance(found, int) and found for found in counts.values()) or _missing(context)
+        if not more or context.clock.now_s() >= ends_s:
             break
     for node, found in counts.items():
         if isinstance(found, int):
-            stage.record(ops.READY, node, Outcome.OK, messages=found)
+            context.record(ops.READY, node, Outcome.OK, messages=found)
         else:
-            stage.record(ops.READY, node, Outcome.INDETERMINATE, message=str(found))
+            context.record(ops.READY, node, Outcome.INDETERMINATE, message=str(found))
 
 
-def _missing(stage: ScenarioContext) -> bool:
+def _missing(context: ScenarioContext) -> bool:
     """Whether an acknowledged message has not been consumed yet."""
-    seen = stage.history.of(stage.scenario)
+    seen = context.history.of(context.scenario)
     return bool(message_ledger(seen).lost)
 
 

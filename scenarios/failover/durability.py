@@ -33,25 +33,25 @@ class StorageServer:
     ready: Callable[[], bool]
 
 
-def running_databases(stage: ScenarioContext) -> list[Database]:
-    running = {server.name for server in stage.plan.of_kind("mysql")}
-    return [database for database in stage.topology.databases.values() if database.deployment in running]
+def running_databases(context: ScenarioContext) -> list[Database]:
+    running = {server.name for server in context.plan.of_kind("mysql")}
+    return [database for database in context.topology.databases.values() if database.deployment in running]
 
 
-def mysql_storage(stage: ScenarioContext, database: Database, table: str) -> StorageServer:
-    sql = stage.servers.sql(database.deployment)
+def mysql_storage(context: ScenarioContext, database: Database, table: str) -> StorageServer:
+    sql = context.servers.sql(database.deployment)
     return StorageServer(
         database.deployment, lambda: sql.ledger_store(database.schema_name, table), lambda: bool(sql.version())
     )
 
 
-def redis_storage(stage: ScenarioContext, prefix: str) -> StorageServer:
-    cache = stage.servers.cache()
+def redis_storage(context: ScenarioContext, prefix: str) -> StorageServer:
+    cache = context.servers.cache()
     return StorageServer(cache.name, lambda: cache.ledger_store(prefix), lambda: bool(cache.version()))
 
 
-def bucket_storage(stage: ScenarioContext, prefix: str) -> StorageServer:
-    store, bucket = stage.servers.object_store(), stage.topology.object_store.buckets[0].name
+def bucket_storage(context: ScenarioContext, prefix: str) -> StorageServer:
+    store, bucket = context.servers.object_store(), context.topology.object_store.buckets[0].name
     return StorageServer(store.name, lambda: store.ledger_store(bucket, prefix), lambda: bool(store.buckets()))
 
 
@@ -66,64 +66,64 @@ class Load:
     steady_s: float = STEADY_S
 
 
-def kill_under_load(stage: ScenarioContext, storage: StorageServer, load: Load) -> None:
+def kill_under_load(context: ScenarioContext, storage: StorageServer, load: Load) -> None:
     """Write entries before, during and after a kill, then list what the server has. Unfinished writes stay open."""
     entries = Entries(ops.WRITE, storage.server, load.prefix, load.rate_per_s, load.writers)
-    with writing(stage, entries, storage.ledger_store) as progress:
-        wait_under_load(stage, progress, load.steady_s)
-        wait_for_confirms(stage, progress, _CONFIRMS_BEFORE, since_s=progress.began_s)
-        unfinished_writes = [_begin(stage, storage, f"{load.prefix}-open-{n}") for n in range(load.unfinished)]
-        with Kill(storage.server, ready=storage.ready).inject(stage) as killed:
+    with writing(context, entries, storage.ledger_store) as progress:
+        wait_under_load(context, progress, load.steady_s)
+        wait_for_confirms(context, progress, _CONFIRMS_BEFORE, since_s=progress.began_s)
+        unfinished_writes = [_begin(context, storage, f"{load.prefix}-open-{n}") for n in range(load.unfinished)]
+        with Kill(storage.server, ready=storage.ready).inject(context) as killed:
             if killed:
-                wait_under_load(stage, progress, OUTAGE_S)
-        recover(stage, progress)
-    take_inventory(stage, storage, ops.INVENTORY)
+                wait_under_load(context, progress, OUTAGE_S)
+        recover(context, progress)
+    take_inventory(context, storage, ops.INVENTORY)
     for ledger_store in unfinished_writes:
         ledger_store.close()
 
 
-def _begin(stage: ScenarioContext, storage: StorageServer, entry: str) -> LedgerStore:
+def _begin(context: ScenarioContext, storage: StorageServer, entry: str) -> LedgerStore:
     ledger_store = storage.ledger_store()
     begun = ledger_store.begin(entry)
     outcome = Outcome.OK if begun else Outcome.FAILED
-    stage.record(ops.UNFINISHED, storage.server, outcome, actor="writer", id=entry)
+    context.record(ops.UNFINISHED, storage.server, outcome, actor="writer", id=entry)
     return ledger_store
 
 
-def recover(stage: ScenarioContext, progress: Progress) -> None:
+def recover(context: ScenarioContext, progress: Progress) -> None:
     """Wait until new writes are acknowledged, and then a little longer."""
-    healed_s = stage.clock.now_s()
+    healed_s = context.clock.now_s()
     wait(
-        stage,
+        context,
         lambda: bool(progress.failure) or progress.confirmed_since(healed_s) >= _CONFIRMS_AFTER,
         RECOVERY_DEADLINE_S + 2.0,
     )
-    wait_under_load(stage, progress, STEADY_S / 2)
+    wait_under_load(context, progress, STEADY_S / 2)
 
 
 def take_inventory(
-    stage: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
+    context: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
 ) -> bool:
     """Record all stored entries; False if they could not be read.
 
     ``without`` removes some from the result, which is then marked as simulated.
     """
-    began_s, ledger_store = stage.clock.now_s(), storage.ledger_store()
+    began_s, ledger_store = context.clock.now_s(), storage.ledger_store()
     try:
         found = ledger_store.inventory()
     except SimError as error:
-        stage.record(op, storage.server, Outcome.INDETERMINATE, message=str(error))
+        context.record(op, storage.server, Outcome.INDETERMINATE, message=str(error))
         return False
     finally:
         ledger_store.close()
-    stage.record(
+    context.record(
         op,
         storage.server,
         Outcome.OK,
         whole=sorted(entry for entry, whole in found.items() if whole and entry not in without),
         broken=sorted(entry for entry, whole in found.items() if not whole and entry not in without),
         simulated=bool(without),
-        took_s=round(stage.clock.now_s() - began_s, 6),
+        took_s=round(context.clock.now_s() - began_s, 6),
     )
     return True
 

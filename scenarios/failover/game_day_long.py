@@ -95,7 +95,7 @@ def play_in_rounds(context: ScenarioContext, minutes: float, round_minutes: floa
 
 
 def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
-    context = targets.stage
+    context = targets.context
     takes_backup = context.topology.backups is not None
     context.record(
         ops.ROUND_START, "", Outcome.OK, number=number, clusters=list(cluster_writes(context)), backup=takes_backup
@@ -109,7 +109,7 @@ def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
 
 def _play(targets: Targets, minutes: float, *, takes_backup: bool) -> None:
     """All databases are backed up while a broker node is down; the one with the ledger is restored afterwards."""
-    context = targets.stage
+    context = targets.context
     with ExitStack() as cleanup:
         additions = cleanup.enter_context(cluster_ledgers(context))
         if not takes_backup:

@@ -85,37 +85,37 @@ class Additions:
 class Targets:
     """The targets of the faults. ``restart_deadline_s``: how long one that was ended may take to serve again."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     queue: str
     table: LedgerTable
     storages: dict[str, StorageServer]
     restart_deadline_s: float
 
     @classmethod
-    def of(cls, stage: ScenarioContext, restart_deadline_s: float = 90.0) -> Targets:
+    def of(cls, context: ScenarioContext, restart_deadline_s: float = 90.0) -> Targets:
         """A new queue and new ledgers; one of the databases, chosen by the seed."""
-        mark = f"{stage.rng.getrandbits(48):012x}"
-        database = stage.rng.choice(running_databases(stage))
+        mark = f"{context.rng.getrandbits(48):012x}"
+        database = context.rng.choice(running_databases(context))
         table = LedgerTable(database.deployment, database.schema_name, f"sim_ledger_{mark}")
         storages = {
-            ops.ROW: mysql_storage(stage, database, table.name),
-            ops.ENTRY: redis_storage(stage, f"sim.ledger.{mark}."),
-            ops.OBJECT: bucket_storage(stage, f"sim.ledger/{mark}/"),
+            ops.ROW: mysql_storage(context, database, table.name),
+            ops.ENTRY: redis_storage(context, f"sim.ledger.{mark}."),
+            ops.OBJECT: bucket_storage(context, f"sim.ledger/{mark}/"),
         }
-        return cls(stage, f"sim.failover.{mark}.game", table, storages, restart_deadline_s)
+        return cls(context, f"sim.failover.{mark}.game", table, storages, restart_deadline_s)
 
     def kill_node(self) -> Fault:
-        broker = self.stage.servers.broker()
-        victim = self.stage.rng.choice(broker.nodes)
+        broker = self.context.servers.broker()
+        victim = self.context.rng.choice(broker.nodes)
         return Kill(victim, lambda: victim in broker.running_nodes(victim), self.restart_deadline_s)
 
     def faults(self) -> tuple[Callable[[], Fault], ...]:
         """The possible faults: each function creates one for a newly drawn target."""
-        stage = self.stage
-        broker = stage.servers.broker()
+        context = self.context
+        broker = context.servers.broker()
 
         def node() -> str:
-            return stage.rng.choice(broker.nodes)
+            return context.rng.choice(broker.nodes)
 
         def end_node() -> Fault:
             victim = node()
@@ -126,8 +126,10 @@ class Targets:
             return Partition(side, others)
 
         def kill_pod() -> Fault:
-            pod = stage.rng.choice([s.name for s in (*stage.plan.of_kind("service"), *stage.plan.of_kind("gateway"))])
-            endpoint = stage.servers.service(pod)
+            pod = context.rng.choice(
+                [s.name for s in (*context.plan.of_kind("service"), *context.plan.of_kind("gateway"))]
+            )
+            endpoint = context.servers.service(pod)
             return Kill(pod, lambda: endpoint.health("ready").accepted, self.restart_deadline_s)
 
         def kill_storage(kept: str) -> Callable[[], Fault]:
@@ -139,10 +141,10 @@ class Targets:
 
 
 def play_round(targets: Targets, pace: Pace, minutes: float, additions: Additions) -> None:
-    stage, queue, broker = targets.stage, targets.queue, targets.stage.servers.broker()
+    context, queue, broker = targets.context, targets.queue, targets.context.servers.broker()
     storages = {**targets.storages, **additions.storages}
-    sale = Sale.of(stage, _STOCK)
-    shoppers = [enrol(stage, stays=True) for _ in range(_SHOPPERS)]
+    sale = Sale.of(context, _STOCK)
+    shoppers = [enrol(context, stays=True) for _ in range(_SHOPPERS)]
     people = [(shopper, sale.equip(shopper)) for shopper in shoppers]
     with ExitStack() as cleanup:
         for storage in targets.storages.values():
@@ -151,20 +153,20 @@ def play_round(targets: Targets, pace: Pace, minutes: float, additions: Addition
         broker.declare_queue(queue, MAIN_QUEUE_ARGUMENTS)
         with ExitStack() as loads:
             if pace.watches_broker:
-                loads.enter_context(watching(stage, broker, queue))
-            loads.enter_context(consuming(stage, ConsumerSpec(ops.CONSUME, queue, MIXED, pace.read_per_s)))
+                loads.enter_context(watching(context, broker, queue))
+            loads.enter_context(consuming(context, ConsumerSpec(ops.CONSUME, queue, MIXED, pace.read_per_s)))
             spec = PublishSpec(ops.PUBLISH, queue, "m", pace.messages_per_s)
-            under_way = [loads.enter_context(pipelining(stage, broker.pipeline(stage.rng.getrandbits(32)), spec))]
+            under_way = [loads.enter_context(pipelining(context, broker.pipeline(context.rng.getrandbits(32)), spec))]
             if pace.watches_broker:
-                loads.enter_context(new_connections(stage, newcomers(queue), under_way[0]))
+                loads.enter_context(new_connections(context, newcomers(queue), under_way[0]))
             for kept, storage in storages.items():
                 entries = Entries(kept, storage.server, kept, pace.writes_per_s[kept], pace.writers)
-                under_way.append(loads.enter_context(writing(stage, entries, storage.ledger_store)))
+                under_way.append(loads.enter_context(writing(context, entries, storage.ledger_store)))
             loads.enter_context(buying(sale, people, pace.between_orders_s))
             _inject_faults(targets, pace, minutes, additions, under_way)
         for kept, storage in storages.items():
-            take_inventory(stage, storage, ops.inventory_of(kept))
-        drain_to_the_end(stage, broker, queue, deadline_s=LATE_S)
+            take_inventory(context, storage, ops.inventory_of(kept))
+        drain_to_the_end(context, broker, queue, deadline_s=LATE_S)
         sale.see_ledger(shoppers, _SETTLED_S)
         sale.withdraw()
 
@@ -173,40 +175,42 @@ def _inject_faults(
     targets: Targets, pace: Pace, minutes: float, additions: Additions, under_way: Sequence[Progress]
 ) -> None:
     """Until the time is over; after each fault, wait until all writers make progress again."""
-    stage = targets.stage
+    context = targets.context
 
     def pause() -> None:
-        stage.clock.sleep_s(stage.rng.uniform(*pace.between_faults_s))
+        context.clock.sleep_s(context.rng.uniform(*pace.between_faults_s))
 
     def hold(make: Callable[[], Fault]) -> None:
-        with make().inject(stage) as in_force:
+        with make().inject(context) as in_force:
             if in_force:
-                stage.clock.sleep_s(stage.rng.uniform(*_HOLD_S))
+                context.clock.sleep_s(context.rng.uniform(*_HOLD_S))
 
     def recover() -> None:
-        wait(stage, partial(_all_progressing, under_way, stage.clock.now_s()), _RECOVERED_S)
-        wait(stage, lambda: fully_online_queue(stage.servers.broker(), targets.queue) is not None, MEMBERS_DEADLINE_S)
+        wait(context, partial(_all_progressing, under_way, context.clock.now_s()), _RECOVERED_S)
+        wait(
+            context, lambda: fully_online_queue(context.servers.broker(), targets.queue) is not None, MEMBERS_DEADLINE_S
+        )
 
-    began_s = stage.clock.now_s()
+    began_s = context.clock.now_s()
     pause()
-    for move in _endless_shuffle(stage, (*(partial(hold, make) for make in targets.faults()), *additions.moves)):
-        if stage.clock.now_s() >= began_s + 60 * minutes:
+    for move in _endless_shuffle(context, (*(partial(hold, make) for make in targets.faults()), *additions.moves)):
+        if context.clock.now_s() >= began_s + 60 * minutes:
             break
         move()
         recover()
         pause()
     if additions.during_last_fault is not None:
-        with targets.kill_node().inject(stage):
+        with targets.kill_node().inject(context):
             additions.during_last_fault()
         recover()
-    played = round((stage.clock.now_s() - began_s) / 60, 3)
-    stage.record(ops.GAME, targets.queue, Outcome.OK, minutes=minutes, played=played)
+    played = round((context.clock.now_s() - began_s) / 60, 3)
+    context.record(ops.GAME, targets.queue, Outcome.OK, minutes=minutes, played=played)
 
 
-def _endless_shuffle(stage: ScenarioContext, menu: Sequence[Move]) -> Iterator[Move]:
+def _endless_shuffle(context: ScenarioContext, menu: Sequence[Move]) -> Iterator[Move]:
     """All faults in random order, then again in another order, so that no kind is missing for long."""
     while True:
-        yield from stage.rng.sample(menu, len(menu))
+        yield from context.rng.sample(menu, len(menu))
 
 
 def _all_progressing(under_way: Sequence[Progress], since_s: float) -> bool:

@@ -25,7 +25,7 @@ _DECLARED_S = 90.0
 
 @dataclass(slots=True)
 class LeaderWatch:
-    """``leader`` is the last one seen, empty for none; ``seen_s`` is the time, by the stage's clock."""
+    """``leader`` is the last one seen, empty for none; ``seen_s`` is the time, by the context's clock."""
 
     stop: threading.Event = field(default_factory=threading.Event)
     leader: str = ""
@@ -35,12 +35,12 @@ class LeaderWatch:
 class _Elections:
     """The queue's elections in the nodes' logs, each recorded once. Only Raft-based queues have elections."""
 
-    def __init__(self, stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
-        self._stage = stage
+    def __init__(self, context: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
+        self._context = context
         self._nodes = broker.nodes
         self._queue = queue
         self._line = re.compile(rf"queue '{re.escape(queue)}' in vhost .* -> leader in term: (\d+)")
-        self._since_s = stage.clock.now_s() - _DECLARED_S
+        self._since_s = context.clock.now_s() - _DECLARED_S
         self._reported: set[int] = set()
 
     def record_new(self) -> None:
@@ -48,26 +48,26 @@ class _Elections:
         found: list[tuple[float, str, int]] = []
         for node in self._nodes:
             try:
-                lines = self._stage.control.log_lines_since(node, self._since_s)
+                lines = self._context.control.log_lines_since(node, self._since_s)
             except SimError as error:
-                self._stage.record(ops.ELECTION, self._queue, Outcome.INDETERMINATE, actor=node, message=error.what)
+                self._context.record(ops.ELECTION, self._queue, Outcome.INDETERMINATE, actor=node, message=error.what)
                 continue
             found += [(written_s, node, int(won[1])) for written_s, line in lines if (won := self._line.search(line))]
         for written_s, node, term in sorted(found):
             if term not in self._reported:
                 self._reported.add(term)
-                self._stage.record_at(
+                self._context.record_at(
                     written_s, ops.ELECTION, self._queue, Outcome.OK, actor=node, leader=node, term=term
                 )
 
 
 @contextmanager
-def watching(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> Iterator[LeaderWatch]:
+def watching(context: ScenarioContext, broker: BrokerCluster, queue: str) -> Iterator[LeaderWatch]:
     """Poll the leader about four times a second while the block runs; record every election of the queue."""
     watch = LeaderWatch()
-    elections = _Elections(stage, broker, queue)
+    elections = _Elections(context, broker, queue)
     thread = threading.Thread(
-        target=_sample, args=(stage, broker, queue, watch, elections), name=f"watch {queue}", daemon=True
+        target=_sample, args=(context, broker, queue, watch, elections), name=f"watch {queue}", daemon=True
     )
     thread.start()
     try:
@@ -79,23 +79,23 @@ def watching(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> Itera
 
 
 def _sample(
-    stage: ScenarioContext, broker: BrokerCluster, queue: str, watch: LeaderWatch, elections: _Elections
+    context: ScenarioContext, broker: BrokerCluster, queue: str, watch: LeaderWatch, elections: _Elections
 ) -> None:
     leader_with_term = ""
     while not watch.stop.is_set():
-        began_s = stage.clock.now_s()
+        began_s = context.clock.now_s()
         try:
             leader = str((broker.queue(queue) or {}).get("leader", ""))
         except SimError as error:
-            stage.record(ops.LEADER, queue, Outcome.INDETERMINATE, actor="observer", message=error.what)
+            context.record(ops.LEADER, queue, Outcome.INDETERMINATE, actor="observer", message=error.what)
             elections.record_new()
         else:
-            seen_s = stage.clock.now_s()
+            seen_s = context.clock.now_s()
             watch.leader, watch.seen_s = leader, seen_s
             term = _term(broker, queue) if leader and leader != leader_with_term else {}
             leader_with_term = leader if term else leader_with_term
-            stage.record_at(seen_s, ops.LEADER, queue, Outcome.OK, actor="observer", leader=leader, **term)
-        stage.clock.sleep_s(_PERIOD_S - (stage.clock.now_s() - began_s))
+            context.record_at(seen_s, ops.LEADER, queue, Outcome.OK, actor="observer", leader=leader, **term)
+        context.clock.sleep_s(_PERIOD_S - (context.clock.now_s() - began_s))
 
 
 def _term(broker: BrokerCluster, queue: str) -> dict[str, int]:

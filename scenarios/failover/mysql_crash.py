@@ -31,37 +31,37 @@ _DURABILITY = "innodb_flush_log_at_trx_commit"
 _CUT = 5
 
 
-def _run(stage: ScenarioContext) -> None:
-    databases = running_databases(stage)
+def _run(context: ScenarioContext) -> None:
+    databases = running_databases(context)
     if len(databases) < 2:
         raise RigError("The drill needs two databases, the second for its control.", next_step="start two services")
-    chosen, other = stage.rng.sample(databases, 2)
-    table = f"sim_ledger_{stage.rng.getrandbits(48):012x}"
-    storage, unsynced = mysql_storage(stage, chosen, table), mysql_storage(stage, other, table)
+    chosen, other = context.rng.sample(databases, 2)
+    table = f"sim_ledger_{context.rng.getrandbits(48):012x}"
+    storage, unsynced = mysql_storage(context, chosen, table), mysql_storage(context, other, table)
     with ExitStack() as cleanup:
         for one in (storage, unsynced):
             cleanup.callback(clear, one)
-        _run_control(stage, unsynced)
-        kill_under_load(stage, storage, _LOAD)
-        take_inventory(stage, unsynced, ops.CONTROL_INVENTORY)
-        if acknowledged := _all_there(stage):
-            take_inventory(stage, unsynced, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
+        _run_control(context, unsynced)
+        kill_under_load(context, storage, _LOAD)
+        take_inventory(context, unsynced, ops.CONTROL_INVENTORY)
+        if acknowledged := _all_there(context):
+            take_inventory(context, unsynced, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
 
 
-def _run_control(stage: ScenarioContext, storage: StorageServer) -> None:
+def _run_control(context: ScenarioContext, storage: StorageServer) -> None:
     """The control: kill a server that flushes its log only once a second."""
-    stage.servers.sql(storage.server).set_global(_DURABILITY, "0")
+    context.servers.sql(storage.server).set_global(_DURABILITY, "0")
     entries = Entries(ops.CONTROL_WRITE, storage.server, "control", _CONTROL_PER_S, 2)
-    with writing(stage, entries, storage.ledger_store) as progress:
-        wait_under_load(stage, progress, STEADY_S)
+    with writing(context, entries, storage.ledger_store) as progress:
+        wait_under_load(context, progress, STEADY_S)
         fault = Kill(storage.server, ready=storage.ready, name=f"kill -9 {CONTROL_MARK}")
-        with fault.inject(stage):
+        with fault.inject(context):
             progress.stop.set()
 
 
-def _all_there(stage: ScenarioContext) -> list[str]:
+def _all_there(context: ScenarioContext) -> list[str]:
     """The control's acknowledged entries in order, if none of them was lost; otherwise nothing."""
-    seen = stage.history.of(stage.scenario)
+    seen = context.history.of(context.scenario)
     acknowledged = [str(o.detail["id"]) for o in only(seen, ops.CONTROL_WRITE) if o.outcome is Outcome.OK]
     found = next((o for o in reversed(only(seen, ops.CONTROL_INVENTORY)) if o.outcome is Outcome.OK), None)
     whole = set(found.detail["whole"]) if found else set()

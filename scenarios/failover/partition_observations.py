@@ -23,34 +23,36 @@ _CAUGHT_UP_S = 20.0
 
 
 @contextmanager
-def shorter_tick(stage: ScenarioContext, broker: BrokerCluster, tick_s: int) -> Iterator[None]:
+def shorter_tick(context: ScenarioContext, broker: BrokerCluster, tick_s: int) -> Iterator[None]:
     """Shorten the net tick on every node, so that a drill can exceed it, and restore the default. Both are recorded."""
     try:
-        _tick(stage, broker, tick_s)
+        _tick(context, broker, tick_s)
         yield
     finally:
-        _tick(stage, broker, DEFAULT_NET_TICKTIME_S)
+        _tick(context, broker, DEFAULT_NET_TICKTIME_S)
 
 
-def _tick(stage: ScenarioContext, broker: BrokerCluster, tick_s: int) -> None:
+def _tick(context: ScenarioContext, broker: BrokerCluster, tick_s: int) -> None:
     broker.set_net_tick(tick_s)
     for node in broker.nodes:
-        stage.record(ops.NET_TICK, node, Outcome.OK, tick_s=tick_s)
+        context.record(ops.NET_TICK, node, Outcome.OK, tick_s=tick_s)
 
 
 @contextmanager
-def watching_logs(stage: ScenarioContext, broker: BrokerCluster) -> Iterator[None]:
+def watching_logs(context: ScenarioContext, broker: BrokerCluster) -> Iterator[None]:
     """Record, at the end of the block, which nodes have logged autoheal activity since its beginning."""
-    before = {node: _autoheal_lines(stage, node) for node in broker.nodes}
+    before = {node: _autoheal_lines(context, node) for node in broker.nodes}
     yield
-    wait(stage, lambda: _settled(broker), _SETTLED_DEADLINE_S)
+    wait(context, lambda: _settled(broker), _SETTLED_DEADLINE_S)
     for node in broker.nodes:
-        lines = _autoheal_lines(stage, node)[len(before[node]) :]
-        stage.record(ops.RECONCILED, node, Outcome.OK, acted=bool(lines), lines=[line[-200:] for line in lines[:5]])
+        lines = _autoheal_lines(context, node)[len(before[node]) :]
+        context.record(ops.RECONCILED, node, Outcome.OK, acted=bool(lines), lines=[line[-200:] for line in lines[:5]])
 
 
-def _autoheal_lines(stage: ScenarioContext, node: str) -> list[str]:
-    return [line for line in stage.control.logs(node).splitlines() if any(word in line for word in _AUTOHEAL_LOG_LINES)]
+def _autoheal_lines(context: ScenarioContext, node: str) -> list[str]:
+    return [
+        line for line in context.control.logs(node).splitlines() if any(word in line for word in _AUTOHEAL_LOG_LINES)
+    ]
 
 
 def _settled(broker: BrokerCluster) -> bool:
@@ -60,12 +62,12 @@ def _settled(broker: BrokerCluster) -> bool:
     )
 
 
-def record_members(stage: ScenarioContext, broker: BrokerCluster) -> None:
+def record_members(context: ScenarioContext, broker: BrokerCluster) -> None:
     """Record the running nodes that each node reports, after waiting until they agree."""
-    wait(stage, lambda: _settled(broker), _SETTLED_DEADLINE_S)
+    wait(context, lambda: _settled(broker), _SETTLED_DEADLINE_S)
     for node in broker.nodes:
         _see(
-            stage,
+            context,
             ops.MEMBERSHIP,
             node,
             lambda node=node: {  # type: ignore[misc]
@@ -76,22 +78,22 @@ def record_members(stage: ScenarioContext, broker: BrokerCluster) -> None:
         )
 
 
-def record_log_positions(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> Mapping[str, int]:
+def record_log_positions(context: ScenarioContext, broker: BrokerCluster, queue: str) -> Mapping[str, int]:
     """Record each member's own log position during a partition. Returns those of the members that reported one."""
     positions: dict[str, int] = {}
     for node in broker.nodes:
         try:
             log = broker.raft_log(queue, node)
         except SimError as error:
-            stage.record(ops.SPLIT, node, Outcome.INDETERMINATE, message=str(error))
+            context.record(ops.SPLIT, node, Outcome.INDETERMINATE, message=str(error))
         else:
-            stage.record(ops.SPLIT, node, Outcome.OK, term=log.term, committed=log.committed)
+            context.record(ops.SPLIT, node, Outcome.OK, term=log.term, committed=log.committed)
             if log.term:
                 positions[node] = log.committed
     return positions
 
 
-def record_replicas(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
+def record_replicas(context: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
     """Record each node's Raft index once all have reached the highest index seen in the first poll.
 
     The log keeps growing and nodes are queried one after another, so their positions may never be equal.
@@ -107,17 +109,17 @@ def record_replicas(stage: ScenarioContext, broker: BrokerCluster, queue: str) -
             needed.append(max(entries.values()))
         return bool(needed) and all(entries.get(node, 0) >= needed[0] for node in broker.nodes)
 
-    wait(stage, caught_up, _CAUGHT_UP_S)
+    wait(context, caught_up, _CAUGHT_UP_S)
     for node in broker.nodes:
         if node in entries:
-            stage.record(ops.REPLICA, node, Outcome.OK, entry=entries[node], needed=needed[0])
+            context.record(ops.REPLICA, node, Outcome.OK, entry=entries[node], needed=needed[0])
         else:
-            stage.record(ops.REPLICA, node, Outcome.INDETERMINATE, message="it did not answer")
+            context.record(ops.REPLICA, node, Outcome.INDETERMINATE, message="it did not answer")
 
 
-def record_metadata_store(stage: ScenarioContext, broker: BrokerCluster, node: str) -> str:
+def record_metadata_store(context: ScenarioContext, broker: BrokerCluster, node: str) -> str:
     """The metadata store: ``mnesia``, ``khepri``, or empty if the node did not answer."""
-    found = _see(stage, ops.METADATA, node, lambda: {"store": _store(broker.feature_flags(node))})
+    found = _see(context, ops.METADATA, node, lambda: {"store": _store(broker.feature_flags(node))})
     return str(found.get("store", ""))
 
 
@@ -129,11 +131,11 @@ def _store(flags: Mapping[str, str]) -> str:
     return KHEPRI if flags.get("khepri_db") == "enabled" else MNESIA
 
 
-def _see(stage: ScenarioContext, op: str, target: str, look: Callable[[], Mapping[str, Any]]) -> Mapping[str, Any]:
+def _see(context: ScenarioContext, op: str, target: str, look: Callable[[], Mapping[str, Any]]) -> Mapping[str, Any]:
     try:
         found = look()
     except SimError as error:
-        stage.record(op, target, Outcome.INDETERMINATE, message=str(error))
+        context.record(op, target, Outcome.INDETERMINATE, message=str(error))
         return {}
-    stage.record(op, target, Outcome.OK, **found)
+    context.record(op, target, Outcome.OK, **found)
     return found

@@ -62,7 +62,7 @@ _CUT = {"cut_s": CUT_S}
 
 def cut(drill: Drill, fault: Fault, for_s: float = CUT_S, *, splits: bool = False) -> None:
     """Keep the fault this long, then wait for new confirms. With ``splits`` record the members' log positions, too."""
-    with fault.inject(drill.stage) as effective:
+    with fault.inject(drill.context) as effective:
         if effective and splits:
             _record_log_positions(drill, lambda: drill.wait_under_load(for_s - _POSITION_REFRESH_S))
         elif effective:
@@ -77,18 +77,18 @@ def _record_log_positions(drill: Drill, meanwhile: Callable[[], object]) -> None
     the partition lasts for a third reading.
     """
     drill.wait_under_load(_POSITION_REFRESH_S)
-    first = record_log_positions(drill.stage, drill.broker, drill.queue)
+    first = record_log_positions(drill.context, drill.broker, drill.queue)
     meanwhile()
-    second = record_log_positions(drill.stage, drill.broker, drill.queue)
+    second = record_log_positions(drill.context, drill.broker, drill.queue)
     all_answered = len(first) == len(second) == len(drill.broker.nodes)
     if not all_answered or all(first[node] != second[node] for node in first):
         drill.wait_under_load(CUT_S - _POSITION_REFRESH_S)
-        record_log_positions(drill.stage, drill.broker, drill.queue)
+        record_log_positions(drill.context, drill.broker, drill.queue)
 
 
 def _until_confirmed(drill: Drill, sides: Sides, at_least_s: float) -> None:
     """Keep the partition until the majority confirms messages again, and at least this long."""
-    with Partition(*sides).inject(drill.stage) as effective:
+    with Partition(*sides).inject(drill.context) as effective:
         if effective:
             _record_log_positions(drill, lambda: drill.recover(at_least_s=at_least_s - _POSITION_REFRESH_S))
     drill.recover(at_least_s=0.0)
@@ -107,7 +107,7 @@ def _split(sides: Callable[[Drill], Sides], *, one_way: bool = False) -> Callabl
 
 
 def _random_halves(drill: Drill) -> Sides:
-    return halves(drill.broker.nodes, drill.stage.rng)
+    return halves(drill.broker.nodes, drill.context.rng)
 
 
 def _leader_alone(drill: Drill) -> Sides:
@@ -115,27 +115,27 @@ def _leader_alone(drill: Drill) -> Sides:
 
 
 def _ring(drill: Drill) -> None:
-    cut(drill, MajoritiesRing(drill.broker.nodes, drill.stage.rng.getrandbits(32)), splits=True)
+    cut(drill, MajoritiesRing(drill.broker.nodes, drill.context.rng.getrandbits(32)), splits=True)
 
 
 def _blip(drill: Drill) -> None:
-    with watching_logs(drill.stage, drill.broker):
+    with watching_logs(drill.context, drill.broker):
         cut(drill, Partition(*_random_halves(drill)), BLIP_S)
         drill.wait_for_members()
-    record_members(drill.stage, drill.broker)
+    record_members(drill.context, drill.broker)
 
 
 def _longer_than_the_tick(drill: Drill) -> None:
     if uses_khepri(drill.broker):
         # Recorded only with Khepri, where it changes what this drill can prove.
-        record_metadata_store(drill.stage, drill.broker, drill.broker.nodes[0])
+        record_metadata_store(drill.context, drill.broker, drill.broker.nodes[0])
     with (
-        shorter_tick(drill.stage, drill.broker, TICK_S),
-        watching_logs(drill.stage, drill.broker),
+        shorter_tick(drill.context, drill.broker, TICK_S),
+        watching_logs(drill.context, drill.broker),
     ):
         _until_confirmed(drill, _leader_alone(drill), LONG_CUT_S)
-        wait(drill.stage, lambda: any(map(drill.broker.partitions, drill.broker.nodes)), 10.0)
-    record_members(drill.stage, drill.broker)
+        wait(drill.context, lambda: any(map(drill.broker.partitions, drill.broker.nodes)), 10.0)
+    record_members(drill.context, drill.broker)
 
 
 def _publisher_alone(drill: Drill) -> Sides:
@@ -181,7 +181,7 @@ _PLAIN_PARTITIONS = (
     broker_drill(
         "broker-isolated-node",
         "When one random node is partitioned from both others, no acknowledged message is lost.",
-        _split(lambda drill: isolated(drill.broker.nodes, drill.stage.rng.choice(drill.broker.nodes))),
+        _split(lambda drill: isolated(drill.broker.nodes, drill.context.rng.choice(drill.broker.nodes))),
         Promise(),
         consumers=ASYNC,
         source=_JEPSEN,
@@ -240,26 +240,26 @@ AUTOHEAL = broker_drill(
 )
 
 
-def _declare_alone(stage: ScenarioContext) -> None:
+def _declare_alone(context: ScenarioContext) -> None:
     """Isolate a node for longer than the net tick, and declare a queue there. With Mnesia there is nothing to test."""
-    broker = stage.servers.broker()
-    alone = stage.rng.choice(broker.nodes)
-    name = f"sim.failover.{stage.rng.getrandbits(48):012x}.declared"
-    if record_metadata_store(stage, broker, alone) == "mnesia":
+    broker = context.servers.broker()
+    alone = context.rng.choice(broker.nodes)
+    name = f"sim.failover.{context.rng.getrandbits(48):012x}.declared"
+    if record_metadata_store(context, broker, alone) == "mnesia":
         return
     side, other = isolated(broker.nodes, alone)
-    with shorter_tick(stage, broker, TICK_S), watching_logs(stage, broker):
-        with Partition(side, other).inject(stage) as effective:
+    with shorter_tick(context, broker, TICK_S), watching_logs(context, broker):
+        with Partition(side, other).inject(context) as effective:
             if effective:
-                wait(stage, lambda: broker.running_nodes(alone) == (alone,), 2.5 * TICK_S)
+                wait(context, lambda: broker.running_nodes(alone) == (alone,), 2.5 * TICK_S)
                 try:
                     broker.declare_queue(name, {"x-expires": 60_000}, node=alone)
                 except SimError as error:
-                    stage.record(ops.DECLARED, alone, Outcome.FAILED, message=error.what)
+                    context.record(ops.DECLARED, alone, Outcome.FAILED, message=error.what)
                 else:
-                    stage.record(ops.DECLARED, alone, Outcome.OK)
-        wait(stage, lambda: broker.running_nodes(alone) == broker.nodes, 60.0)
-    record_members(stage, broker)
+                    context.record(ops.DECLARED, alone, Outcome.OK)
+        wait(context, lambda: broker.running_nodes(alone) == broker.nodes, 60.0)
+    record_members(context, broker)
     broker.delete_queue(name)
 
 

@@ -26,9 +26,9 @@ _QUIET_S = 1.0
 _LOOK_S = 0.1
 
 
-def _run(stage: ScenarioContext, did: str) -> None:
-    broker = stage.servers.broker()
-    queue = f"sim.failover.{stage.rng.getrandbits(48):012x}.work"
+def _run(context: ScenarioContext, did: str) -> None:
+    broker = context.servers.broker()
+    queue = f"sim.failover.{context.rng.getrandbits(48):012x}.work"
     dead = f"{queue}.dead-letter"
     arguments: Mapping[str, Any] = {
         **SELF_REMOVAL,
@@ -40,46 +40,46 @@ def _run(stage: ScenarioContext, did: str) -> None:
         for name, given in ((dead, SELF_REMOVAL), (queue, arguments)):
             cleanup.callback(broker.delete_queue, name)
             broker.declare_queue(name, given)
-        _publish(stage, queue)
+        _publish(context, queue)
         # Prefetch one message, so that a crash counts only against the message that caused it.
-        consumer = broker.consumer(queue, ASYNC[0], prefetch=1, seed=stage.rng.getrandbits(32))
+        consumer = broker.consumer(queue, ASYNC[0], prefetch=1, seed=context.rng.getrandbits(32))
         cleanup.callback(consumer.close)
-        _consume_all(stage, consumer, queue, did)
+        _consume_all(context, consumer, queue, did)
         consumer.close()
-        drain(stage, broker, queue, ops.DRAIN, ops.DELIVERY)
-        drain(stage, broker, dead, ops.DRAIN, ops.DEAD)
+        drain(context, broker, queue, ops.DRAIN, ops.DELIVERY)
+        drain(context, broker, dead, ops.DRAIN, ops.DEAD)
 
 
-def _publish(stage: ScenarioContext, queue: str) -> None:
-    publisher = stage.servers.broker().publisher(stage.rng.getrandbits(32))
+def _publish(context: ScenarioContext, queue: str) -> None:
+    publisher = context.servers.broker().publisher(context.rng.getrandbits(32))
     try:
         for number in range(_GOOD):
             prefix = POISON_PREFIX if number % _POISON_EVERY == _POISON_EVERY // 2 else "m"
             spec = PublishSpec(ops.PUBLISH, queue, prefix, _RATE_PER_S)
-            publish_one(stage, publisher, spec, number, stage.clock.now_s())
+            publish_one(context, publisher, spec, number, context.clock.now_s())
     finally:
         publisher.close()
 
 
-def _consume_all(stage: ScenarioContext, consumer: Consumer, queue: str, did: str) -> None:
+def _consume_all(context: ScenarioContext, consumer: Consumer, queue: str, did: str) -> None:
     """Consume until no message arrives for a while.
 
     Raises RigError at the deadline, so that an endless loop cannot block the run.
     """
-    ends_s = stage.clock.now_s() + _DEADLINE_S
-    heard_s = stage.clock.now_s()
-    while stage.clock.now_s() - heard_s < _QUIET_S:
+    ends_s = context.clock.now_s() + _DEADLINE_S
+    heard_s = context.clock.now_s()
+    while context.clock.now_s() - heard_s < _QUIET_S:
         for taken in consumer.take(_LOOK_S):
-            heard_s = stage.clock.now_s()
-            _handle(stage, consumer, queue, did, taken)
-        if stage.clock.now_s() >= ends_s:
+            heard_s = context.clock.now_s()
+            _handle(context, consumer, queue, did, taken)
+        if context.clock.now_s() >= ends_s:
             raise RigError(f"Queue {queue} was still delivering after {_DEADLINE_S:g} s.")
 
 
-def _handle(stage: ScenarioContext, consumer: Consumer, queue: str, did: str, taken: ReceivedMessage) -> None:
+def _handle(context: ScenarioContext, consumer: Consumer, queue: str, did: str, taken: ReceivedMessage) -> None:
     message = id_of(taken.body)
     what = did if is_poison(message) else PROCESSED
-    stage.record(
+    context.record(
         ops.DELIVERY, queue, Outcome.OK, actor="consumer", id=message, did=what, failed_before=taken.deliveries
     )
     if what == CRASHED:
@@ -96,7 +96,7 @@ def _scenario(name: str, claim: str, did: str, source: str) -> Scenario:
         claim=claim,
         section="6",
         needs=("rabbitmq",),
-        run=lambda stage: _run(stage, did),
+        run=lambda context: _run(context, did),
         judge=judge_poison(did, _LIMIT),
         essential=False,
         source=source,

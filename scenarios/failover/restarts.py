@@ -41,7 +41,7 @@ def _serves(drill: Drill) -> Callable[[str], bool]:
 def _roll(drill: Drill) -> None:
     """Restart the nodes in turn, each once no quorum queue would lose its majority without it."""
     gate = drill.broker.quorum_critical
-    with Rolling(drill.broker.nodes, _serves(drill), lambda node: not gate(node)).inject(drill.stage):
+    with Rolling(drill.broker.nodes, _serves(drill), lambda node: not gate(node)).inject(drill.context):
         pass
     drill.recover(at_least_s=0.0)
 
@@ -49,19 +49,19 @@ def _roll(drill: Drill) -> None:
 def _follower_away(drill: Drill) -> None:
     """Keep a follower down while hundreds of messages are published, so that it has to catch up."""
     victim = next(node for node in drill.followers if node != drill.pipeline.node)
-    with Kill(victim, ready=drill.serves(victim)).inject(drill.stage) as killed:
+    with Kill(victim, ready=drill.serves(victim)).inject(drill.context) as killed:
         if killed:
             drill.wait_under_load(AWAY_S)
     drill.wait_for_members()
-    record_replicas(drill.stage, drill.broker, drill.queue)
+    record_replicas(drill.context, drill.broker, drill.queue)
 
 
 def _all_down(drill: Drill) -> None:
     faults = tuple(Terminate(node, drill.serves(node), ready_deadline_s=_REUNION_S) for node in drill.broker.nodes)
-    with Together(faults).inject(drill.stage):
+    with Together(faults).inject(drill.context):
         pass
     drill.recover(at_least_s=0.0)
-    record_members(drill.stage, drill.broker)
+    record_members(drill.context, drill.broker)
 
 
 ROLLING = broker_drill(

@@ -20,33 +20,33 @@ _DEAD_LETTERS = ".dead-letter"
 def with_restore(scenario: Scenario) -> Scenario:
     """The scenario, followed by restoring the platform. After an interrupt by the user this is skipped."""
 
-    def run(stage: ScenarioContext) -> None:
+    def run(context: ScenarioContext) -> None:
         try:
-            scenario.run(stage)
+            scenario.run(context)
         except Exception:
-            _restore(stage)
+            _restore(context)
             raise
-        _restore(stage)
+        _restore(context)
 
     return replace(scenario, run=run, judge=check_restored(scenario.judge))
 
 
-def _restore(stage: ScenarioContext) -> None:
-    _see(stage, SERVERS, lambda: _stopped(stage))
-    if stage.plan.of_kind("rabbitmq"):
-        _see(stage, CLUSTER, lambda: _missing_members(stage))
-        _see(stage, QUEUES, lambda: _clean_queues(stage))
+def _restore(context: ScenarioContext) -> None:
+    _see(context, SERVERS, lambda: _stopped(context))
+    if context.plan.of_kind("rabbitmq"):
+        _see(context, CLUSTER, lambda: _missing_members(context))
+        _see(context, QUEUES, lambda: _clean_queues(context))
     else:
         for what in (CLUSTER, QUEUES):
-            stage.record(ops.REST, what, Outcome.OK, message="this stack has no broker", took_s=0.0)
+            context.record(ops.REST, what, Outcome.OK, message="this stack has no broker", took_s=0.0)
 
 
-def _see(stage: ScenarioContext, what: str, problem: Callable[[], str]) -> None:
+def _see(context: ScenarioContext, what: str, problem: Callable[[], str]) -> None:
     """Check until there is no problem or the deadline passes.
 
     Without an answer the result is unknown, not a failure.
     """
-    began_s = stage.clock.now_s()
+    began_s = context.clock.now_s()
     last = ["it was not asked"]
     answered = [False]
 
@@ -56,27 +56,27 @@ def _see(stage: ScenarioContext, what: str, problem: Callable[[], str]) -> None:
         answered[0] = True
         return not last[0]
 
-    good = wait(stage, fine, _DEADLINE_S)
+    good = wait(context, fine, _DEADLINE_S)
     outcome = Outcome.OK if good else Outcome.FAILED if answered[0] else Outcome.INDETERMINATE
-    took_s = round(stage.clock.now_s() - began_s, 4)
-    stage.record(ops.REST, what, outcome, message="" if good else last[0], took_s=took_s)
+    took_s = round(context.clock.now_s() - began_s, 4)
+    context.record(ops.REST, what, outcome, message="" if good else last[0], took_s=took_s)
 
 
-def _stopped(stage: ScenarioContext) -> str:
-    states = {spec.name: stage.control.state(spec.name).state for spec in stage.plan.servers}
+def _stopped(context: ScenarioContext) -> str:
+    states = {spec.name: context.control.state(spec.name).state for spec in context.plan.servers}
     return ", ".join(f"{name} is {state}" for name, state in states.items() if state != "running")
 
 
-def _missing_members(stage: ScenarioContext) -> str:
-    broker = stage.servers.broker()
+def _missing_members(context: ScenarioContext) -> str:
+    broker = context.servers.broker()
     members = {node: set(broker.running_nodes(node)) for node in broker.nodes}
     missing = {node: sorted(set(broker.nodes) - seen) for node, seen in members.items()}
     return "; ".join(f"{node} does not see {', '.join(others)}" for node, others in missing.items() if others)
 
 
-def _clean_queues(stage: ScenarioContext) -> str:
+def _clean_queues(context: ScenarioContext) -> str:
     """Delete test queues, purge dead letters caused by drills, and report queues that services have yet to empty."""
-    broker = stage.servers.broker()
+    broker = context.servers.broker()
     depths = broker.depths()
     for name, messages in depths.items():
         if name.startswith(_OURS):

@@ -9,22 +9,22 @@ from sim.scenario import ScenarioContext
 from sim.topology.plan.model import ServerKind
 
 
-def serves(stage: ScenarioContext, server: str) -> bool:
+def serves(context: ScenarioContext, server: str) -> bool:
     """True if the server answered; False for no answer or an error."""
     try:
-        return _ask(stage, server)
+        return _ask(context, server)
     except SimError:
         return False
 
 
-def ready(stage: ScenarioContext) -> Callable[[str], bool]:
+def ready(context: ScenarioContext) -> Callable[[str], bool]:
     """The same check as a function of the server's name, for healing faults."""
-    return lambda server: serves(stage, server)
+    return lambda server: serves(context, server)
 
 
-def _ask(stage: ScenarioContext, server: str) -> bool:
+def _ask(context: ScenarioContext, server: str) -> bool:
     """A kind without a request of its own here is asked by its readiness probe."""
-    servers = stage.servers
+    servers = context.servers
     asks: Mapping[ServerKind, Callable[[], object]] = {
         "rabbitmq": lambda: server in servers.broker().running_nodes(server),
         "mysql": lambda: servers.sql(server).version(),
@@ -44,5 +44,5 @@ def _ask(stage: ScenarioContext, server: str) -> bool:
         "gateway": lambda: servers.service(server).health("ready").accepted,
         "service": lambda: servers.service(server).health("ready").accepted,
     }
-    ask = asks.get(stage.plan.server(server).kind)
-    return bool(ask()) if ask else stage.control.ready(server)
+    ask = asks.get(context.plan.server(server).kind)
+    return bool(ask()) if ask else context.control.ready(server)

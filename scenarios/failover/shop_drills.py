@@ -47,28 +47,28 @@ Victim = Callable[[ScenarioContext], tuple[str, Callable[[], bool]]]
 """Selects the server to kill, with a check whether it works again."""
 
 
-def _run(stage: ScenarioContext, victim: Victim) -> None:
-    sale = Sale.of(stage, _STOCK)
-    target, ready = victim(stage)
-    kinds = _watched(stage, target)
+def _run(context: ScenarioContext, victim: Victim) -> None:
+    sale = Sale.of(context, _STOCK)
+    target, ready = victim(context)
+    kinds = _watched(context, target)
     with ThreadPoolExecutor(2) as pool:
-        people = list(pool.map(lambda _: enrol(stage), range(_SHOPPERS + 1 + len(kinds))))
+        people = list(pool.map(lambda _: enrol(context), range(_SHOPPERS + 1 + len(kinds))))
     shoppers, (prober, *watching) = people[:_SHOPPERS], people[_SHOPPERS:]
     addresses = [sale.equip(shopper) for shopper in shoppers]
     with (
         probing(
-            stage, _questions(probed_services(stage.topology), dict(zip(kinds, watching, strict=True)), prober)
+            context, _questions(probed_services(context.topology), dict(zip(kinds, watching, strict=True)), prober)
         ) as progress,
         buying(sale, list(zip(shoppers, addresses, strict=True))),
     ):
         _wait_for_first_sale(sale)
-        _let_pass(stage, _STEADY_S)
-        with Kill(target, ready=ready).inject(stage) as killed:
+        _let_pass(context, _STEADY_S)
+        with Kill(target, ready=ready).inject(context) as killed:
             if killed:
-                _let_pass(stage, _OUTAGE_S)
-        healed_s = stage.clock.now_s()
-        wait(stage, lambda: _all_good_since(progress, healed_s), RECOVERY_DEADLINE_S + 2.0)
-        _let_pass(stage, _STEADY_S / 2)
+                _let_pass(context, _OUTAGE_S)
+        healed_s = context.clock.now_s()
+        wait(context, lambda: _all_good_since(progress, healed_s), RECOVERY_DEADLINE_S + 2.0)
+        _let_pass(context, _STEADY_S / 2)
     sale.see_ledger(shoppers, _SETTLED_S)
     sale.withdraw()
 
@@ -76,13 +76,13 @@ def _run(stage: ScenarioContext, victim: Victim) -> None:
 def _wait_for_first_sale(sale: Sale) -> None:
     """A kill before orders flow would interrupt none. If none is ever sold, the judge reports it."""
     with suppress(SimError):
-        poll(lambda: sale.on_hand() < _STOCK, sale.stage.clock, deadline_s=_FIRST_SALE_S, poll_s=0.25, retry=SimError)
+        poll(lambda: sale.on_hand() < _STOCK, sale.context.clock, deadline_s=_FIRST_SALE_S, poll_s=0.25, retry=SimError)
 
 
-def _watched(stage: ScenarioContext, target: str) -> tuple[str, ...]:
+def _watched(context: ScenarioContext, target: str) -> tuple[str, ...]:
     """The kinds of request that depend on the killed server; if none does, all kinds, to see which are affected."""
-    dependent = dependent_services(stage.topology, target)
-    kinds = tuple(probed_services(stage.topology))
+    dependent = dependent_services(context.topology, target)
+    kinds = tuple(probed_services(context.topology))
     return tuple(kind for kind in kinds if kind in dependent) or kinds
 
 
@@ -108,37 +108,37 @@ def _all_good_since(progress: Mapping[str, Progress], since_s: float) -> bool:
     return all(one.failure or one.confirmed_since(since_s) >= _GOOD_AFTER for one in progress.values())
 
 
-def _let_pass(stage: ScenarioContext, seconds: float) -> None:
-    ends_s = stage.clock.now_s() + seconds
-    wait(stage, lambda: stage.clock.now_s() >= ends_s, seconds + 1.0)
+def _let_pass(context: ScenarioContext, seconds: float) -> None:
+    ends_s = context.clock.now_s() + seconds
+    wait(context, lambda: context.clock.now_s() >= ends_s, seconds + 1.0)
 
 
 def _database_of(service: str) -> Victim:
-    def victim(stage: ScenarioContext) -> tuple[str, Callable[[], bool]]:
-        topology = stage.topology
+    def victim(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+        topology = context.topology
         server = topology.databases[str(topology.services[service].database)].deployment
-        return server, lambda: bool(stage.servers.sql(server).version())
+        return server, lambda: bool(context.servers.sql(server).version())
 
     return victim
 
 
-def _broker_node(stage: ScenarioContext) -> tuple[str, Callable[[], bool]]:
-    broker = stage.servers.broker()
-    node = stage.rng.choice(broker.nodes)
+def _broker_node(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+    broker = context.servers.broker()
+    node = context.rng.choice(broker.nodes)
     return node, lambda: node in broker.running_nodes(node)
 
 
-def _cache(stage: ScenarioContext) -> tuple[str, Callable[[], bool]]:
-    cache = stage.servers.cache()
+def _cache(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+    cache = context.servers.cache()
     return cache.name, lambda: bool(cache.version())
 
 
 def _pod_of(app: Callable[[ScenarioContext], str]) -> Victim:
-    def victim(stage: ScenarioContext) -> tuple[str, Callable[[], bool]]:
-        pods = [server.name for server in stage.plan.servers if server.app == app(stage)]
+    def victim(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+        pods = [server.name for server in context.plan.servers if server.app == app(context)]
         if not pods:
-            raise RigError(f"This stack has no pod of {app(stage)}.", next_step="start it whole")
-        endpoint = stage.servers.service(pods[0])
+            raise RigError(f"This stack has no pod of {app(context)}.", next_step="start it whole")
+        endpoint = context.servers.service(pods[0])
         return pods[0], lambda: endpoint.health("ready").accepted
 
     return victim
@@ -151,7 +151,7 @@ def _scenario(name: str, claim: str, section: str, victim: Victim, *, reach: Bla
         section=section,
         needs=_EVERYTHING,
         needs_reset_after=True,
-        run=lambda stage: _run(stage, victim),
+        run=lambda context: _run(context, victim),
         judge=judge_blast_radius(reach),
         essential=False,
         source=source,
@@ -208,7 +208,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         "orders-service",
         "When the orders service is killed only orders are affected, and every accepted order is processed once.",
         "3",
-        _pod_of(lambda stage: stage.topology.services["orders"].name),
+        _pod_of(lambda context: context.topology.services["orders"].name),
         reach=BlastLimits(_AT_ONCE_S),
         source=_EXACTLY_ONCE_SOURCE,
     ),
@@ -216,7 +216,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         "gateway",
         "When the gateway is killed no accepted order is lost or processed twice, and all services answer again.",
         "3",
-        _pod_of(lambda stage: stage.topology.gateway.name),
+        _pod_of(lambda context: context.topology.gateway.name),
         reach=BlastLimits(_AT_ONCE_S),
         source=_EXACTLY_ONCE_SOURCE,
     ),

@@ -29,7 +29,7 @@ _MOST_ELECTIONS = 2
 def _frozen_leader(drill: Drill) -> None:
     """Pause the leader until another one is elected and confirms messages, then resume it: it must step down."""
     victim = drill.leader
-    with Pause(victim).inject(drill.stage) as frozen:
+    with Pause(victim).inject(drill.context) as frozen:
         if frozen:
             drill.recover()
     drill.recover(at_least_s=0.0)

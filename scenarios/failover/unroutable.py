@@ -16,18 +16,18 @@ _RATE_PER_S = 100.0
 _SPAN_S = 2.0
 
 
-def _run(stage: ScenarioContext) -> None:
-    broker = stage.servers.broker()
-    queue = f"sim.failover.{stage.rng.getrandbits(48):012x}.main"
+def _run(context: ScenarioContext) -> None:
+    broker = context.servers.broker()
+    queue = f"sim.failover.{context.rng.getrandbits(48):012x}.main"
     with ExitStack() as cleanup:
         cleanup.callback(broker.delete_queue, queue)
         broker.declare_queue(queue, SELF_REMOVAL)
         with ExitStack() as loads:
             for op, target, prefix in ((ops.PUBLISH, queue, "m"), (ops.PUBLISH_NOWHERE, f"{queue}.nowhere", "n")):
-                pipeline = broker.pipeline(stage.rng.getrandbits(32))
-                loads.enter_context(pipelining(stage, pipeline, PublishSpec(op, target, prefix, _RATE_PER_S)))
-            stage.clock.sleep_s(_SPAN_S)
-        drain(stage, broker, queue, ops.DRAIN, ops.CONSUME)
+                pipeline = broker.pipeline(context.rng.getrandbits(32))
+                loads.enter_context(pipelining(context, pipeline, PublishSpec(op, target, prefix, _RATE_PER_S)))
+            context.clock.sleep_s(_SPAN_S)
+        drain(context, broker, queue, ops.DRAIN, ops.CONSUME)
 
 
 SCENARIOS: tuple[Scenario, ...] = (

@@ -24,41 +24,44 @@ _SERVICE_KINDS = frozenset({"gateway", "service", "mysql-exporter", "node-export
 
 
 def _lose_the_leaders_zone(drill: Drill) -> None:
-    stage = drill.stage
-    found = zones(stage.plan, stage.topology.spread)
+    context = drill.context
+    found = zones(context.plan, context.topology.spread)
     leader = drill.leader
     zone = next(name for name, servers in found.items() if leader in servers)
-    with ZoneLoss(zone, found[zone], ready(stage)).inject(stage) as effective:
+    with ZoneLoss(zone, found[zone], ready(context)).inject(context) as effective:
         if effective:
-            _probe_other_zones(stage, found[zone])
+            _probe_other_zones(context, found[zone])
             drill.recover()
     for server in found[zone]:
-        stage.record(ops.RETURNED, server, Outcome.OK if serves(stage, server) else Outcome.FAILED, zone=zone)
+        context.record(ops.RETURNED, server, Outcome.OK if serves(context, server) else Outcome.FAILED, zone=zone)
 
 
-def _probe_other_zones(stage: ScenarioContext, lost: tuple[str, ...]) -> None:
+def _probe_other_zones(context: ScenarioContext, lost: tuple[str, ...]) -> None:
     """Check databases and brokers in other zones. Services are not checked: their databases may be lost."""
-    for spec in stage.plan.servers:
+    for spec in context.plan.servers:
         if spec.name not in lost and spec.kind not in _SERVICE_KINDS:
-            stands = wait(stage, lambda name=spec.name: serves(stage, name), _ASK_DEADLINE_S)  # type: ignore[misc]
-            stage.record(ops.STANDING, spec.name, Outcome.OK if stands else Outcome.FAILED)
+            stands = wait(context, lambda name=spec.name: serves(context, name), _ASK_DEADLINE_S)  # type: ignore[misc]
+            context.record(ops.STANDING, spec.name, Outcome.OK if stands else Outcome.FAILED)
 
 
 def _drain_the_budgets_node(drill: Drill) -> None:
     """Drain the node that runs a pod with a disruption budget."""
-    stage = drill.stage
-    kept = budgets(stage.topology)
-    found = zones(stage.plan, stage.topology.spread)
-    pods = [spec.name for spec in stage.plan.servers if spec.app in kept]
+    context = drill.context
+    kept = budgets(context.topology)
+    found = zones(context.plan, context.topology.spread)
+    pods = [spec.name for spec in context.plan.servers if spec.app in kept]
     node, servers = next((zone, servers) for zone, servers in found.items() if pods and pods[0] in servers)
     # Evict only what the budget and RabbitMQ checks are about: whatever answers requests for the pod here must stay up.
-    leaving = tuple(s for s in servers if s in pods or stage.plan.server(s).kind in {"rabbitmq", "redis"})
-    with Drain(node, leaving, kept, ready(stage)).inject(stage) as effective:
+    leaving = tuple(s for s in servers if s in pods or context.plan.server(s).kind in {"rabbitmq", "redis"})
+    with Drain(node, leaving, kept, ready(context)).inject(context) as effective:
         if effective:
             drill.recover()
             for pod in pods:
-                up = stage.control.state(pod).state == "running" and stage.servers.service(pod).health("live").accepted
-                stage.record(ops.KEPT_SERVING, pod, Outcome.OK if up else Outcome.FAILED)
+                up = (
+                    context.control.state(pod).state == "running"
+                    and context.servers.service(pod).health("live").accepted
+                )
+                context.record(ops.KEPT_SERVING, pod, Outcome.OK if up else Outcome.FAILED)
 
 
 def _with_blast_radius(drill: Scenario) -> Scenario:

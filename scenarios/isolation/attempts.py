@@ -31,21 +31,21 @@ def with_expected_table(
         return run
     check = judge
 
-    def with_table(stage: ScenarioContext) -> None:
+    def with_table(context: ScenarioContext) -> None:
         tables: dict[tuple[str, str], list[tuple[str, str, str]]] = {}
-        evidence = Evidence((), stage.topology, stage.plan.environment, {})
+        evidence = Evidence((), context.topology, context.plan.environment, {})
         for asked, access in check.expected(evidence).items():
             tables.setdefault((asked.actor, asked.server), []).append((asked.action, asked.resource, access))
         codes = {"let_in": sorted(check.codes.let_in), "refused": sorted(check.codes.refused)}
         for (actor, server), table in tables.items():
-            stage.record(ops.DOCUMENTED, server, Outcome.OK, actor=actor, table=table, **codes)
-        run(stage)
+            context.record(ops.DOCUMENTED, server, Outcome.OK, actor=actor, table=table, **codes)
+        run(context)
 
     return with_table
 
 
 def record_attempts(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     actor: str,
     server: str,
     asked: Sequence[tuple[str, str]],
@@ -60,14 +60,14 @@ def record_attempts(
     except SimError as error:
         silent = {"code": _SILENT, "message": str(error)[:_MESSAGE]}
         for action, resource in asked:
-            stage.record(
+            context.record(
                 ops.ATTEMPT, server, Outcome.INDETERMINATE, actor=actor, action=action, resource=resource, **silent
             )
         return False
     if len(answers) == 1:
         answers *= len(asked)
     for (action, resource), answer in zip(asked, answers, strict=True):
-        stage.record(
+        context.record(
             ops.ATTEMPT,
             server,
             Outcome.OK if answer.accepted else Outcome.FAILED,
@@ -86,7 +86,7 @@ def one(ask: Callable[[], Answer]) -> Callable[[], tuple[Answer]]:
 
 
 def control(
-    stage: ScenarioContext, server: str, opened: Callable[[], AbstractContextManager[None]], ask: Callable[[], Answer]
+    context: ScenarioContext, server: str, opened: Callable[[], AbstractContextManager[None]], ask: Callable[[], Answer]
 ) -> bool:
     """Send a request while the access from ``opened`` exists, and again afterwards.
 
@@ -98,11 +98,11 @@ def control(
             answers["open"] = ask()
         answers["closed"] = ask()
     except SimError as error:
-        stage.record(ops.CANARY, server, Outcome.INDETERMINATE, phase="attempt", code=_SILENT, message=str(error))
+        context.record(ops.CANARY, server, Outcome.INDETERMINATE, phase="attempt", code=_SILENT, message=str(error))
         return False
     for phase, answer in answers.items():
         outcome = Outcome.OK if answer.accepted else Outcome.FAILED
-        stage.record(ops.CANARY, server, outcome, phase=phase, code=answer.code)
+        context.record(ops.CANARY, server, outcome, phase=phase, code=answer.code)
     return True
 
 
@@ -111,6 +111,6 @@ def new_password() -> str:
     return secrets.token_urlsafe(24)
 
 
-def new_name(stage: ScenarioContext, kind: str) -> str:
+def new_name(context: ScenarioContext, kind: str) -> str:
     """``sim-canary-…``: the name tells where an object comes from, should one be left behind."""
-    return f"sim-{kind}-{stage.rng.getrandbits(40):010x}"
+    return f"sim-{kind}-{context.rng.getrandbits(40):010x}"

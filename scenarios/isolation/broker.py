@@ -24,64 +24,64 @@ _ACCESS_CONTROL = "RabbitMQ documentation: access control (authentication, autho
 _EVERYTHING, _NOTHING = Patterns(".*", ".*", ".*"), Patterns("^$", "^$", "^$")
 
 
-def _vhost(stage: ScenarioContext) -> str:
-    return stage.topology.broker.vhost
+def _vhost(context: ScenarioContext) -> str:
+    return context.topology.broker.vhost
 
 
-def _password(stage: ScenarioContext, user: BrokerUser) -> str:
-    return stage.servers.secret(user.password_secret)
+def _password(context: ScenarioContext, user: BrokerUser) -> str:
+    return context.servers.secret(user.password_secret)
 
 
 @contextmanager
 def _user(
-    stage: ScenarioContext, name: str, password: str, tags: tuple[str, ...] = (), patterns: Patterns = _EVERYTHING
+    context: ScenarioContext, name: str, password: str, tags: tuple[str, ...] = (), patterns: Patterns = _EVERYTHING
 ) -> Iterator[None]:
-    access = stage.servers.broker_access()
+    access = context.servers.broker_access()
     try:
         access.make_user(name, password, tags)
-        access.permit(name, _vhost(stage), patterns)
+        access.permit(name, _vhost(context), patterns)
         yield
     finally:
         access.delete_user(name)
 
 
-def canary(stage: ScenarioContext) -> None:
+def canary(context: ScenarioContext) -> None:
     """The control: create a user, see it publish, delete it, and see it refused."""
-    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
-    operation = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
+    access, name, password = context.servers.broker_access(), new_name(context, "canary"), new_password()
+    operation = BrokerAttempt("publish", context.topology.broker.exchanges[0].name)
     control(
-        stage,
-        stage.topology.broker.name,
-        partial(_user, stage, name, password),
-        lambda: access.attempts(name, password, _vhost(stage), (operation,))[0],
+        context,
+        context.topology.broker.name,
+        partial(_user, context, name, password),
+        lambda: access.attempts(name, password, _vhost(context), (operation,))[0],
     )
 
 
-def _permission_canary(stage: ScenarioContext) -> None:
+def _permission_canary(context: ScenarioContext) -> None:
     """Like :func:`canary`, but only the permission is granted and revoked, while the user remains."""
-    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
-    operation = BrokerAttempt("publish", stage.topology.broker.exchanges[0].name)
+    access, name, password = context.servers.broker_access(), new_name(context, "canary"), new_password()
+    operation = BrokerAttempt("publish", context.topology.broker.exchanges[0].name)
 
     @contextmanager
     def permitted() -> Iterator[None]:
-        access.permit(name, _vhost(stage), _EVERYTHING)
+        access.permit(name, _vhost(context), _EVERYTHING)
         try:
             yield
         finally:
-            access.permit(name, _vhost(stage), _NOTHING)
+            access.permit(name, _vhost(context), _NOTHING)
 
-    with _user(stage, name, password, patterns=_NOTHING):
+    with _user(context, name, password, patterns=_NOTHING):
         control(
-            stage,
-            stage.topology.broker.name,
+            context,
+            context.topology.broker.name,
             permitted,
-            lambda: access.attempts(name, password, _vhost(stage), (operation,))[0],
+            lambda: access.attempts(name, password, _vhost(context), (operation,))[0],
         )
 
 
-def _tag_canary(stage: ScenarioContext) -> None:
+def _tag_canary(context: ScenarioContext) -> None:
     """A user can access the management API while it has a tag, and not without one."""
-    access, name, password = stage.servers.broker_access(), new_name(stage, "canary"), new_password()
+    access, name, password = context.servers.broker_access(), new_name(context, "canary"), new_password()
 
     @contextmanager
     def tagged() -> Iterator[None]:
@@ -91,94 +91,94 @@ def _tag_canary(stage: ScenarioContext) -> None:
         finally:
             access.tag(name, ())
 
-    with _user(stage, name, password, patterns=_NOTHING):
-        control(stage, stage.topology.broker.name, tagged, lambda: access.management(name, password, "overview"))
+    with _user(context, name, password, patterns=_NOTHING):
+        control(context, context.topology.broker.name, tagged, lambda: access.management(name, password, "overview"))
 
 
-def _guest(stage: ScenarioContext) -> None:
-    canary(stage)
-    cluster, guest = stage.servers.broker(), checks.GUEST
-    for node in stage.plan.of_kind("rabbitmq"):
-        vhosts = {checks.OWN_VHOST: _vhost(stage), checks.DEFAULT_VHOST: checks.DEFAULT_VHOST}
+def _guest(context: ScenarioContext) -> None:
+    canary(context)
+    cluster, guest = context.servers.broker(), checks.GUEST
+    for node in context.plan.of_kind("rabbitmq"):
+        vhosts = {checks.OWN_VHOST: _vhost(context), checks.DEFAULT_VHOST: checks.DEFAULT_VHOST}
         for label, vhost in vhosts.items():
             login = partial(cluster.handshake, node.name, guest, guest, vhost)
-            record_attempts(stage, guest, node.name, [(checks.LOG_IN, label)], one(login))
+            record_attempts(context, guest, node.name, [(checks.LOG_IN, label)], one(login))
 
 
-def _vhosts(stage: ScenarioContext) -> None:
-    canary(stage)
-    access, another = stage.servers.broker_access(), new_name(stage, "vhost")
+def _vhosts(context: ScenarioContext) -> None:
+    canary(context)
+    access, another = context.servers.broker_access(), new_name(context, "vhost")
     names = {
-        checks.OWN_VHOST: _vhost(stage),
+        checks.OWN_VHOST: _vhost(context),
         checks.ANOTHERS_VHOST: another,
         checks.DEFAULT_VHOST: checks.DEFAULT_VHOST,
     }
     try:
         access.make_vhost(another)
-        vhosts(stage, broker_users(stage.topology), names)
+        vhosts(context, broker_users(context.topology), names)
     finally:
         access.delete_vhost(another)
 
 
-def vhosts(stage: ScenarioContext, users: tuple[BrokerUser, ...], names: Mapping[str, str]) -> None:
+def vhosts(context: ScenarioContext, users: tuple[BrokerUser, ...], names: Mapping[str, str]) -> None:
     """Try to open every virtual host (label → name) as each of ``users``."""
     for user in users:
         for label, vhost in names.items():
-            login = partial(_enter, stage, user, vhost)
-            record_attempts(stage, user.name, stage.topology.broker.name, [(checks.LOG_IN, label)], one(login))
+            login = partial(_enter, context, user, vhost)
+            record_attempts(context, user.name, context.topology.broker.name, [(checks.LOG_IN, label)], one(login))
 
 
-def _enter(stage: ScenarioContext, user: BrokerUser, vhost: str) -> Answer:
-    node = stage.plan.of_kind("rabbitmq")[0].name
-    return stage.servers.broker().handshake(node, user.name, _password(stage, user), vhost)
+def _enter(context: ScenarioContext, user: BrokerUser, vhost: str) -> Answer:
+    node = context.plan.of_kind("rabbitmq")[0].name
+    return context.servers.broker().handshake(node, user.name, _password(context, user), vhost)
 
 
-def resources(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
+def resources(context: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try all operations on every queue and exchange of the contract as each of ``users``."""
-    access = stage.servers.broker_access()
+    access = context.servers.broker_access()
     for user in users:
-        operations = checks.operations(stage.topology, user)
+        operations = checks.operations(context.topology, user)
         asked = [checks.asked(operation) for operation in operations]
-        attempts = partial(access.attempts, user.name, _password(stage, user), _vhost(stage), operations)
-        if not record_attempts(stage, user.name, stage.topology.broker.name, asked, attempts):
+        attempts = partial(access.attempts, user.name, _password(context, user), _vhost(context), operations)
+        if not record_attempts(context, user.name, context.topology.broker.name, asked, attempts):
             return  # if RabbitMQ does not answer one user, it answers none; the rest stays untested
 
 
-def _resources(stage: ScenarioContext) -> None:
-    _permission_canary(stage)
-    resources(stage, broker_users(stage.topology))
+def _resources(context: ScenarioContext) -> None:
+    _permission_canary(context)
+    resources(context, broker_users(context.topology))
 
 
-def _strays(stage: ScenarioContext) -> None:
-    _permission_canary(stage)
-    strays(stage, broker_users(stage.topology))
+def _strays(context: ScenarioContext) -> None:
+    _permission_canary(context)
+    strays(context, broker_users(context.topology))
 
 
-def strays(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
+def strays(context: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try to use a queue outside the contract, and to create a new one, as each of ``users``."""
-    access, cluster = stage.servers.broker_access(), stage.servers.broker()
-    stray, new = new_name(stage, "stray"), new_name(stage, "new")
-    tried = checks.stray_operations(stray, new, stage.topology.broker.exchanges[0].name)
+    access, cluster = context.servers.broker_access(), context.servers.broker()
+    stray, new = new_name(context, "stray"), new_name(context, "new")
+    tried = checks.stray_operations(stray, new, context.topology.broker.exchanges[0].name)
     asked = [(operation.action, kind) for operation, kind in tried]
     operations = tuple(operation for operation, _ in tried)
     try:
         cluster.declare_queue(stray)
         for user in users:
-            attempts = partial(access.attempts, user.name, _password(stage, user), _vhost(stage), operations)
-            record_attempts(stage, user.name, stage.topology.broker.name, asked, attempts)
+            attempts = partial(access.attempts, user.name, _password(context, user), _vhost(context), operations)
+            record_attempts(context, user.name, context.topology.broker.name, asked, attempts)
     finally:
         for queue in (stray, new):
             cluster.delete_queue(queue)
 
 
-def _users(stage: ScenarioContext) -> None:
-    _permission_canary(stage)
-    users(stage)
+def _users(context: ScenarioContext) -> None:
+    _permission_canary(context)
+    users(context)
 
 
-def users(stage: ScenarioContext) -> None:
+def users(context: ScenarioContext) -> None:
     """Record all RabbitMQ users with their tags and permissions."""
-    cluster, vhost = stage.servers.broker(), _vhost(stage)
+    cluster, vhost = context.servers.broker(), _vhost(context)
 
     def everybody() -> Mapping[str, Any]:
         held, everyone = cluster.permissions(vhost), cluster.users()
@@ -190,22 +190,22 @@ def users(stage: ScenarioContext) -> None:
             "elsewhere": elsewhere,
         }
 
-    stage.record(ops.INTENT, "", Outcome.OK, tries=[checks.KUBERNETES_PODS])
-    ask(stage, ops.USERS, stage.topology.broker.name, everybody)
+    context.record(ops.INTENT, "", Outcome.OK, tries=[checks.KUBERNETES_PODS])
+    ask(context, ops.USERS, context.topology.broker.name, everybody)
 
 
-def _management(stage: ScenarioContext) -> None:
-    _tag_canary(stage)
-    management(stage, broker_users(stage.topology))
+def _management(context: ScenarioContext) -> None:
+    _tag_canary(context)
+    management(context, broker_users(context.topology))
 
 
-def management(stage: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
+def management(context: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     """Try every path of the management API as each of ``users``."""
-    access = stage.servers.broker_access()
+    access = context.servers.broker_access()
     for user in users:
         for path in checks.PATHS:
-            read = partial(access.management, user.name, _password(stage, user), path)
-            record_attempts(stage, user.name, stage.topology.broker.name, [("read", path)], one(read))
+            read = partial(access.management, user.name, _password(context, user), path)
+            record_attempts(context, user.name, context.topology.broker.name, [("read", path)], one(read))
 
 
 def _scenario(

@@ -22,9 +22,9 @@ _ACL = "Redis documentation: ACL"
 _PROBE = ("GET", "sim-canary")
 
 
-def canary(stage: ScenarioContext) -> None:
+def canary(context: ScenarioContext) -> None:
     """The control: create a user, see it read a key, delete it, and see it refused."""
-    access, name, password = stage.servers.cache_access(), new_name(stage, "canary"), new_password()
+    access, name, password = context.servers.cache_access(), new_name(context, "canary"), new_password()
 
     @contextmanager
     def made() -> Iterator[None]:
@@ -37,76 +37,76 @@ def canary(stage: ScenarioContext) -> None:
     def read() -> Answer:
         return access.attempts(name, password, (_PROBE,))[0]
 
-    control(stage, access.name, made, read)
+    control(context, access.name, made, read)
 
 
-def _password(stage: ScenarioContext, user: CacheUser) -> str:
-    return stage.servers.secret(user.password_secret)
+def _password(context: ScenarioContext, user: CacheUser) -> str:
+    return context.servers.secret(user.password_secret)
 
 
-def strangers(stage: ScenarioContext) -> None:
+def strangers(context: ScenarioContext) -> None:
     """Try all logins that must fail."""
-    access, known = stage.servers.cache_access(), cache_users(stage.topology)
-    wrong = f"wrong-{stage.rng.getrandbits(64):016x}"
+    access, known = context.servers.cache_access(), cache_users(context.topology)
+    wrong = f"wrong-{context.rng.getrandbits(64):016x}"
     others = (*known[1:], *known[:1])
     logins: tuple[tuple[str | None, str | None], ...] = (
         (None, None),
         (checks.DEFAULT, ""),
         (checks.DEFAULT, wrong),
         *((user.name, "") for user in known),
-        *((user.name, _password(stage, other)) for user, other in zip(known, others, strict=True)),
+        *((user.name, _password(context, other)) for user, other in zip(known, others, strict=True)),
     )
     sent = [operation.command for operation in checks.WITHOUT_LOGIN]
     asked = [(operation.name, "") for operation in checks.WITHOUT_LOGIN]
-    for who, (name, password) in zip(checks.strangers(stage.topology), logins, strict=True):
-        record_attempts(stage, who, access.name, asked, partial(access.attempts, name, password, sent))
+    for who, (name, password) in zip(checks.strangers(context.topology), logins, strict=True):
+        record_attempts(context, who, access.name, asked, partial(access.attempts, name, password, sent))
 
 
-def keys(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
+def keys(context: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Try keys with every service's prefix as each of ``users``."""
-    access = stage.servers.cache_access()
-    key = f"sim-probe-{stage.rng.getrandbits(40):010x}"
-    tried = [(operation, prefix) for prefix in checks.prefixes(stage.topology) for operation in ON_KEYS]
+    access = context.servers.cache_access()
+    key = f"sim-probe-{context.rng.getrandbits(40):010x}"
+    tried = [(operation, prefix) for prefix in checks.prefixes(context.topology) for operation in ON_KEYS]
     asked = [(operation.name, f"{prefix}*") for operation, prefix in tried]
     sent = [operation.on(f"{prefix}{key}") for operation, prefix in tried]
     for user in users:
         record_attempts(
-            stage, user.name, access.name, asked, partial(access.attempts, user.name, _password(stage, user), sent)
+            context, user.name, access.name, asked, partial(access.attempts, user.name, _password(context, user), sent)
         )
 
 
-def commands(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
+def commands(context: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Try every command that affects the whole server as each of ``users``."""
-    access = stage.servers.cache_access()
+    access = context.servers.cache_access()
     operations = (checks.WITHOUT_LOGIN[0], *ON_ALL)
     for user in users:
         # Commands that need a key get one of the user's own, so that only the command can be the reason for a refusal.
         sent = [operation.on(f"{user.prefix}sim-probe") for operation in operations]
-        attempts = partial(access.attempts, user.name, _password(stage, user), sent)
-        record_attempts(stage, user.name, access.name, [(operation.name, "") for operation in operations], attempts)
+        attempts = partial(access.attempts, user.name, _password(context, user), sent)
+        record_attempts(context, user.name, access.name, [(operation.name, "") for operation in operations], attempts)
 
 
-def commands_without_keys(stage: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
+def commands_without_keys(context: ScenarioContext, users: tuple[CacheUser, ...]) -> None:
     """Check which commands without key names, from the server's own command table, each of ``users`` may run."""
-    access = stage.servers.cache_access()
+    access = context.servers.cache_access()
     ask(
-        stage,
+        context,
         ops.COMMANDS_WITHOUT_KEYS,
         access.name,
         lambda: {u.name: access.commands_without_keys(u.name) for u in users},
     )
 
 
-def users(stage: ScenarioContext) -> None:
+def users(context: ScenarioContext) -> None:
     """Record all Redis users."""
-    access = stage.servers.cache_access()
-    ask(stage, ops.USERS, access.name, access.users)
+    access = context.servers.cache_access()
+    ask(context, ops.USERS, access.name, access.users)
 
 
 def _controlled(observe: Callable[[ScenarioContext], None]) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        canary(stage)
-        observe(stage)
+    def run(context: ScenarioContext) -> None:
+        canary(context)
+        observe(context)
 
     return run
 
@@ -114,7 +114,7 @@ def _controlled(observe: Callable[[ScenarioContext], None]) -> Callable[[Scenari
 def _as_everybody(
     observe: Callable[[ScenarioContext, tuple[CacheUser, ...]], None],
 ) -> Callable[[ScenarioContext], None]:
-    return _controlled(lambda stage: observe(stage, cache_users(stage.topology)))
+    return _controlled(lambda context: observe(context, cache_users(context.topology)))
 
 
 def _scenario(

@@ -12,7 +12,7 @@ from sim.topology.policy.objects import LabelSelector, NetworkPolicy
 from .checks.edge_observations import CLOSED, OPEN
 
 
-def close_and_open(stage: ScenarioContext, network: PodNetwork, edge: Edge, timeout_s: float) -> None:
+def close_and_open(context: ScenarioContext, network: PodNetwork, edge: Edge, timeout_s: float) -> None:
     """Test a connection between two pods that no policy separates. The previous policies are restored afterwards."""
     before = network.cluster
     target = before.pod(edge.target)
@@ -21,7 +21,7 @@ def close_and_open(stage: ScenarioContext, network: PodNetwork, edge: Edge, time
         for phase, cluster in ((CLOSED, before.with_policies((*before.policies, deny_ingress))), (OPEN, before)):
             network.enforce(cluster)
             (answer,) = network.probe([Question(edge)], timeout_s)
-            stage.record(
+            context.record(
                 ops.CANARY,
                 edge.target,
                 Outcome.OK if (answer.reach is Reach.CONNECTED) is (phase == OPEN) else Outcome.FAILED,

@@ -19,50 +19,52 @@ from .mysql import canary
 _MOST_TIMEOUTS = 2
 
 
-def run(stage: ScenarioContext) -> None:
-    canary(stage)
-    servers = {server.name: server for server in stage.plan.of_kind("mysql")}
-    passwords = _passwords(stage, servers)
+def run(context: ScenarioContext) -> None:
+    canary(context)
+    servers = {server.name: server for server in context.plan.of_kind("mysql")}
+    passwords = _passwords(context, servers)
     timeouts = dict.fromkeys(servers, 0)
-    for edge, access in expected_access(stage.topology).items():
+    for edge, access in expected_access(context.topology).items():
         if edge.server in servers and timeouts[edge.server] < _MOST_TIMEOUTS:
-            answered = _try_login(stage, edge, passwords, owner=access is Access.LET_IN)
+            answered = _try_login(context, edge, passwords, owner=access is Access.LET_IN)
             timeouts[edge.server] = 0 if answered else timeouts[edge.server] + 1
 
 
-def try_logins_as(stage: ScenarioContext, server: ServerSpec, users: tuple[str, ...]) -> None:
+def try_logins_as(context: ScenarioContext, server: ServerSpec, users: tuple[str, ...]) -> None:
     """Try only the logins of ``users`` on one server."""
-    passwords = _passwords(stage, {other.name: other for other in stage.plan.of_kind("mysql")})
-    for edge, access in expected_access(stage.topology).items():
+    passwords = _passwords(context, {other.name: other for other in context.plan.of_kind("mysql")})
+    for edge, access in expected_access(context.topology).items():
         if edge.server == server.name and edge.user in users:
-            _try_login(stage, edge, passwords, owner=access is Access.LET_IN)
+            _try_login(context, edge, passwords, owner=access is Access.LET_IN)
 
 
-def _passwords(stage: ScenarioContext, servers: Mapping[str, ServerSpec]) -> Mapping[tuple[str, str], str]:
+def _passwords(context: ScenarioContext, servers: Mapping[str, ServerSpec]) -> Mapping[tuple[str, str], str]:
     """(user, server) → the password to try: each service's own on every server, root's correct one on each server.
 
     So a refusal is because of the account, not because of a wrong password.
     """
-    own = {s.facts["user"]: stage.servers.secret(s.facts["password_secret"]) for s in servers.values()}
+    own = {s.facts["user"]: context.servers.secret(s.facts["password_secret"]) for s in servers.values()}
     table = {(user, server): password for user, password in own.items() for server in servers}
     for name, server in servers.items():
-        table[ROOT, name] = stage.servers.secret(server.facts["root_password_secret"])
+        table[ROOT, name] = context.servers.secret(server.facts["root_password_secret"])
         table[ANONYMOUS, name] = ""
     return table
 
 
-def _try_login(stage: ScenarioContext, edge: Edge, passwords: Mapping[tuple[str, str], str], *, owner: bool) -> bool:
+def _try_login(context: ScenarioContext, edge: Edge, passwords: Mapping[tuple[str, str], str], *, owner: bool) -> bool:
     """Try one login and record it. False if the server did not answer."""
     password = passwords.get((edge.user, edge.server))
     if password is None:
         return True  # the owner's server is not in this stack: the login stays untested, which the judge reports
     detail: dict[str, Any] = {"user": edge.user, "database": edge.database, "owner": owner}
     try:
-        answer = stage.servers.sql(edge.server).login(edge.user, password, edge.database or None)
+        answer = context.servers.sql(edge.server).login(edge.user, password, edge.database or None)
     except SimError as error:
-        stage.record(ops.LOGIN, edge.server, Outcome.INDETERMINATE, code="", message=str(error), **detail)
+        context.record(ops.LOGIN, edge.server, Outcome.INDETERMINATE, code="", message=str(error), **detail)
         return False
-    stage.record(ops.LOGIN, edge.server, Outcome.OK if answer.accepted else Outcome.FAILED, code=answer.code, **detail)
+    context.record(
+        ops.LOGIN, edge.server, Outcome.OK if answer.accepted else Outcome.FAILED, code=answer.code, **detail
+    )
     return True
 
 

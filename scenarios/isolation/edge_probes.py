@@ -34,7 +34,7 @@ def ask(network: PodNetwork, questions: Sequence[Question], timeout_s: float) ->
 
 
 def write(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     answers: Mapping[Edge, Answer],
     decisions: Mapping[Edge, ConnectionResult] | None = None,
     **detail: Any,
@@ -47,12 +47,12 @@ def write(
         failed = any(answer.reach is Reach.PROBER_FAILED for answer in found.values())
         outcome = Outcome.INDETERMINATE if failed else Outcome.OK
         ruled = rules_detail({edge: decisions[edge] for edge in found}) if decisions else {}
-        stage.record(ops.EDGES, target, outcome, actor=source, **detail, **found_detail(found), **ruled)
+        context.record(ops.EDGES, target, outcome, actor=source, **detail, **found_detail(found), **ruled)
 
 
-def write_counters(stage: ScenarioContext, network: PodNetwork) -> None:
+def write_counters(context: ScenarioContext, network: PodNetwork) -> None:
     """Record how many packets each rule has accepted and each pod has dropped since the rules were set."""
     for pod, counted in network.counters().items():
         packets = {str(ref): tally.packets for ref, tally in counted.allowed.items()}
         packets |= {direction.value: tally.packets for direction, tally in counted.dropped.items()}
-        stage.record(ops.COUNTERS, pod, Outcome.OK, packets=packets)
+        context.record(ops.COUNTERS, pod, Outcome.OK, packets=packets)

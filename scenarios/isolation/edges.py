@@ -82,52 +82,52 @@ class FirstBytes:
         return Question(edge, hello)
 
 
-def outside_pods(stage: ScenarioContext) -> tuple[Pod, Pod]:
+def outside_pods(context: ScenarioContext) -> tuple[Pod, Pod]:
     """Two pods from outside the platform: the ingress controller, and one in a namespace no policy mentions."""
-    topology = stage.topology
+    topology = context.topology
     name, namespace = _INGRESS
     if topology.ingress:
         name, namespace = topology.ingress.controller, topology.ingress.namespace
     return Pod(name, namespace, {"app": name}), Pod("stranger", "default", {"app": "stranger"})
 
 
-def extra_pods(stage: ScenarioContext) -> tuple[Pod, ...]:
+def extra_pods(context: ScenarioContext) -> tuple[Pod, ...]:
     """The outside pods that are not in the stack: the ingress controller may be one of its servers."""
-    there = {f"{server.namespace}/{server.name}" for server in stage.plan.servers}
-    return tuple(pod for pod in outside_pods(stage) if pod.full_name not in there)
+    there = {f"{server.namespace}/{server.name}" for server in context.plan.servers}
+    return tuple(pod for pod in outside_pods(context) if pod.full_name not in there)
 
 
-def run(claim: Claim, stage: ScenarioContext) -> None:
+def run(claim: Claim, context: ScenarioContext) -> None:
     """Probe under the policies as found in force. Only the control afterwards changes policies."""
-    with stage.control.network(extra_pods(stage)) as network:
+    with context.control.network(extra_pods(context)) as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        stage.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, **found)
         if not network.enforced:
             return
         if claim.only_direction is not None:
             network.leave_open(next(direction for direction in Direction if direction is not claim.only_direction))
-        _probe(stage, network, claim)
-        run_control(stage, network, _TIMEOUT_S)
+        _probe(context, network, claim)
+        run_control(context, network, _TIMEOUT_S)
 
 
-def run_control(stage: ScenarioContext, network: PodNetwork, timeout_s: float) -> None:
+def run_control(context: ScenarioContext, network: PodNetwork, timeout_s: float) -> None:
     """Block and then allow a connection between the two outside pods."""
-    ingress, stranger = (pod.full_name for pod in outside_pods(stage))
-    close_and_open(stage, network, Edge(stranger, ingress, Protocol.TCP, _CANARY_PORT), timeout_s)
+    ingress, stranger = (pod.full_name for pod in outside_pods(context))
+    close_and_open(context, network, Edge(stranger, ingress, Protocol.TCP, _CANARY_PORT), timeout_s)
 
 
-def _probe(stage: ScenarioContext, network: PodNetwork, claim: Claim) -> None:
-    edges = claim.edges(network.cluster, stage.topology)
-    served = FirstBytes.of(stage.plan)
+def _probe(context: ScenarioContext, network: PodNetwork, claim: Claim) -> None:
+    edges = claim.edges(network.cluster, context.topology)
+    served = FirstBytes.of(context.plan)
     receivers = [Listener(pod, Protocol.UDP, UNDOCUMENTED_PORT) for pod in dict.fromkeys(e.target for e in edges)]
     asked = [*node_edges(edges), *edges]
-    began_s = stage.clock.now_s()
+    began_s = context.clock.now_s()
     with network.listening(receivers):
         answers = ask(network, [served.question(edge) for edge in asked], _TIMEOUT_S)
-    spent_s = stage.clock.now_s() - began_s
-    write(stage, answers, expected_edges(network.cluster, asked))
-    write_counters(stage, network)
-    stage.record(ops.PACE, "", Outcome.OK, edges=len(asked), spent_s=round(spent_s, 3))
+    spent_s = context.clock.now_s() - began_s
+    write(context, answers, expected_edges(network.cluster, asked))
+    write_counters(context, network)
+    context.record(ops.PACE, "", Outcome.OK, edges=len(asked), spent_s=round(spent_s, 3))
 
 
 def _scenario(name: str, claim: str, section: str, judged: Claim, source: str, *, essential: bool = True) -> Scenario:

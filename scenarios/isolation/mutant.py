@@ -32,22 +32,22 @@ class Mutant:
     probes: Probes
 
 
-def play(stage: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -> None:
+def play(context: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -> None:
     """Run all checks unchanged, then the affected ones for each mutant, then all checks unchanged again."""
-    stage.record(ops.INTENT, "", Outcome.OK, tries=list(control))
+    context.record(ops.INTENT, "", Outcome.OK, tries=list(control))
     for check, whole in control.items():
-        _probe(stage, BEFORE, check, whole)
+        _probe(context, BEFORE, check, whole)
     for mutant in mutants:
         try:
             with _applied(mutant):
                 for check, probe in mutant.probes.items():
-                    _probe(stage, mutant.name, check, probe)
+                    _probe(context, mutant.name, check, probe)
         except SimError as error:
-            _record(stage, mutant, Outcome.INDETERMINATE, str(error))
+            _record(context, mutant, Outcome.INDETERMINATE, str(error))
         else:
-            _record(stage, mutant, Outcome.OK, "")
+            _record(context, mutant, Outcome.OK, "")
     for check, whole in control.items():
-        _probe(stage, AFTER, check, whole)
+        _probe(context, AFTER, check, whole)
 
 
 @contextmanager
@@ -59,18 +59,18 @@ def _applied(mutant: Mutant) -> Iterator[None]:
         mutant.undo()
 
 
-def _record(stage: ScenarioContext, mutant: Mutant, outcome: Outcome, message: str) -> None:
-    stage.record(ops.MUTANT, mutant.target, outcome, name=mutant.name, operator=mutant.operator, message=message)
+def _record(context: ScenarioContext, mutant: Mutant, outcome: Outcome, message: str) -> None:
+    context.record(ops.MUTANT, mutant.target, outcome, name=mutant.name, operator=mutant.operator, message=message)
 
 
-def _probe(stage: ScenarioContext, mutant: str, check: str, probe: Probe) -> None:
+def _probe(context: ScenarioContext, mutant: str, check: str, probe: Probe) -> None:
     """Run a check or a part of it, and store its observations under the mutant's name."""
     inner = History()
     try:
-        probe(replace(stage, history=inner))
+        probe(replace(context, history=inner))
     finally:
         for seen in inner:
             detail = {"mutant": mutant, "check": check, "op": seen.op, "detail": dict(seen.detail)}
-            stage.history.append(
-                Observation(seen.t_s, stage.scenario, seen.actor, ops.SEEN, seen.target, seen.outcome, detail)
+            context.history.append(
+                Observation(seen.t_s, context.scenario, seen.actor, ops.SEEN, seen.target, seen.outcome, detail)
             )

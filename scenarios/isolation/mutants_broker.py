@@ -19,18 +19,18 @@ _USERS: Probes = {"isolation/broker-users": broker.users}
 _ANYTHING = ".*"
 
 
-def mutants(stage: ScenarioContext) -> Iterator[Mutant]:
-    for user in broker_users(stage.topology):
-        yield from _widened(stage, user)
-        yield from _tagged(stage, user)
-    yield from _elsewhere(stage)
-    yield from _strangers(stage)
+def mutants(context: ScenarioContext) -> Iterator[Mutant]:
+    for user in broker_users(context.topology):
+        yield from _widened(context, user)
+        yield from _tagged(context, user)
+    yield from _elsewhere(context)
+    yield from _strangers(context)
 
 
-def _widened(stage: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
+def _widened(context: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
     own = patterns(user)
     tried: Probes = {"isolation/broker-resources": partial(broker.resources, users=(user,))}
-    if user.name == stage.topology.services[COORDINATOR].name:
+    if user.name == context.topology.services[COORDINATOR].name:
         # The contract gives this user access to all of its queues, so excessive permissions show only on other queues.
         tried = {"isolation/broker-stray-queues": partial(broker.strays, users=(user,))}
     for how, operator, wider, probes in (
@@ -51,40 +51,40 @@ def _widened(stage: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
             _USERS,
         ),
     ):
-        access, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
+        access, vhost = context.servers.broker_access(), context.topology.broker.vhost
         yield Mutant(
             f"broker: {user.name} {how}",
             operator,
-            stage.topology.broker.name,
+            context.topology.broker.name,
             partial(access.permit, user.name, vhost, wider),
             partial(access.permit, user.name, vhost, own),
             probes,
         )
 
 
-def _tagged(stage: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
-    access = stage.servers.broker_access()
+def _tagged(context: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
+    access = context.servers.broker_access()
     for tag in ("management", "administrator"):
         yield Mutant(
             f"broker: {user.name} is tagged {tag}",
             "tag a service's user",
-            stage.topology.broker.name,
+            context.topology.broker.name,
             partial(access.tag, user.name, (tag,)),
             partial(access.tag, user.name, ()),
             {"isolation/broker-management": partial(broker.management, users=(user,))},
         )
 
 
-def _elsewhere(stage: ScenarioContext) -> Iterator[Mutant]:
+def _elsewhere(context: ScenarioContext) -> Iterator[Mutant]:
     """Access to the default virtual host. It is created once for all users, because that takes a second."""
-    access = stage.servers.broker_access()
+    access = context.servers.broker_access()
     try:
         access.make_vhost(DEFAULT_VHOST)
-        for user in broker_users(stage.topology):
+        for user in broker_users(context.topology):
             yield Mutant(
                 f"broker: {user.name} may enter the default virtual host",
                 "open another virtual host",
-                stage.topology.broker.name,
+                context.topology.broker.name,
                 partial(access.permit, user.name, DEFAULT_VHOST, Patterns(_ANYTHING, _ANYTHING, _ANYTHING)),
                 partial(access.forbid, user.name, DEFAULT_VHOST),
                 {
@@ -97,9 +97,9 @@ def _elsewhere(stage: ScenarioContext) -> Iterator[Mutant]:
         access.delete_vhost(DEFAULT_VHOST)
 
 
-def _strangers(stage: ScenarioContext) -> Iterator[Mutant]:
-    access, vhost = stage.servers.broker_access(), stage.topology.broker.vhost
-    for name, password in ((GUEST, GUEST), (new_name(stage, "stranger"), new_password())):
+def _strangers(context: ScenarioContext) -> Iterator[Mutant]:
+    access, vhost = context.servers.broker_access(), context.topology.broker.vhost
+    for name, password in ((GUEST, GUEST), (new_name(context, "stranger"), new_password())):
 
         def loosen(name: str = name, password: str = password) -> None:
             access.make_user(name, password)
@@ -108,7 +108,7 @@ def _strangers(stage: ScenarioContext) -> Iterator[Mutant]:
         yield Mutant(
             f"broker: a user {name if name == GUEST else 'nobody planned'}",
             "make a user",
-            stage.topology.broker.name,
+            context.topology.broker.name,
             loosen,
             partial(access.delete_user, name),
             _USERS,

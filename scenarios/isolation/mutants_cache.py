@@ -20,26 +20,26 @@ _REFUSED_ANYWAY = frozenset({"DEBUG", "EVAL", "PUBLISH"})
 """These are also refused for other reasons: by a server setting, by the script's content, by the channel rule."""
 
 
-def mutants(stage: ScenarioContext) -> Iterator[Mutant]:
-    users = cache_users(stage.topology)
+def mutants(context: ScenarioContext) -> Iterator[Mutant]:
+    users = cache_users(context.topology)
     for user, other in zip(users, (*users[1:], *users[:1]), strict=True):
         keys: Probes = {_KEYS: partial(cache.keys, users=(user,))}
         commands: Probes = {_COMMANDS: partial(cache.commands, users=(user,))}
-        yield _with_rule(stage, user.name, "~*", "widen a prefix", keys)
-        yield _with_rule(stage, user.name, f"~{other.prefix}*", "widen a prefix", keys)
+        yield _with_rule(context, user.name, "~*", "widen a prefix", keys)
+        yield _with_rule(context, user.name, f"~{other.prefix}*", "widen a prefix", keys)
         for word in dict.fromkeys(
             operation.command[0].lower() for operation in ON_ALL if operation.command[0] not in _REFUSED_ANYWAY
         ):
-            yield _with_rule(stage, user.name, f"+{word}", "allow a command", commands)
-        yield _with_rule(stage, user.name, "allchannels", "open the channels", commands)
-        yield _with_rule(stage, user.name, "+@all", "allow a category", commands)
-        yield _with_rule(stage, user.name, "nopass", "ask for no password", {_STRANGERS: cache.strangers})
-    yield _with_rule(stage, DEFAULT, "nopass", "ask for no password", {_STRANGERS: cache.strangers})
-    yield _stranger(stage, users[0])
+            yield _with_rule(context, user.name, f"+{word}", "allow a command", commands)
+        yield _with_rule(context, user.name, "allchannels", "open the channels", commands)
+        yield _with_rule(context, user.name, "+@all", "allow a category", commands)
+        yield _with_rule(context, user.name, "nopass", "ask for no password", {_STRANGERS: cache.strangers})
+    yield _with_rule(context, DEFAULT, "nopass", "ask for no password", {_STRANGERS: cache.strangers})
+    yield _stranger(context, users[0])
 
 
-def _with_rule(stage: ScenarioContext, user: str, rule: str, operator: str, probes: Probes) -> Mutant:
-    access = stage.servers.cache_access()
+def _with_rule(context: ScenarioContext, user: str, rule: str, operator: str, probes: Probes) -> Mutant:
+    access = context.servers.cache_access()
     kept: list[str] = []
 
     def loosen() -> None:
@@ -53,8 +53,8 @@ def _with_rule(stage: ScenarioContext, user: str, rule: str, operator: str, prob
     return Mutant(f"cache: {user} {rule}", operator, access.name, loosen, undo, probes)
 
 
-def _stranger(stage: ScenarioContext, like: CacheUser) -> Mutant:
-    access, name = stage.servers.cache_access(), new_name(stage, "stranger")
+def _stranger(context: ScenarioContext, like: CacheUser) -> Mutant:
+    access, name = context.servers.cache_access(), new_name(context, "stranger")
     return Mutant(
         "cache: a user nobody planned",
         "make a user",

@@ -22,18 +22,18 @@ _TO_EXPORTER = ("SELECT", "SUPER", "FILE")
 _SERVER_WIDE = "grant a server-wide privilege"
 
 
-def mutants(stage: ScenarioContext) -> Iterator[Mutant]:
-    servers = stage.plan.of_kind("mysql")
+def mutants(context: ScenarioContext) -> Iterator[Mutant]:
+    servers = context.plan.of_kind("mysql")
     for place, server in enumerate(servers):
-        yield from _grants(stage, server, servers[(place + 1) % len(servers)])
-        yield from _accounts(stage, server, servers[(place + 1) % len(servers)])
+        yield from _grants(context, server, servers[(place + 1) % len(servers)])
+        yield from _accounts(context, server, servers[(place + 1) % len(servers)])
 
 
 def _probe(name: str, server: ServerSpec) -> Probes:
     return {f"isolation/mysql-{name}": partial(mysql.OBSERVERS[name], server=server)}
 
 
-def _grants(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
+def _grants(context: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
     own, schema = server.facts["user"], server.facts["schema"]
     statements, table = _probe("statements", server), _probe("grants", server)
     for given, operator, probes in (
@@ -45,15 +45,15 @@ def _grants(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -> 
         *(((own, privilege, "*.*"), _SERVER_WIDE, statements) for privilege in _TO_OWNER),
         *(((EXPORTER_USER, privilege, "*.*"), _SERVER_WIDE, statements) for privilege in _TO_EXPORTER),
     ):
-        yield _grant(stage, server, given, operator, probes)
+        yield _grant(context, server, given, operator, probes)
 
 
 def _grant(
-    stage: ScenarioContext, server: ServerSpec, given: tuple[str, str, str], operator: str, probes: Probes
+    context: ScenarioContext, server: ServerSpec, given: tuple[str, str, str], operator: str, probes: Probes
 ) -> Mutant:
     """A mutant that grants a privilege. ``given`` is (user, privilege, on)."""
     user, privilege, on = given
-    access = stage.servers.sql_access(server.name)
+    access = context.servers.sql_access(server.name)
     return Mutant(
         f"{server.name}: grant {privilege} on {on} to {user}",
         operator,
@@ -64,10 +64,10 @@ def _grant(
     )
 
 
-def _accounts(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
+def _accounts(context: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
     """Mutants that add accounts, each with a known password."""
-    root = stage.servers.secret(server.facts["root_password_secret"])
-    foreign = stage.servers.secret(another.facts["password_secret"])
+    root = context.servers.secret(server.facts["root_password_secret"])
+    foreign = context.servers.secret(another.facts["password_secret"])
     roots, accounts = _probe("root", server), _probe("accounts", server)
     anonymous: Probes = {DATABASES: partial(databases.try_logins_as, server=server, users=(ANONYMOUS,))}
     for user, host, password, operator, probes in (
@@ -77,7 +77,7 @@ def _accounts(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -
         (another.facts["user"], "%", foreign, "make another's account", accounts),
         ("sim_stranger", "%", new_password(), "make an account nobody planned", accounts),
     ):
-        access = stage.servers.sql_access(server.name)
+        access = context.servers.sql_access(server.name)
         yield Mutant(
             f"{server.name}: make the account '{user}'@'{host}'",
             operator,
@@ -86,12 +86,12 @@ def _accounts(stage: ScenarioContext, server: ServerSpec, another: ServerSpec) -
             partial(access.drop_account, user, host),
             probes,
         )
-    yield _let_in(stage, server, another.facts["user"], foreign)
+    yield _let_in(context, server, another.facts["user"], foreign)
 
 
-def _let_in(stage: ScenarioContext, server: ServerSpec, user: str, password: str) -> Mutant:
+def _let_in(context: ScenarioContext, server: ServerSpec, user: str, password: str) -> Mutant:
     """A mutant that gives another service's user an account here, with access to this server's data."""
-    access = stage.servers.sql_access(server.name)
+    access = context.servers.sql_access(server.name)
 
     def loosen() -> None:
         access.make_account(user, "%", password)

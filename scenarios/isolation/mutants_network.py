@@ -40,7 +40,7 @@ _CHECKS = {Direction.INGRESS: "edges, ingress alone", Direction.EGRESS: "edges, 
 class _PolicyScope:
     """One direction's policies in a running network. ``base`` is the cluster with all of them unchanged."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     network: PodNetwork
     direction: Direction
     base: Cluster
@@ -48,59 +48,61 @@ class _PolicyScope:
     def changed(self, policies: Sequence[NetworkPolicy]) -> Cluster:
         return self.base.with_policies(one_way(policies, self.direction))
 
-    def probe(self, edges: Sequence[Edge], stage: ScenarioContext) -> None:
+    def probe(self, edges: Sequence[Edge], context: ScenarioContext) -> None:
         questions = [Question(edge) for edge in (*node_edges(edges), *edges)]
-        write(stage, ask(self.network, questions, _TIMEOUT_S))
+        write(context, ask(self.network, questions, _TIMEOUT_S))
 
-    def control(self, edges: Sequence[Edge], stage: ScenarioContext) -> None:
+    def control(self, edges: Sequence[Edge], context: ScenarioContext) -> None:
         """The control without changes: one connection blocked, then allowed, and all those that mutants affect."""
         self.network.enforce(self.base)
-        stage.record(ops.PODS, "", Outcome.OK, **pods_detail(self.network.cluster, self.network.counters()))
-        run_control(stage, self.network, _TIMEOUT_S)
-        self.probe(edges, stage)
+        context.record(ops.PODS, "", Outcome.OK, **pods_detail(self.network.cluster, self.network.counters()))
+        run_control(context, self.network, _TIMEOUT_S)
+        self.probe(edges, context)
 
 
-def _decoy_pods(stage: ScenarioContext) -> tuple[Pod, ...]:
+def _decoy_pods(context: ScenarioContext) -> tuple[Pod, ...]:
     """Extra pods without which some changes would have no effect; the stack's network has a few spare addresses.
 
     One pod in the main namespace matches no rule, so only the default deny isolates it. A service and a database with
     the original labels are in another namespace, so only a namespace selector distinguishes them.
     """
-    newcomer = Pod("newcomer", stage.plan.namespace, {"app": "newcomer"})
-    owner = next(service for service in stage.topology.services.values() if service.database)
-    database = stage.topology.databases[str(owner.database)].deployment
-    copied_labels = {server.app: server.labels for server in stage.plan.servers if server.app in {owner.name, database}}
+    newcomer = Pod("newcomer", context.plan.namespace, {"app": "newcomer"})
+    owner = next(service for service in context.topology.services.values() if service.database)
+    database = context.topology.databases[str(owner.database)].deployment
+    copied_labels = {
+        server.app: server.labels for server in context.plan.servers if server.app in {owner.name, database}
+    }
     return (newcomer, *(Pod(f"like-{app}", _OTHER_NAMESPACE, labels) for app, labels in copied_labels.items()))
 
 
-def run(stage: ScenarioContext) -> None:
-    with stage.control.network((*extra_pods(stage), *_decoy_pods(stage))) as network:
+def run(context: ScenarioContext) -> None:
+    with context.control.network((*extra_pods(context), *_decoy_pods(context))) as network:
         policed = network.cluster
         if not network.enforced:
-            stage.record(ops.PODS, "", Outcome.OK, **pods_detail(policed, (), enforced=False))
+            context.record(ops.PODS, "", Outcome.OK, **pods_detail(policed, (), enforced=False))
             return
-        images = {server.image.component: server.image for server in stage.plan.servers}
-        policies = policies_of(stage.topology, stage.plan.environment, images, pods=policed.pods)
+        images = {server.image.component: server.image for server in context.plan.servers}
+        policies = policies_of(context.topology, context.plan.environment, images, pods=policed.pods)
         for direction in Direction:
-            scope = _PolicyScope(stage, network, direction, policed.with_policies(one_way(policies, direction)))
+            scope = _PolicyScope(context, network, direction, policed.with_policies(one_way(policies, direction)))
             _mutate_direction(scope, policies)
 
 
 def _mutate_direction(scope: _PolicyScope, policies: Sequence[NetworkPolicy]) -> None:
     """Run the control, each mutant of one direction, and the control again."""
-    edges = [e for e in every_edge(scope.base, scope.stage.topology) if e.protocol is Protocol.TCP]
-    scope.stage.rng.shuffle(edges)
+    edges = [e for e in every_edge(scope.base, scope.context.topology) if e.protocol is Protocol.TCP]
+    scope.context.rng.shuffle(edges)
     allowed_before = {edge: decision.allowed for edge, decision in expected_edges(scope.base, edges).items()}
     affected = [
         (change, _affected_edges(scope, change, allowed_before)) for change in _mutations_in(scope.direction, policies)
     ]
     live = [(change, asked) for change, asked in affected if asked]
     names = [change.name for change, asked in affected if not asked]
-    scope.stage.record(ops.EQUIVALENT, scope.direction.value, Outcome.OK, names=names)
+    scope.context.record(ops.EQUIVALENT, scope.direction.value, Outcome.OK, names=names)
     everything = tuple(dict.fromkeys(edge for _, asked in live for edge in asked))
     check = _CHECKS[scope.direction]
     mutants = (_mutant(scope, check, change, asked) for change, asked in live)
-    play(scope.stage, {check: partial(scope.control, everything)}, mutants)
+    play(scope.context, {check: partial(scope.control, everything)}, mutants)
 
 
 def _mutations_in(direction: Direction, policies: Sequence[NetworkPolicy]) -> Iterator[PolicyMutation]:

@@ -18,24 +18,24 @@ _READ, _LIST = "s3:GetObject", "s3:ListBucket"
 _ACTIONS = (_READ, _LIST, "s3:PutObject", "s3:DeleteObject", "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:*")
 
 
-def mutants(stage: ScenarioContext) -> Iterator[Mutant]:
-    for bucket in stage.topology.object_store.buckets:
+def mutants(context: ScenarioContext) -> Iterator[Mutant]:
+    for bucket in context.topology.object_store.buckets:
         for action in _ACTIONS:
             if not (action == _READ and bucket.policy == "public-read"):
-                yield _opened(stage, bucket, _ANYBODY, "anybody", action)
-        for user in bucket_users(stage.topology):
+                yield _opened(context, bucket, _ANYBODY, "anybody", action)
+        for user in bucket_users(context.topology):
             if user.bucket != bucket.name:
                 # Any account number, because S3 servers use different ones for themselves.
-                yield _opened(stage, bucket, f"arn:aws:iam::*:user/{user.name}", user.name, "s3:PutObject")
+                yield _opened(context, bucket, f"arn:aws:iam::*:user/{user.name}", user.name, "s3:PutObject")
 
 
-def _opened(stage: ScenarioContext, bucket: Bucket, principal: str, who: str, action: str) -> Mutant:
+def _opened(context: ScenarioContext, bucket: Bucket, principal: str, who: str, action: str) -> Mutant:
     """Add a statement to the bucket's policy; existing public access remains.
 
     S3 servers differ in which statements they apply to which users. So the check reads the policy itself, and tries
     requests only where all servers apply it (anonymous reading and listing).
     """
-    access = stage.servers.store_access()
+    access = context.servers.store_access()
     before = public_read(bucket.name) if bucket.policy == "public-read" else None
     statements = [*(before or {}).get("Statement", ()), *allowing([principal], [action], bucket.name)["Statement"]]
     probes: Probes = {"isolation/buckets-policies": partial(object_store.policies, buckets=(bucket.name,))}

@@ -14,9 +14,9 @@ CHECKS = (DATABASES, *mysql.SCENARIOS, *broker.SCENARIOS, *store.SCENARIOS, *cac
 MAKERS = (mutants_mysql.mutants, mutants_broker.mutants, mutants_store.mutants, mutants_cache.mutants)
 
 
-def run(stage: ScenarioContext) -> None:
+def run(context: ScenarioContext) -> None:
     control = {check.name: check.run for check in CHECKS}
-    play(stage, control, (mutant for make in MAKERS for mutant in make(stage)))
+    play(context, control, (mutant for make in MAKERS for mutant in make(context)))
 
 
 MUTATIONS = Scenario(

@@ -23,22 +23,22 @@ from .checks.access import SQL, AccessCheck, controlled
 _MANUAL = "MySQL 8.0 Reference Manual"
 
 
-def canary(stage: ScenarioContext) -> None:
+def canary(context: ScenarioContext) -> None:
     """The control: create an account on one server, see it log in, drop it, and see it refused."""
-    user, password = f"canary_{stage.rng.getrandbits(40):010x}", new_password()
-    names = [server.name for server in stage.plan.of_kind("mysql")]
-    for name in stage.rng.sample(names, len(names)):
-        server = stage.servers.sql(name)
-        opened = partial(_account, stage, name, user, password)
-        if control(stage, name, opened, partial(server.login, user, password)):
+    user, password = f"canary_{context.rng.getrandbits(40):010x}", new_password()
+    names = [server.name for server in context.plan.of_kind("mysql")]
+    for name in context.rng.sample(names, len(names)):
+        server = context.servers.sql(name)
+        opened = partial(_account, context, name, user, password)
+        if control(context, name, opened, partial(server.login, user, password)):
             return
 
 
 @contextmanager
-def _account(stage: ScenarioContext, name: str, user: str, password: str) -> Iterator[None]:
-    server = stage.servers.sql(name)
+def _account(context: ScenarioContext, name: str, user: str, password: str) -> Iterator[None]:
+    server = context.servers.sql(name)
     try:
-        server.create_account(user, password, stage.plan.server(name).facts["schema"])
+        server.create_account(user, password, context.plan.server(name).facts["schema"])
         yield
     finally:
         server.drop_account(user)
@@ -47,39 +47,39 @@ def _account(stage: ScenarioContext, name: str, user: str, password: str) -> Ite
 class Observer(Protocol):
     """Tests one server."""
 
-    def __call__(self, stage: ScenarioContext, server: ServerSpec) -> None: ...
+    def __call__(self, context: ScenarioContext, server: ServerSpec) -> None: ...
 
 
 def _on_each(observe: Observer) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        canary(stage)
-        for server in stage.plan.of_kind("mysql"):
-            observe(stage, server)
+    def run(context: ScenarioContext) -> None:
+        canary(context)
+        for server in context.plan.of_kind("mysql"):
+            observe(context, server)
 
     return run
 
 
-def _logins(stage: ScenarioContext, server: ServerSpec) -> Mapping[str, str]:
+def _logins(context: ScenarioContext, server: ServerSpec) -> Mapping[str, str]:
     """Accounts that may log in over the network → password."""
     facts = server.facts
     return {
-        facts["user"]: stage.servers.secret(facts["password_secret"]),
-        EXPORTER_USER: stage.servers.secret(EXPORTER_SECRET),
+        facts["user"]: context.servers.secret(facts["password_secret"]),
+        EXPORTER_USER: context.servers.secret(EXPORTER_SECRET),
     }
 
 
-def _statements(stage: ScenarioContext, server: ServerSpec) -> None:
-    access, schema = stage.servers.sql_access(server.name), server.facts["schema"]
+def _statements(context: ScenarioContext, server: ServerSpec) -> None:
+    access, schema = context.servers.sql_access(server.name), server.facts["schema"]
     asked = [(operation.name, "") for operation in PERMISSION_PROBES]
-    for user, password in _logins(stage, server).items():
+    for user, password in _logins(context, server).items():
         record_attempts(
-            stage, user, server.name, asked, partial(access.attempts, user, password, schema, PERMISSION_PROBES)
+            context, user, server.name, asked, partial(access.attempts, user, password, schema, PERMISSION_PROBES)
         )
 
 
-def _views(stage: ScenarioContext, server: ServerSpec) -> None:
-    access, own = stage.servers.sql_access(server.name), server.facts["schema"]
-    another = f"sim_another_{stage.rng.getrandbits(40):010x}"
+def _views(context: ScenarioContext, server: ServerSpec) -> None:
+    access, own = context.servers.sql_access(server.name), server.facts["schema"]
+    another = f"sim_another_{context.rng.getrandbits(40):010x}"
     asked = [(checks.SEE, schema) for schema in (own, *checks.SYSTEM_SCHEMAS, checks.ANOTHERS, checks.ANY_OTHER)]
 
     def seen(user: str, password: str) -> tuple[Answer, ...]:
@@ -93,11 +93,11 @@ def _views(stage: ScenarioContext, server: ServerSpec) -> None:
         access.make_schema(another)
         return True
 
-    made = ask(stage, ops.ANOTHER_SCHEMA, server.name, make)
+    made = ask(context, ops.ANOTHER_SCHEMA, server.name, make)
     try:
-        for user, password in _logins(stage, server).items():
+        for user, password in _logins(context, server).items():
             if made:
-                record_attempts(stage, user, server.name, asked, partial(seen, user, password))
+                record_attempts(context, user, server.name, asked, partial(seen, user, password))
     finally:
         if made:
             access.drop_schema(another)
@@ -107,9 +107,9 @@ def _shown(there: object) -> Answer:
     return Answer(accepted=bool(there), code="0" if there else "1044")
 
 
-def _root(stage: ScenarioContext, server: ServerSpec) -> None:
-    client = stage.servers.sql(server.name)
-    servers = stage.plan.of_kind("mysql")
+def _root(context: ScenarioContext, server: ServerSpec) -> None:
+    client = context.servers.sql(server.name)
+    servers = context.plan.of_kind("mysql")
     another = servers[(servers.index(server) + 1) % len(servers)]
     names = (
         server.facts["root_password_secret"],
@@ -118,23 +118,23 @@ def _root(stage: ScenarioContext, server: ServerSpec) -> None:
         server.facts["password_secret"],
     )
     for how, name in zip(checks.ROOT_PASSWORDS, names, strict=True):
-        password = stage.servers.secret(name) if name else ""
+        password = context.servers.secret(name) if name else ""
         for schema in ("", "mysql"):
             login = partial(client.login, checks.ROOT, password, schema or None)
-            record_attempts(stage, checks.ROOT, server.name, [(f"{checks.LOG_IN} with {how}", schema)], one(login))
+            record_attempts(context, checks.ROOT, server.name, [(f"{checks.LOG_IN} with {how}", schema)], one(login))
 
 
-def _accounts(stage: ScenarioContext, server: ServerSpec) -> None:
-    ask(stage, ops.ACCOUNTS, server.name, stage.servers.sql(server.name).accounts)
+def _accounts(context: ScenarioContext, server: ServerSpec) -> None:
+    ask(context, ops.ACCOUNTS, server.name, context.servers.sql(server.name).accounts)
 
 
-def _grants(stage: ScenarioContext, server: ServerSpec) -> None:
-    sql = stage.servers.sql(server.name)
+def _grants(context: ScenarioContext, server: ServerSpec) -> None:
+    sql = context.servers.sql(server.name)
 
     def grants() -> Mapping[str, Any]:
         return {f"{a.user}@{a.host}": sql.grants(a.user, a.host) for a in sql.accounts() if a.host != "localhost"}
 
-    ask(stage, ops.GRANTS, server.name, grants)
+    ask(context, ops.GRANTS, server.name, grants)
 
 
 OBSERVERS: Mapping[str, Observer] = {

@@ -49,15 +49,15 @@ class _Names:
 
 
 @contextmanager
-def _objects(stage: ScenarioContext) -> Iterator[_Names]:
+def _objects(context: ScenarioContext) -> Iterator[_Names]:
     """Put one object in every bucket.
 
     It is deleted afterwards, together with any objects that tests were able to add.
     """
-    store = stage.servers.object_store()
-    prefix = f"sim-probe/{stage.rng.getrandbits(48):012x}"
+    store = context.servers.object_store()
+    prefix = f"sim-probe/{context.rng.getrandbits(48):012x}"
     names = _Names(f"{prefix}-there", f"{prefix}-new", f"{prefix}-missing")
-    buckets = [bucket.name for bucket in stage.topology.object_store.buckets]
+    buckets = [bucket.name for bucket in context.topology.object_store.buckets]
     try:
         for bucket in buckets:
             done = store.put(bucket, names.there, _BODY)
@@ -70,9 +70,9 @@ def _objects(stage: ScenarioContext) -> Iterator[_Names]:
                 store.delete(bucket, name, every_version=True)
 
 
-def canary(stage: ScenarioContext) -> None:
+def canary(context: ScenarioContext) -> None:
     """The control: create a public bucket, read it anonymously, remove its policy, and see the request refused."""
-    access, store, bucket = stage.servers.store_access(), stage.servers.object_store(), new_name(stage, "canary")
+    access, store, bucket = context.servers.store_access(), context.servers.object_store(), new_name(context, "canary")
 
     @contextmanager
     def opened() -> Iterator[None]:
@@ -87,67 +87,67 @@ def canary(stage: ScenarioContext) -> None:
         undo.callback(access.remove_bucket, bucket)
         undo.callback(store.delete, bucket, "sim-probe", every_version=True)
         store.put(bucket, "sim-probe", _BODY)
-        control(stage, access.name, opened, partial(access.attempt, None, READ, bucket, "sim-probe"))
+        control(context, access.name, opened, partial(access.attempt, None, READ, bucket, "sim-probe"))
 
 
-def _key(stage: ScenarioContext, user: BucketUser) -> S3Key:
-    return S3Key(user.name, stage.servers.secret(user.secret_key_secret))
+def _key(context: ScenarioContext, user: BucketUser) -> S3Key:
+    return S3Key(user.name, context.servers.secret(user.secret_key_secret))
 
 
-def _anonymous(stage: ScenarioContext) -> None:
-    canary(stage)
-    anonymous(stage, stage.topology.object_store.buckets)
+def _anonymous(context: ScenarioContext) -> None:
+    canary(context)
+    anonymous(context, context.topology.object_store.buckets)
 
 
-def anonymous(stage: ScenarioContext, buckets: tuple[Bucket, ...]) -> None:
+def anonymous(context: ScenarioContext, buckets: tuple[Bucket, ...]) -> None:
     """Try all operations without a key on each of ``buckets``."""
-    access = stage.servers.store_access()
-    with _objects(stage) as names:
+    access = context.servers.store_access()
+    with _objects(context) as names:
         for bucket in buckets:
             for operation in PERMISSION_PROBES:
                 attempt = partial(access.attempt, None, operation, bucket.name, names.of(operation))
-                record_attempts(stage, checks.NOBODY, access.name, [(operation.name, bucket.name)], one(attempt))
+                record_attempts(context, checks.NOBODY, access.name, [(operation.name, bucket.name)], one(attempt))
 
 
-def _keys(stage: ScenarioContext) -> None:
-    canary(stage)
-    access = stage.servers.store_access()
-    with _objects(stage) as names:
-        for user in bucket_users(stage.topology):
-            for bucket in stage.topology.object_store.buckets:
+def _keys(context: ScenarioContext) -> None:
+    canary(context)
+    access = context.servers.store_access()
+    with _objects(context) as names:
+        for user in bucket_users(context.topology):
+            for bucket in context.topology.object_store.buckets:
                 for operation in checks.operations_on(bucket, user.bucket):
-                    attempt = partial(access.attempt, _key(stage, user), operation, bucket.name, names.of(operation))
-                    record_attempts(stage, user.name, access.name, [(operation.name, bucket.name)], one(attempt))
+                    attempt = partial(access.attempt, _key(context, user), operation, bucket.name, names.of(operation))
+                    record_attempts(context, user.name, access.name, [(operation.name, bucket.name)], one(attempt))
 
 
-def _policies(stage: ScenarioContext) -> None:
-    canary(stage)
-    policies(stage, stage.servers.object_store().buckets())
+def _policies(context: ScenarioContext) -> None:
+    canary(context)
+    policies(context, context.servers.object_store().buckets())
 
 
-def policies(stage: ScenarioContext, buckets: tuple[str, ...]) -> None:
+def policies(context: ScenarioContext, buckets: tuple[str, ...]) -> None:
     """Record what the policy of each of ``buckets`` allows."""
-    access = stage.servers.store_access()
+    access = context.servers.store_access()
     for bucket in buckets:
-        ask(stage, ops.POLICY, bucket, partial(_allowed, access, bucket))
+        ask(context, ops.POLICY, bucket, partial(_allowed, access, bucket))
 
 
 def _allowed(access: StoreAccess, bucket: str) -> list[str]:
     return checks.as_rows(access.policy(bucket))
 
 
-def _urls(stage: ScenarioContext) -> None:
-    canary(stage)
-    users = bucket_users(stage.topology)
-    with _objects(stage) as names:
+def _urls(context: ScenarioContext) -> None:
+    canary(context)
+    users = bucket_users(context.topology)
+    with _objects(context) as names:
         for user, other in zip(users, (*users[1:], *users[:1]), strict=True):
-            _written(stage, user, other, names)
-            if checks.readable_by_url_alone(stage.topology, user.bucket):
-                _read(stage, user, other, names)
+            _written(context, user, other, names)
+            if checks.readable_by_url_alone(context.topology, user.bucket):
+                _read(context, user, other, names)
 
 
-def _written(stage: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
-    access, key = stage.servers.store_access(), _key(stage, user)
+def _written(context: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
+    access, key = context.servers.store_access(), _key(context, user)
     url = access.presigned(key, "PUT", user.bucket, names.new, _LIFETIME_S)
     foreign = access.presigned(key, "PUT", other.bucket, names.new, _LIFETIME_S)
     late = access.presigned(key, "PUT", user.bucket, names.new, -_LIFETIME_S)
@@ -157,11 +157,11 @@ def _written(stage: ScenarioContext, user: BucketUser, other: BucketUser, names:
         "after its time": ("PUT", late),
         "for a foreign bucket": ("PUT", foreign),
     }
-    _follow(stage, user, checks.WRITE_URL, tries, ("PUT", _BODY))
+    _follow(context, user, checks.WRITE_URL, tries, ("PUT", _BODY))
 
 
-def _read(stage: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
-    access, key = stage.servers.store_access(), _key(stage, user)
+def _read(context: ScenarioContext, user: BucketUser, other: BucketUser, names: _Names) -> None:
+    access, key = context.servers.store_access(), _key(context, user)
     url = access.presigned(key, "GET", user.bucket, names.there, _LIFETIME_S)
     tries = {
         **_altered(url, names.there, names.missing, user, other),
@@ -169,7 +169,7 @@ def _read(stage: ScenarioContext, user: BucketUser, other: BucketUser, names: _N
         "after its time": ("GET", access.presigned(key, "GET", user.bucket, names.there, -_LIFETIME_S)),
     }
     del tries["for another bucket"]  # public buckets can be read without any URL signature
-    _follow(stage, user, checks.READ_URL, tries, ("GET", b""))
+    _follow(context, user, checks.READ_URL, tries, ("GET", b""))
 
 
 def _altered(url: str, name: str, another: str, user: BucketUser, other: BucketUser) -> dict[str, tuple[str, str]]:
@@ -187,17 +187,17 @@ def _altered(url: str, name: str, another: str, user: BucketUser, other: BucketU
 
 
 def _follow(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     user: BucketUser,
     action: str,
     tries: Mapping[str, tuple[str, str]],
     signed: tuple[str, bytes],
 ) -> None:
     """Send a request to each URL. ``signed`` is the method that the URL was signed for, and the request body."""
-    access = stage.servers.store_access()
+    access = context.servers.store_access()
     for how, (method, url) in tries.items():
         follow = partial(access.follow, method or signed[0], url, b"" if method == "DELETE" else signed[1])
-        record_attempts(stage, user.name, access.name, [(f"{action} {how}", user.bucket)], one(follow))
+        record_attempts(context, user.name, access.name, [(f"{action} {how}", user.bucket)], one(follow))
 
 
 def _scenario(

@@ -35,46 +35,46 @@ _TIMEOUT_S = 0.3
 _CANARY = Edge("z/a", "z/c", Protocol.TCP, 99)
 
 
-def run(case: Case, stage: ScenarioContext) -> None:
+def run(case: Case, context: ScenarioContext) -> None:
     if case.refused is not None:
-        _try_to_read(stage, case.refused[0])
-    with stage.control.bare_network(TEST_PODS) as network:
+        _try_to_read(context, case.refused[0])
+    with context.control.bare_network(TEST_PODS) as network:
         base = network.cluster
         network.enforce(base.with_policies(()))
-        stage.record(ops.PODS, "", Outcome.OK, **pods_detail(base, network.counters()))
-        close_and_open(stage, network, _CANARY, _TIMEOUT_S)
+        context.record(ops.PODS, "", Outcome.OK, **pods_detail(base, network.counters()))
+        close_and_open(context, network, _CANARY, _TIMEOUT_S)
         with network.listening(case_listeners()):
             for number in range(len(case.steps)):
-                _play(stage, network, base, case, number)
+                _play(context, network, base, case, number)
 
 
-def _play(stage: ScenarioContext, network: PodNetwork, base: Cluster, case: Case, number: int) -> None:
-    began_s = stage.clock.now_s()
+def _play(context: ScenarioContext, network: PodNetwork, base: Cluster, case: Case, number: int) -> None:
+    began_s = context.clock.now_s()
     network.enforce(step_cluster(base, case.steps[number]), case.established)
-    stage.record(ops.ENFORCED, "", Outcome.OK, step=number, spent_s=round(stage.clock.now_s() - began_s, 3))
+    context.record(ops.ENFORCED, "", Outcome.OK, step=number, spent_s=round(context.clock.now_s() - began_s, 3))
     if "flow" in case.extras:
-        _flow(stage, network, number)
-    _matrix(stage, network, case, number)
+        _flow(context, network, number)
+    _matrix(context, network, case, number)
     if "first packets" in case.extras:
-        _first_packets(stage, network, number)
+        _first_packets(context, network, number)
     if "loopback" in case.extras:
-        _probe_loopback(stage, network, number)
+        _probe_loopback(context, network, number)
     if "names" in case.extras:
-        _names(stage, network, number)
+        _names(context, network, number)
 
 
-def _matrix(stage: ScenarioContext, network: PodNetwork, case: Case, number: int) -> None:
+def _matrix(context: ScenarioContext, network: PodNetwork, case: Case, number: int) -> None:
     edges = [*node_edges(case_edges(case)), *case_edges(case)]
-    write(stage, ask(network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
+    write(context, ask(network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
 
 
-def _first_packets(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
+def _first_packets(context: ScenarioContext, network: PodNetwork, number: int) -> None:
     """Start a container that opens connections at once; twice, as at the first start and after a crash."""
     edges = [Edge(FIRST, target, Protocol.TCP, 80) for target in ("x/b", "x/c", "y/b", "z/a")]
     for attempt in (1, 2):
         answers = network.first_packets(FIRST, [Question(edge) for edge in edges], _TIMEOUT_S)
         for edge, answer in zip(edges, answers, strict=True):
-            stage.record(
+            context.record(
                 ops.FIRST_PACKETS,
                 edge.target,
                 Outcome.INDETERMINATE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
@@ -88,10 +88,10 @@ def _first_packets(stage: ScenarioContext, network: PodNetwork, number: int) -> 
             )
 
 
-def _flow(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
+def _flow(context: ScenarioContext, network: PodNetwork, number: int) -> None:
     """Open a connection in the first step, and test in every step whether it still works."""
     answer = network.open_flow(FLOW, _TIMEOUT_S) if number == 0 else network.ask_flow(FLOW, _TIMEOUT_S)
-    stage.record(
+    context.record(
         ops.FLOW,
         FLOW.target,
         Outcome.OK,
@@ -103,21 +103,21 @@ def _flow(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
     )
 
 
-def _probe_loopback(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
+def _probe_loopback(context: ScenarioContext, network: PodNetwork, number: int) -> None:
     for pod in (pod.full_name for pod in TEST_PODS):
         ends = (LOOPBACK, network.cluster.pod(pod).addresses[0])
         loopback, own = network.probe([Question(Edge(pod, end, Protocol.TCP, 80)) for end in ends], _TIMEOUT_S)
-        stage.record(
+        context.record(
             ops.ITSELF, pod, Outcome.OK, actor=pod, step=number, loopback=loopback.reach.value, own=own.reach.value
         )
 
 
-def _names(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
-    name = f"a.z.svc.{stage.topology.cluster_domain}"
+def _names(context: ScenarioContext, network: PodNetwork, number: int) -> None:
+    name = f"a.z.svc.{context.topology.cluster_domain}"
     for pod in (FIRST, FLOW.source):
         for protocol in (Protocol.UDP, Protocol.TCP):
             answer = network.resolve(pod, name, protocol, _TIMEOUT_S)
-            stage.record(
+            context.record(
                 ops.NAME,
                 name,
                 Outcome.OK,
@@ -129,14 +129,14 @@ def _names(stage: ScenarioContext, network: PodNetwork, number: int) -> None:
             )
 
 
-def _try_to_read(stage: ScenarioContext, path: Path) -> None:
+def _try_to_read(context: ScenarioContext, path: Path) -> None:
     message = ""
     try:
         load_manifests(path)
     except BadInput as error:
         message = str(error)
     outcome = Outcome.FAILED if message else Outcome.OK
-    stage.record(ops.REFUSED_MANIFESTS, path.name, outcome, message=message.replace(f"{path.parent}/", ""))
+    context.record(ops.REFUSED_MANIFESTS, path.name, outcome, message=message.replace(f"{path.parent}/", ""))
 
 
 _ESSENTIAL = frozenset({"no-policies", "default-deny-both", "deny-and-allow", "first-packet", "dns", "replies"})

@@ -46,10 +46,10 @@ def _done(reply: HttpReply, what: str) -> HttpReply:
     return reply
 
 
-def _call(stage: ScenarioContext, route: Route, token: str, where: str) -> Answer:
+def _call(context: ScenarioContext, route: Route, token: str, where: str) -> Answer:
     """Call a route with identifiers that do not exist and an invalid body, so that an allowed call changes nothing."""
     return _answer(
-        stage.servers.gateway().request(
+        context.servers.gateway().request(
             route.method,
             checks.harmless(route),
             json=None if route.method in _NO_BODY else [],
@@ -59,37 +59,37 @@ def _call(stage: ScenarioContext, route: Route, token: str, where: str) -> Answe
     )
 
 
-def _try_all(stage: ScenarioContext, who: str, routes: tuple[Route, ...], token: str) -> None:
+def _try_all(context: ScenarioContext, who: str, routes: tuple[Route, ...], token: str) -> None:
     where = ""
     for number, route in enumerate(routes):
         if number % _ASKS_FROM_ONE_ADDRESS == 0:
-            where = address(stage)
+            where = address(context)
         asked = [(route.method, checks.path(route))]
         record_attempts(
-            stage, who, stage.servers.gateway().name, asked, one(partial(_call, stage, route, token, where))
+            context, who, context.servers.gateway().name, asked, one(partial(_call, context, route, token, where))
         )
 
 
-def _session_canary(stage: ScenarioContext) -> None:
+def _session_canary(context: ScenarioContext) -> None:
     """The control: a customer's token works during the session, and not after signing out."""
-    shopper = enrol(stage)
+    shopper = enrol(context)
 
     @contextmanager
     def session() -> Iterator[None]:
         yield
         _done(shopper.ask("POST", "/api/auth/logout"), "sign a customer out")
-        until(stage, lambda: shopper.ask("GET", _ME).status, lambda status: status == 401, _REVOKED_S)
+        until(context, lambda: shopper.ask("GET", _ME).status, lambda status: status == 401, _REVOKED_S)
 
-    control(stage, stage.servers.gateway().name, session, lambda: _answer(shopper.ask("GET", _ME)))
+    control(context, context.servers.gateway().name, session, lambda: _answer(shopper.ask("GET", _ME)))
 
 
 def _give(admin: Shopper, shopper: Shopper, *roles: str) -> None:
     _done(admin.ask("PUT", f"/api/auth/users/{shopper.user_id}/roles", {"roles": list(roles)}), "give roles")
 
 
-def _published_canary(stage: ScenarioContext, admin: Shopper) -> None:
+def _published_canary(context: ScenarioContext, admin: Shopper) -> None:
     """The control: a website can be read while it exists, and not after it was deleted."""
-    site = new_name(stage, "canary")
+    site = new_name(context, "canary")
     where = f"/api/websites/{site}"
     body = {"name": "Sim canary", "locale": "fr-FR", "currency": "EUR", "hosts": [f"{site}.example.com"]}
 
@@ -100,21 +100,21 @@ def _published_canary(stage: ScenarioContext, admin: Shopper) -> None:
             yield
         finally:
             _done(admin.ask("DELETE", where), "remove a site")
-            until(stage, lambda: admin.ask("GET", where).status, lambda status: status == 404, _REVOKED_S)
+            until(context, lambda: admin.ask("GET", where).status, lambda status: status == 404, _REVOKED_S)
 
-    control(stage, stage.servers.gateway().name, made, lambda: _answer(admin.ask("GET", where)))
+    control(context, context.servers.gateway().name, made, lambda: _answer(admin.ask("GET", where)))
 
 
 @contextmanager
-def _everyone(stage: ScenarioContext, admin: Shopper) -> Iterator[dict[str, Shopper]]:
+def _everyone(context: ScenarioContext, admin: Shopper) -> Iterator[dict[str, Shopper]]:
     """One account for each role. The roles are revoked afterwards."""
     people = {ADMINISTRATOR: admin}
     try:
         for role in ROLES:
             if role not in people:
-                people[role] = enrol(stage)
+                people[role] = enrol(context)
                 _give(admin, people[role], role)
-                fresh = sign_in(stage, people[role].login)
+                fresh = sign_in(context, people[role].login)
                 people[role] = Shopper(fresh.gateway, fresh.login, fresh.address, people[role].user_id, fresh.token)
         yield people
     finally:
@@ -123,38 +123,38 @@ def _everyone(stage: ScenarioContext, admin: Shopper) -> Iterator[dict[str, Shop
                 _give(admin, shopper, CUSTOMER)
 
 
-def _strangers(stage: ScenarioContext) -> None:
-    _session_canary(stage)
-    _try_all(stage, checks.NOBODY, checks.closed(stage.topology), "")
+def _strangers(context: ScenarioContext) -> None:
+    _session_canary(context)
+    _try_all(context, checks.NOBODY, checks.closed(context.topology), "")
 
 
-def _forged(stage: ScenarioContext) -> None:
-    _session_canary(stage)
-    tokens = forgeries(stage, sign_in(stage, administrator(stage)).token)
+def _forged(context: ScenarioContext) -> None:
+    _session_canary(context)
+    tokens = forgeries(context, sign_in(context, administrator(context)).token)
     for how in checks.FORGERIES:
-        _try_all(stage, how, checks.guarded(stage.topology), tokens[how])
+        _try_all(context, how, checks.guarded(context.topology), tokens[how])
 
 
-def _roles(stage: ScenarioContext) -> None:
+def _roles(context: ScenarioContext) -> None:
     # The control uses sign-out, not permissions: with a permission as control, a platform that checks none would be
     # inconclusive instead of failing.
-    _session_canary(stage)
-    admin = sign_in(stage, administrator(stage))
-    with _everyone(stage, admin) as people:
+    _session_canary(context)
+    admin = sign_in(context, administrator(context))
+    with _everyone(context, admin) as people:
         for role in ROLES:
-            _try_all(stage, role, checks.guarded(stage.topology), people[role].token)
+            _try_all(context, role, checks.guarded(context.topology), people[role].token)
 
 
-def _internal(stage: ScenarioContext) -> None:
-    admin = sign_in(stage, administrator(stage))
-    _published_canary(stage, admin)
-    with _everyone(stage, admin) as people:
+def _internal(context: ScenarioContext) -> None:
+    admin = sign_in(context, administrator(context))
+    _published_canary(context, admin)
+    with _everyone(context, admin) as people:
         for who in (checks.NOBODY, *ROLES):
-            _try_all(stage, who, checks.internal(stage.topology), people[who].token if who in people else "")
+            _try_all(context, who, checks.internal(context.topology), people[who].token if who in people else "")
 
 
-def _customers(stage: ScenarioContext) -> None:
-    start_journey(stage).run(CROSS_CUSTOMER_STEPS)
+def _customers(context: ScenarioContext) -> None:
+    start_journey(context).run(CROSS_CUSTOMER_STEPS)
 
 
 def _scenario(

@@ -32,25 +32,25 @@ _TIMEOUT_S = 1.0
 _NAME_TIMEOUT_S = 0.3
 
 
-def observe_names(stage: ScenarioContext) -> None:
+def observe_names(context: ScenarioContext) -> None:
     """Resolve names under the policies in force; then, as the control, without the rule that allows DNS."""
-    with stage.control.network() as network:
+    with context.control.network() as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        stage.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, **found)
         if not network.enforced:
             return
-        _ask_names(stage, network, DOCUMENTED)
+        _ask_names(context, network, DOCUMENTED)
         network.enforce(network.cluster.with_policies(without_dns(network.cluster.policies)))
-        _ask_names(stage, network, WITHOUT_DNS)
+        _ask_names(context, network, WITHOUT_DNS)
 
 
-def _ask_names(stage: ScenarioContext, network: PodNetwork, phase: str) -> None:
+def _ask_names(context: ScenarioContext, network: PodNetwork, phase: str) -> None:
     """Resolve the cache's full name: every environment has exactly one such pod, and no search domain is involved."""
-    name = service_fqdn(cache_of(stage.topology).name, stage.plan.namespace, stage.topology.cluster_domain)
+    name = service_fqdn(cache_of(context.topology).name, context.plan.namespace, context.topology.cluster_domain)
     for pod in places(network.cluster):
         for protocol in (Protocol.UDP, Protocol.TCP):
             answer = network.resolve(pod.full_name, name, protocol, _NAME_TIMEOUT_S)
-            stage.record(
+            context.record(
                 ops.NAME,
                 name,
                 Outcome.INDETERMINATE if answer.reach is Reach.PROBER_FAILED else Outcome.OK,
@@ -62,36 +62,36 @@ def _ask_names(stage: ScenarioContext, network: PodNetwork, phase: str) -> None:
             )
 
 
-def observe_restart(stage: ScenarioContext) -> None:
-    victim = stage.rng.choice([server.name for server in stage.plan.of_kind("service")])
+def observe_restart(context: ScenarioContext) -> None:
+    victim = context.rng.choice([server.name for server in context.plan.of_kind("service")])
 
     def ready() -> bool:
-        return stage.servers.service(victim).health("ready").status == 200
+        return context.servers.service(victim).health("ready").status == 200
 
-    with stage.control.network(extra_pods(stage)) as network:
+    with context.control.network(extra_pods(context)) as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        stage.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, **found)
         if not network.enforced:
             return
-        _probe_phase(stage, network, victim, BEFORE)
-        with Kill(victim, ready=ready).inject(stage):
-            _probe_phase(stage, network, victim, DOWN)
-        _probe_phase(stage, network, victim, AFTER)
-        run_control(stage, network, _TIMEOUT_S)
+        _probe_phase(context, network, victim, BEFORE)
+        with Kill(victim, ready=ready).inject(context):
+            _probe_phase(context, network, victim, DOWN)
+        _probe_phase(context, network, victim, AFTER)
+        run_control(context, network, _TIMEOUT_S)
 
 
-def _probe_phase(stage: ScenarioContext, network: PodNetwork, victim: str, phase: str) -> None:
+def _probe_phase(context: ScenarioContext, network: PodNetwork, victim: str, phase: str) -> None:
     """Probe from the victim's network to all pods; before and after the kill also start times and the node's probes."""
     edges = service_edges(network.cluster, victim)
     asked = [*node_edges(edges), *edges]
     if phase != DOWN:
         asked += _kubelet_edges(network)
-        for server in stage.plan.servers:
-            at = stage.control.state(server.name).started_at
-            stage.record(ops.STARTED, server.name, Outcome.OK, at=at, phase=phase, victim=server.name == victim)
-    served = FirstBytes.of(stage.plan)
+        for server in context.plan.servers:
+            at = context.control.state(server.name).started_at
+            context.record(ops.STARTED, server.name, Outcome.OK, at=at, phase=phase, victim=server.name == victim)
+    served = FirstBytes.of(context.plan)
     questions = [served.question(edge) for edge in dict.fromkeys(asked)]
-    write(stage, ask(network, questions, _TIMEOUT_S), phase=phase)
+    write(context, ask(network, questions, _TIMEOUT_S), phase=phase)
 
 
 def _kubelet_edges(network: PodNetwork) -> Iterable[Edge]:

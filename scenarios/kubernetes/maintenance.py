@@ -70,7 +70,7 @@ def _see_ledger_without_volume(shop: Shop, database: Object, service: Object) ->
         selector = {"labelSelector": selector_of(service)}
         context.cluster.api.request("DELETE", PODS.path(namespace_of(service)), parameters=selector)
         wait_for_rollout(context, service, ROLLED_OUT_S)
-        replace(shop, sale=replace(shop.sale, stage=aside)).see_ledger()
+        replace(shop, sale=replace(shop.sale, context=aside)).see_ledger()
     wait_for_rollout(context, service, ROLLED_OUT_S)
     for seen in aside.history:
         context.history.append(replace(seen, detail={**seen.detail, "control": EMPTY_DIR}))

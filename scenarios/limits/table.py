@@ -14,8 +14,8 @@ from .trials import Trial, try_all, try_alone
 
 
 def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Sequence[ServerKind] = ()) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        try_all(stage, [trial for kind in kinds for trial in _trials(stage, stage.plan.of_kind(kind))])
+    def run(context: ScenarioContext) -> None:
+        try_all(context, [trial for kind in kinds for trial in _trials(context, context.plan.of_kind(kind))])
 
     return Scenario(
         name=f"limits/{name}",
@@ -31,10 +31,10 @@ def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Se
     )
 
 
-def _trials(stage: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Trial, ...]:
+def _trials(context: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Trial, ...]:
     """One trial per environment; in parallel on different servers if there are enough of this kind."""
     trials = []
-    environments = stage.topology.environments
+    environments = context.topology.environments
     for number, (environment, documented) in enumerate(environments.items()):
         limits = documented.limits
         # Use the last servers: the first one belongs to the busiest service, or is one that most others depend on.
@@ -43,14 +43,14 @@ def _trials(stage: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Tria
     return tuple(trials)
 
 
-def _try_stock_mysql(stage: ScenarioContext) -> None:
+def _try_stock_mysql(context: ScenarioContext) -> None:
     """Test MySQL with the documented arguments only, without the flags that reduce its memory here."""
-    server = stage.plan.of_kind("mysql")[-1]
+    server = context.plan.of_kind("mysql")[-1]
     command = tuple(
         word for word in server.command if word not in _MEMORY_SAVING_FLAGS and not word.startswith(_INIT_FILE)
     )
-    trials = tuple(replace(trial, server=server) for trial in _trials(stage, (server,)))
-    try_alone(stage, trials, command, _PING)
+    trials = tuple(replace(trial, server=server) for trial in _trials(context, (server,)))
+    try_alone(context, trials, command, _PING)
 
 
 _MEMORY_SAVING_FLAGS = frozenset(

@@ -46,7 +46,7 @@ class _Seen:
     memory_bytes: int = 0
 
 
-def try_all(stage: ScenarioContext, trials: Sequence[Trial]) -> None:
+def try_all(context: ScenarioContext, trials: Sequence[Trial]) -> None:
     """Test several servers in parallel, each with the limits of one environment after another."""
     by_server: dict[str, list[Trial]] = {}
     for trial in trials:
@@ -54,12 +54,12 @@ def try_all(stage: ScenarioContext, trials: Sequence[Trial]) -> None:
 
     def one_server(of_server: Sequence[Trial]) -> None:
         for trial in of_server:
-            _try(stage, trial)
+            _try(context, trial)
 
-    _in_parallel(stage, one_server, list(by_server.values()))
+    _in_parallel(context, one_server, list(by_server.values()))
 
 
-def try_alone(stage: ScenarioContext, trials: Sequence[Trial], command: Sequence[str], ready: Sequence[str]) -> None:
+def try_alone(context: ScenarioContext, trials: Sequence[Trial], command: Sequence[str], ready: Sequence[str]) -> None:
     """Test whether each server's image can start at all: run this command line in a container of its own.
 
     The trials run in parallel, because each container is restricted only by its own limits.
@@ -68,25 +68,25 @@ def try_alone(stage: ScenarioContext, trials: Sequence[Trial], command: Sequence
     def alone(trial: Trial) -> None:
         limits = Limits(trial.memory_bytes, trial.cpu_cores)
         try:
-            result = stage.control.run_one_off(trial.server.name, command, limits, ready, READY_DEADLINE_S)
+            result = context.control.run_one_off(trial.server.name, command, limits, ready, READY_DEADLINE_S)
         except SimError as error:
-            stage.record(
+            context.record(
                 ops.LIMITED, trial.server.name, Outcome.INDETERMINATE, environment=trial.environment, message=str(error)
             )
             return
         answered = int(result.ready_s is not None)
         seen = _Seen(result.state, result.ready_s, answered, answered)
-        stage.record(ops.LIMITED, trial.server.name, Outcome.OK, **_described(trial, seen, None, None))
+        context.record(ops.LIMITED, trial.server.name, Outcome.OK, **_described(trial, seen, None, None))
 
-    _in_parallel(stage, alone, trials)
+    _in_parallel(context, alone, trials)
 
 
-def _in_parallel(stage: ScenarioContext, act: Callable[[_Work], None], works: Sequence[_Work]) -> None:
+def _in_parallel(context: ScenarioContext, act: Callable[[_Work], None], works: Sequence[_Work]) -> None:
     """Run ``act`` in parallel; in sequence on the in-memory model, whose clock only one thread may advance.
 
     In parallel, all items are completed before the first exception is raised.
     """
-    if stage.servers.modelled:
+    if context.servers.modelled:
         for work in works:
             act(work)
         return
@@ -95,42 +95,42 @@ def _in_parallel(stage: ScenarioContext, act: Callable[[_Work], None], works: Se
             done.result()
 
 
-def _try(stage: ScenarioContext, trial: Trial) -> None:
-    ready = _probe(stage, trial.server)
+def _try(context: ScenarioContext, trial: Trial) -> None:
+    ready = _probe(context, trial.server)
     name, seen = trial.server.name, _Seen()
     fault = Limited(name, trial.memory_bytes, trial.cpu_cores, ready)
-    with fault.inject(stage) as limited:
+    with fault.inject(context) as limited:
         if not limited:
             return  # the fault has recorded the reason
-        began = _usage(stage, name)
-        _watch(stage, name, ready, seen)
-        ended = _usage(stage, name)
-        stage.record(ops.LIMITED, name, Outcome.OK, **_described(trial, seen, began, ended))
+        began = _usage(context, name)
+        _watch(context, name, ready, seen)
+        ended = _usage(context, name)
+        context.record(ops.LIMITED, name, Outcome.OK, **_described(trial, seen, began, ended))
 
 
-def _watch(stage: ScenarioContext, name: str, ready: Callable[[], bool], seen: _Seen) -> None:
+def _watch(context: ScenarioContext, name: str, ready: Callable[[], bool], seen: _Seen) -> None:
     """Wait until the server is ready, has exited or the deadline passes; if ready, send requests for a while."""
-    began_s = stage.clock.now_s()
-    while stage.clock.now_s() < began_s + READY_DEADLINE_S:
-        seen.state = stage.control.state(name)
+    began_s = context.clock.now_s()
+    while context.clock.now_s() < began_s + READY_DEADLINE_S:
+        seen.state = context.control.state(name)
         if seen.state.state != "running":
             return
         if _answers(ready):
-            seen.ready_s = stage.clock.now_s() - began_s
+            seen.ready_s = context.clock.now_s() - began_s
             break
-        stage.clock.sleep_s(_POLL_S)
+        context.clock.sleep_s(_POLL_S)
     else:
         return
-    ends_s = stage.clock.now_s() + SERVING_S
-    while stage.clock.now_s() < ends_s:
-        sent_s = stage.clock.now_s()
+    ends_s = context.clock.now_s() + SERVING_S
+    while context.clock.now_s() < ends_s:
+        sent_s = context.clock.now_s()
         seen.asked += 1
         seen.answered += _answers(ready)
-        seen.slowest_s = max(seen.slowest_s, stage.clock.now_s() - sent_s)
-        usage = _usage(stage, name)
+        seen.slowest_s = max(seen.slowest_s, context.clock.now_s() - sent_s)
+        usage = _usage(context, name)
         seen.memory_bytes = max(seen.memory_bytes, usage.memory_bytes if usage else 0)
-        stage.clock.sleep_s(_ASK_EVERY_S)
-    seen.state = stage.control.state(name)
+        context.clock.sleep_s(_ASK_EVERY_S)
+    seen.state = context.control.state(name)
 
 
 def _answers(ready: Callable[[], bool]) -> bool:
@@ -140,9 +140,9 @@ def _answers(ready: Callable[[], bool]) -> bool:
         return False
 
 
-def _usage(stage: ScenarioContext, name: str) -> Usage | None:
+def _usage(context: ScenarioContext, name: str) -> Usage | None:
     try:
-        return stage.control.usage(name)
+        return context.control.usage(name)
     except SimError:
         return None
 
@@ -167,9 +167,9 @@ def _described(trial: Trial, seen: _Seen, began: Usage | None, ended: Usage | No
     }
 
 
-def _probe(stage: ScenarioContext, server: ServerSpec) -> Callable[[], bool]:
+def _probe(context: ScenarioContext, server: ServerSpec) -> Callable[[], bool]:
     """A readiness check in the server's own protocol, as its clients use it. Raises if the server does not answer."""
-    servers, name = stage.servers, server.name
+    servers, name = context.servers, server.name
     match server.kind:
         case "mysql":
             return lambda: bool(servers.sql(name).version())

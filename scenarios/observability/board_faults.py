@@ -45,29 +45,29 @@ class PanelFault:
     needs_requests: bool = False
 
 
-def _kill(stage: ScenarioContext, *servers: str) -> Handle:
-    serves = ready(stage)
-    return Together(tuple(Kill(name, ready=lambda name=name: serves(name)) for name in servers)).inject(stage)  # type: ignore[misc]
+def _kill(context: ScenarioContext, *servers: str) -> Handle:
+    serves = ready(context)
+    return Together(tuple(Kill(name, ready=lambda name=name: serves(name)) for name in servers)).inject(context)  # type: ignore[misc]
 
 
-def _dead_service(stage: ScenarioContext) -> Handle:
-    app = stage.topology.services[_SERVICE].name
-    return _kill(stage, *(server.name for server in stage.plan.servers if server.app == app))
+def _dead_service(context: ScenarioContext) -> Handle:
+    app = context.topology.services[_SERVICE].name
+    return _kill(context, *(server.name for server in context.plan.servers if server.app == app))
 
 
-def _dead_database_of_service(stage: ScenarioContext) -> Handle:
-    owned = stage.topology.services[_SERVICE].database
-    return _kill(stage, stage.topology.databases[owned or _SERVICE].deployment)
+def _dead_database_of_service(context: ScenarioContext) -> Handle:
+    owned = context.topology.services[_SERVICE].database
+    return _kill(context, context.topology.databases[owned or _SERVICE].deployment)
 
 
-def _dead_alertmanager(stage: ScenarioContext) -> Handle:
-    return _kill(stage, stage.rng.choice(stage.plan.of_kind("alertmanager")).name)
+def _dead_alertmanager(context: ScenarioContext) -> Handle:
+    return _kill(context, context.rng.choice(context.plan.of_kind("alertmanager")).name)
 
 
-def _run(stage: ScenarioContext, expected: PanelFault) -> None:
+def _run(context: ScenarioContext, expected: PanelFault) -> None:
     """Wait until the panel has no red series, cause the fault, and wait until it has one."""
-    prometheus = stage.servers.prometheus(stage.plan.of_kind("prometheus")[0].name)
-    board = next(b for name, b in board_documents(stage.topology).items() if name.endswith(f"-{expected.board}"))
+    prometheus = context.servers.prometheus(context.plan.of_kind("prometheus")[0].name)
+    board = next(b for name, b in board_documents(context.topology).items() if name.endswith(f"-{expected.board}"))
     panel = next((panel for panel in board["panels"] if panel["title"] == expected.panel), None)
     if panel is None:
         raise RigError(
@@ -75,39 +75,39 @@ def _run(stage: ScenarioContext, expected: PanelFault) -> None:
         )
 
     def record_panel(phase: str, deadline_s: float, *, red: bool) -> None:
-        began_s = stage.clock.now_s()
+        began_s = context.clock.now_s()
 
         def read() -> Mapping[str, bool] | SimError:
             if expected.needs_requests:
-                stage.servers.gateway().request("GET", KINDS[_SERVICE])
+                context.servers.gateway().request("GET", KINDS[_SERVICE])
             try:
-                return _colours(stage, prometheus, panel, steady=not red)
+                return _colours(context, prometheus, panel, steady=not red)
             except SimError as error:
                 return error
 
         def as_expected(seen: Mapping[str, bool] | SimError) -> bool:
             return not isinstance(seen, SimError) and bool(seen) and any(seen.values()) is red
 
-        last = poll(read, stage.clock, deadline_s=deadline_s, satisfied=as_expected, poll_s=_POLL_S)
-        after_s = round(stage.clock.now_s() - began_s, 3)
+        last = poll(read, context.clock, deadline_s=deadline_s, satisfied=as_expected, poll_s=_POLL_S)
+        after_s = round(context.clock.now_s() - began_s, 3)
         name = f"{board['title']}: {panel['title']}"
         if isinstance(last, SimError):
-            stage.record(ops.PANEL, name, Outcome.INDETERMINATE, phase=phase, message=last.what)
+            context.record(ops.PANEL, name, Outcome.INDETERMINATE, phase=phase, message=last.what)
         else:
             series, bad = sorted(last), sorted(name for name, is_red in last.items() if is_red)
-            stage.record(ops.PANEL, name, Outcome.OK, phase=phase, series=series, red=bad, after_s=after_s)
+            context.record(ops.PANEL, name, Outcome.OK, phase=phase, series=series, red=bad, after_s=after_s)
 
     record_panel(BEFORE, _NOT_RED_S, red=False)
-    with expected.fault(stage) as effective:
+    with expected.fault(context) as effective:
         if effective:
             record_panel(DURING, _SHOWN_S, red=True)
 
 
 def _colours(
-    stage: ScenarioContext, prometheus: MetricsServer, panel: Mapping[str, Any], *, steady: bool
+    context: ScenarioContext, prometheus: MetricsServer, panel: Mapping[str, Any], *, steady: bool
 ) -> Mapping[str, bool]:
     """Series → whether it is red now or, with ``steady``, was at any time of the last minute."""
-    chosen = {"service": (stage.topology.services[_SERVICE].name,)} if "$service" in str(panel["targets"]) else {}
+    chosen = {"service": (context.topology.services[_SERVICE].name,)} if "$service" in str(panel["targets"]) else {}
     found: dict[str, bool] = {}
     for expression, legend in questions(panel, chosen):
         asked = [f"{worst}_over_time(({expression})[1m:15s])" for worst in ("min", "max")] if steady else [expression]
@@ -125,7 +125,7 @@ def _scenario(name: str, claim: str, expected: PanelFault, *needs: ServerKind) -
             claim=claim,
             section="9",
             needs=("prometheus", *needs),
-            run=lambda stage: _run(stage, expected),
+            run=lambda context: _run(context, expected),
             judge=judge_board,
             essential=False,
             source="Chaos Toolkit, steady-state hypothesis",

@@ -28,11 +28,11 @@ Panel = Mapping[str, Any]
 Selection = Mapping[str, tuple[str, ...]]
 
 
-def _run(stage: ScenarioContext) -> None:
-    prometheus = stage.servers.prometheus(stage.plan.of_kind("prometheus")[0].name)
-    documents = board_documents(stage.topology).values()
+def _run(context: ScenarioContext) -> None:
+    prometheus = context.servers.prometheus(context.plan.of_kind("prometheus")[0].name)
+    documents = board_documents(context.topology).values()
     panels = {f"{board['title']}: {panel['title']}": (board, panel) for board in documents for panel in board["panels"]}
-    stage.record(ops.INTENT, prometheus.name, Outcome.OK, tries=[*panels, CONTROL])
+    context.record(ops.INTENT, prometheus.name, Outcome.OK, tries=[*panels, CONTROL])
 
     waiting = list(panels)
 
@@ -42,28 +42,28 @@ def _run(stage: ScenarioContext) -> None:
     def all_have_data() -> bool:
         """In one pass over all: a later scrape may have failed, or added a pod that has no rate yet."""
         nonlocal waiting
-        _ask_every_service(stage)
+        _ask_every_service(context)
         with suppress(SimError):
             waiting = without_data(waiting) or without_data(panels)
         return not waiting
 
-    complete = poll(all_have_data, stage.clock, deadline_s=_DEADLINE_S, poll_s=_POLL_S)
+    complete = poll(all_have_data, context.clock, deadline_s=_DEADLINE_S, poll_s=_POLL_S)
 
     def last_seen(name: str) -> str:
         """A complete pass is the evidence: another could meet the next gap."""
         return "" if complete else _empty(prometheus, *panels[name])
 
     for name, (_, panel) in panels.items():
-        _record(stage, name, panel, partial(last_seen, name))
+        _record(context, name, panel, partial(last_seen, name))
     board, panel = next(iter(panels.values()))
     misspelt = _misspelt(panel)
-    _record(stage, CONTROL, misspelt, partial(_empty, prometheus, board, misspelt))
+    _record(context, CONTROL, misspelt, partial(_empty, prometheus, board, misspelt))
 
 
-def _record(stage: ScenarioContext, name: str, panel: Panel, empty: Callable[[], str]) -> None:
+def _record(context: ScenarioContext, name: str, panel: Panel, empty: Callable[[], str]) -> None:
     unit = panel["fieldConfig"]["defaults"]["unit"]
     expressions = [target["expr"] for target in panel["targets"]]
-    ask(stage, ops.PANEL, name, empty, unit=unit, expressions=expressions)
+    ask(context, ops.PANEL, name, empty, unit=unit, expressions=expressions)
 
 
 def _misspelt(panel: Panel) -> Panel:
@@ -71,9 +71,9 @@ def _misspelt(panel: Panel) -> Panel:
     return {**panel, "targets": [{**panel["targets"][0], "expr": "sum(gateway_http_reqests_total)"}]}
 
 
-def _ask_every_service(stage: ScenarioContext) -> None:
-    gateway = stage.servers.gateway()
-    for key in stage.topology.services:
+def _ask_every_service(context: ScenarioContext) -> None:
+    gateway = context.servers.gateway()
+    for key in context.topology.services:
         gateway.request("GET", f"/api/{key}/ping")
 
 

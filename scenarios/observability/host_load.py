@@ -7,12 +7,12 @@ from collections.abc import Callable
 from sim.scenario import ScenarioContext
 
 
-def measure_host_load(stage: ScenarioContext) -> Callable[[], float | None]:
+def measure_host_load(context: ScenarioContext) -> Callable[[], float | None]:
     """Start measuring. The result gives the busy share of all cores since then; None where the engine is remote."""
-    before, began_s = stage.control.host(), stage.clock.now_s()
+    before, began_s = context.control.host(), context.clock.now_s()
 
     def busy_share() -> float | None:
-        after, elapsed_s = stage.control.host(), stage.clock.now_s() - began_s
+        after, elapsed_s = context.control.host(), context.clock.now_s() - began_s
         if before is None or after is None or elapsed_s <= 0:
             return None
         busy_s = after.busy_s + after.waiting_for_disk_s - before.busy_s - before.waiting_for_disk_s

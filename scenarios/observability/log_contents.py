@@ -23,19 +23,19 @@ _SHORTEST_SECRET: Final = 8
 """Shorter values may occur in a log by chance."""
 
 
-def newest_lines(stage: ScenarioContext) -> None:
+def newest_lines(context: ScenarioContext) -> None:
     """The agent does not collect its own log: each line about a failed delivery would cause another."""
-    store, began_s = log_store(stage), stage.clock.now_s()
+    store, began_s = log_store(context), context.clock.now_s()
     newest = [
         (server, lines[-1].strip()[:_LONGEST_MATCH])
-        for server in stage.plan.servers
-        if server.kind != "log-agent" and (lines := stage.control.logs(server.name).rstrip().splitlines())
+        for server in context.plan.servers
+        if server.kind != "log-agent" and (lines := context.control.logs(server.name).rstrip().splitlines())
     ]
     for server, line in newest:
-        with recording(stage, ops.LOG_NEWEST, server.name) as record:
-            left_s = max(0.0, began_s + ARRIVAL_S - stage.clock.now_s())
-            found = wait_for(stage, partial(_entries_of, store, server, line), left_s)
-            waited_s = round(stage.clock.now_s() - began_s, 3)
+        with recording(context, ops.LOG_NEWEST, server.name) as record:
+            left_s = max(0.0, began_s + ARRIVAL_S - context.clock.now_s())
+            found = wait_for(context, partial(_entries_of, store, server, line), left_s)
+            waited_s = round(context.clock.now_s() - began_s, 3)
             record(found=bool(found), waited_s=waited_s, level=found[-1].level if found else "")
 
 
@@ -43,10 +43,10 @@ def _entries_of(store: LogStore, server: ServerSpec, line: str) -> list[LogEntry
     return [entry for entry in store.entries((server.app,)) if entry.server == server.name and line in entry.text]
 
 
-def search(stage: ScenarioContext) -> None:
+def search(context: ScenarioContext) -> None:
     """Requests a product list, because services do not log pings and health checks."""
-    store = log_store(stage)
-    apps = [stage.topology.gateway.name, stage.topology.services["products"].name]
+    store = log_store(context)
+    apps = [context.topology.gateway.name, context.topology.services["products"].name]
     # After a load test, reading all lines at each look would take longer than a line may take to arrive.
     since_s = _newest_line_s(store, apps)
 
@@ -57,13 +57,13 @@ def search(stage: ScenarioContext) -> None:
         return {entry.app for entry in found(trace_id)} >= set(apps)
 
     for _ in range(_REQUESTS):
-        trace_id, caller = new_trace(stage)
-        headers = {"traceparent": f"00-{trace_id}-{caller}-01", "X-Forwarded-For": address(stage)}
-        stage.servers.gateway().request("GET", "/api/products?limit=1", headers=headers)
-        began_s, busy_share = stage.clock.now_s(), measure_host_load(stage)
-        with recording(stage, ops.LOG_SEARCH, trace_id) as record:
-            wait_for(stage, partial(whole, trace_id))
-            waited_s = round(stage.clock.now_s() - began_s, 3)
+        trace_id, caller = new_trace(context)
+        headers = {"traceparent": f"00-{trace_id}-{caller}-01", "X-Forwarded-For": address(context)}
+        context.servers.gateway().request("GET", "/api/products?limit=1", headers=headers)
+        began_s, busy_share = context.clock.now_s(), measure_host_load(context)
+        with recording(context, ops.LOG_SEARCH, trace_id) as record:
+            wait_for(context, partial(whole, trace_id))
+            waited_s = round(context.clock.now_s() - began_s, 3)
             entries = [{"server": entry.app, "level": entry.level} for entry in found(trace_id)]
             record(servers=apps, entries=entries, waited_s=waited_s, host_busy_share=busy_share())
 
@@ -74,9 +74,9 @@ def _newest_line_s(store: LogStore, apps: Sequence[str]) -> float | None:
     return datetime.fromisoformat(entries[-1].time).timestamp() if entries else None
 
 
-def stack_trace(stage: ScenarioContext) -> None:
-    store, server = log_store(stage), writing_server(stage)
-    mark = f"{stage.rng.getrandbits(64):016x}"
+def stack_trace(context: ScenarioContext) -> None:
+    store, server = log_store(context), writing_server(context)
+    mark = f"{context.rng.getrandbits(64):016x}"
     text = "\n".join(
         (
             "Traceback (most recent call last):",
@@ -85,20 +85,20 @@ def stack_trace(stage: ScenarioContext) -> None:
         )
     )
     store.write(server, f"before\n{text}\nafter\n")
-    with recording(stage, ops.LOG_TRACE, server) as record:
-        wait_for(stage, lambda: entries_with(store, f"ValueError: {mark}"))
+    with recording(context, ops.LOG_TRACE, server) as record:
+        wait_for(context, lambda: entries_with(store, f"ValueError: {mark}"))
         record(text=text, parts=[entry.text for entry in entries_with(store, mark)])
 
 
-def secrets(stage: ScenarioContext) -> None:
+def secrets(context: ScenarioContext) -> None:
     """Searches by value and records names only. A canary line shows that the search works."""
-    store, server = log_store(stage), writing_server(stage)
-    canary = f"{stage.rng.getrandbits(128):032x}"
+    store, server = log_store(context), writing_server(context)
+    canary = f"{context.rng.getrandbits(128):032x}"
     store.write(server, f"canary {canary}\n")
-    values = {name: stage.servers.secret(name) for name in stage.plan.secret_names}
+    values = {name: context.servers.secret(name) for name in context.plan.secret_names}
     known = {name: value for name, value in values.items() if len(value) >= _SHORTEST_SECRET}
-    with recording(stage, ops.LOG_SECRETS, server) as record:
-        seen = wait_for(stage, lambda: entries_with(store, canary))
+    with recording(context, ops.LOG_SECRETS, server) as record:
+        seen = wait_for(context, lambda: entries_with(store, canary))
         entries = store.entries()
         found: dict[str, list[str]] = {}
         for name, value in known.items():
@@ -107,19 +107,19 @@ def secrets(stage: ScenarioContext) -> None:
         record(secrets=len(known), entries=len(entries), canary_found=bool(seen), found=found)
 
 
-def size(stage: ScenarioContext) -> None:
+def size(context: ScenarioContext) -> None:
     """One server logs twice its share of Redis, while Redis also holds a key of the shop."""
-    store, server = log_store(stage), writing_server(stage)
-    app, cache = stage.plan.server(server).app, stage.servers.cache()
+    store, server = log_store(context), writing_server(context)
+    app, cache = context.plan.server(server).app, context.servers.cache()
     share_bytes = next(iter(store.sizes().values())).most_bytes
-    mark = f"{stage.rng.getrandbits(64):016x}"
+    mark = f"{context.rng.getrandbits(64):016x}"
     count = 2 * share_bytes // len(_LONG_LINE)
     cache.set(mark, "kept", 600)
     try:
         store.write(server, "".join(f"{mark} n={number} {_LONG_LINE}\n" for number in range(count)))
         last = f"{mark} n={count - 1} "
-        with recording(stage, ops.LOG_SIZE, server) as record:
-            newest = wait_for(stage, lambda: entries_with(store, last, app))
+        with recording(context, ops.LOG_SIZE, server) as record:
+            newest = wait_for(context, lambda: entries_with(store, last, app))
             size = store.sizes()[app]
             record(
                 written_bytes=count * len(_LONG_LINE),

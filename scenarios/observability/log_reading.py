@@ -19,32 +19,32 @@ ARRIVAL_S: Final = 60.0
 _POLL_S: Final = 0.1
 
 
-def log_store(stage: ScenarioContext) -> LogStore:
-    found: LogStore = stage.servers.client(stage.plan.of_kind("log-agent")[0].name)
+def log_store(context: ScenarioContext) -> LogStore:
+    found: LogStore = context.servers.client(context.plan.of_kind("log-agent")[0].name)
     return found
 
 
-def writing_server(stage: ScenarioContext) -> str:
+def writing_server(context: ScenarioContext) -> str:
     """The server whose log receives the test lines; no customer request depends on it."""
-    return stage.plan.of_kind("alert-sink")[0].name
+    return context.plan.of_kind("alert-sink")[0].name
 
 
 def entries_with(store: LogStore, text: str, *apps: str) -> list[LogEntry]:
     return [entry for entry in store.entries(apps) if text in entry.text]
 
 
-def wait_for(stage: ScenarioContext, read: Callable[[], _T], deadline_s: float = ARRIVAL_S) -> _T:
+def wait_for(context: ScenarioContext, read: Callable[[], _T], deadline_s: float = ARRIVAL_S) -> _T:
     """Poll until the answer is truthy or the deadline passes. Returns the last answer."""
-    return poll(read, stage.clock, deadline_s=deadline_s, poll_s=_POLL_S)
+    return poll(read, context.clock, deadline_s=deadline_s, poll_s=_POLL_S)
 
 
 @contextmanager
-def recording(stage: ScenarioContext, op: str, target: str) -> Iterator[Callable[..., None]]:
+def recording(context: ScenarioContext, op: str, target: str) -> Iterator[Callable[..., None]]:
     """Records the details given inside the block, or the error that ended it."""
     answer: dict[str, Any] = {}
     try:
         yield answer.update
     except SimError as error:
-        stage.record(op, target, Outcome.INDETERMINATE, message=str(error))
+        context.record(op, target, Outcome.INDETERMINATE, message=str(error))
         return
-    stage.record(op, target, Outcome.OK, **answer)
+    context.record(op, target, Outcome.OK, **answer)

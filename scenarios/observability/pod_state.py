@@ -35,16 +35,16 @@ _MEMORY_SHARE: Final = 4.0
 """The changed limit as a multiple of the memory in use: enough that no alert fires."""
 
 
-def _restart(stage: ScenarioContext) -> None:
+def _restart(context: ScenarioContext) -> None:
     """The engine has no count for containers that sim starts, so a new start time counts as one restart.
 
     The earlier counts are read once the pod is reported as down: every restart before that is reported by then, too.
     """
-    victim, earlier = stage.plan.of_kind(_VICTIM)[0].name, _containers(stage)
-    with Kill(victim, partial(serves, stage, victim)).inject(stage) as effective:
-        if not effective or not _compare(stage, BEFORE, READINESS):
+    victim, earlier = context.plan.of_kind(_VICTIM)[0].name, _containers(context)
+    with Kill(victim, partial(serves, context, victim)).inject(context) as effective:
+        if not effective or not _compare(context, BEFORE, READINESS):
             return
-        counts = pod_series.restarts(_page(stage))
+        counts = pod_series.restarts(_page(context))
 
     def started_again(containers: Containers) -> Series:
         pairs = zip(pod_series.container_names(containers), earlier, containers, strict=True)
@@ -55,89 +55,94 @@ def _restart(stage: ScenarioContext) -> None:
     def counted(page: str) -> Series:
         return {f"new restarts of {name}": now - counts.get(name, 0) for name, now in pod_series.restarts(page).items()}
 
-    _compare(stage, DURING, Measure(started_again, counted))
+    _compare(context, DURING, Measure(started_again, counted))
 
 
-def _readiness(stage: ScenarioContext) -> None:
-    _compare(stage, BEFORE, READINESS)
-    with Pause(stage.plan.of_kind("redis")[0].name).inject(stage) as effective:
+def _readiness(context: ScenarioContext) -> None:
+    _compare(context, BEFORE, READINESS)
+    with Pause(context.plan.of_kind("redis")[0].name).inject(context) as effective:
         if effective:
-            _compare(stage, DURING, READINESS)
-    _compare(stage, AFTER, READINESS)
+            _compare(context, DURING, READINESS)
+    _compare(context, AFTER, READINESS)
 
 
-def _replicas(stage: ScenarioContext) -> None:
-    app = stage.topology.gateway.name
-    count = len(pods_of(stage.plan, app)) + 1
-    _compare(stage, BEFORE, REPLICA_COUNTS)
-    extra = stage.control.reserve_pods(app, count)[-1]
+def _replicas(context: ScenarioContext) -> None:
+    app = context.topology.gateway.name
+    count = len(pods_of(context.plan, app)) + 1
+    _compare(context, BEFORE, REPLICA_COUNTS)
+    extra = context.control.reserve_pods(app, count)[-1]
     try:
-        stage.control.add(extra)
-        _compare(stage, DURING, REPLICA_COUNTS, with_replicas(stage.plan, app, count).servers)
+        context.control.add(extra)
+        _compare(context, DURING, REPLICA_COUNTS, with_replicas(context.plan, app, count).servers)
     finally:
-        stage.control.release_pods(app)
-    _compare(stage, AFTER, REPLICA_COUNTS)
+        context.control.release_pods(app)
+    _compare(context, AFTER, REPLICA_COUNTS)
 
 
-def _limits(stage: ScenarioContext) -> None:
-    redis = stage.plan.of_kind("redis")[0].name
-    _compare(stage, BEFORE, RESOURCE_LIMITS)
-    with MemorySqueeze(redis, partial(serves, stage, redis), _MEMORY_SHARE).inject(stage) as effective:
+def _limits(context: ScenarioContext) -> None:
+    redis = context.plan.of_kind("redis")[0].name
+    _compare(context, BEFORE, RESOURCE_LIMITS)
+    with MemorySqueeze(redis, partial(serves, context, redis), _MEMORY_SHARE).inject(context) as effective:
         if effective:
-            _compare(stage, DURING, RESOURCE_LIMITS)
-    _compare(stage, AFTER, RESOURCE_LIMITS)
+            _compare(context, DURING, RESOURCE_LIMITS)
+    _compare(context, AFTER, RESOURCE_LIMITS)
 
 
-def _crash_loop(stage: ScenarioContext) -> None:
-    victim, source = stage.plan.of_kind(_VICTIM)[0], stage.plan.of_kind(_KIND)[0].aliases[-1]
+def _crash_loop(context: ScenarioContext) -> None:
+    victim, source = context.plan.of_kind(_VICTIM)[0], context.plan.of_kind(_KIND)[0].aliases[-1]
     selector = f'ALERTS{{alertname="{CRASH_LOOP.alert}",alertstate="{FIRING}",pod="{victim.hostname}"}}'
 
     def targets(prometheus: str) -> list[str]:
-        firing = stage.servers.prometheus(prometheus).query(selector)
+        firing = context.servers.prometheus(prometheus).query(selector)
         return sorted({labels.get("instance", "").partition(":")[0] for labels, _ in firing})
 
     def record(phase: str, deadline_s: float) -> None:
-        for prometheus in stage.plan.of_kind("prometheus"):
+        for prometheus in context.plan.of_kind("prometheus"):
             read = partial(targets, prometheus.name)
             wait = partial(
-                poll, read, stage.clock, deadline_s=deadline_s, satisfied=lambda found: source in found, poll_s=_POLL_S
+                poll,
+                read,
+                context.clock,
+                deadline_s=deadline_s,
+                satisfied=lambda found: source in found,
+                poll_s=_POLL_S,
             )
             detail = {"phase": phase, "alert": CRASH_LOOP.alert, "pod": victim.hostname, "source": source}
-            ask(stage, ops.POD_ALERT, prometheus.name, wait, **detail)
+            ask(context, ops.POD_ALERT, prometheus.name, wait, **detail)
 
     record(BEFORE, 0.0)
-    with crash_at_start(stage, victim) as effective:
+    with crash_at_start(context, victim) as effective:
         if effective:
             record(DURING, _FIRES_S)
 
 
-def _containers(stage: ScenarioContext, servers: Sequence[ServerSpec] = ()) -> Containers:
-    states = ((server, stage.control.state(server.name)) for server in servers or stage.plan.servers)
+def _containers(context: ScenarioContext, servers: Sequence[ServerSpec] = ()) -> Containers:
+    states = ((server, context.control.state(server.name)) for server in servers or context.plan.servers)
     return [(server, state) for server, state in states if state.state != "missing"]
 
 
-def _page(stage: ScenarioContext) -> str:
-    return stage.servers.exporter(stage.plan.of_kind(_KIND)[0].name).metrics()
+def _page(context: ScenarioContext) -> str:
+    return context.servers.exporter(context.plan.of_kind(_KIND)[0].name).metrics()
 
 
-def _compare(stage: ScenarioContext, phase: str, measure: Measure, servers: Sequence[ServerSpec] = ()) -> bool:
+def _compare(context: ScenarioContext, phase: str, measure: Measure, servers: Sequence[ServerSpec] = ()) -> bool:
     """Record both sources' values as soon as they agree, or at the deadline. Returns whether they agree."""
-    target, began_s = stage.plan.of_kind(_KIND)[0].name, stage.clock.now_s()
-    engine = measure.from_engine(_containers(stage, servers))
+    target, began_s = context.plan.of_kind(_KIND)[0].name, context.clock.now_s()
+    engine = measure.from_engine(_containers(context, servers))
     try:
         reported = poll(
-            lambda: measure.from_page(_page(stage)),
-            stage.clock,
+            lambda: measure.from_page(_page(context)),
+            context.clock,
             deadline_s=_REPORTED_S,
             satisfied=lambda found: found == engine,
             retry=SimError,
             poll_s=_POLL_S,
         )
     except SimError as error:
-        stage.record(ops.POD_STATE, target, Outcome.INDETERMINATE, phase=phase, message=error.what)
+        context.record(ops.POD_STATE, target, Outcome.INDETERMINATE, phase=phase, message=error.what)
         return False
-    after_s = round(stage.clock.now_s() - began_s, 3)
-    stage.record(ops.POD_STATE, target, Outcome.OK, phase=phase, engine=engine, reported=reported, after_s=after_s)
+    after_s = round(context.clock.now_s() - began_s, 3)
+    context.record(ops.POD_STATE, target, Outcome.OK, phase=phase, engine=engine, reported=reported, after_s=after_s)
     return reported == engine
 
 

@@ -43,140 +43,140 @@ _FAILING: Final = "questions"
 """A service on which no other depends."""
 
 
-def _order(stage: ScenarioContext) -> None:
+def _order(context: ScenarioContext) -> None:
     """One checkout. Its events reach the other services after the reply, so the trace grows for a while."""
-    sale, shopper = Sale.of(stage, 1), enrol(stage)
+    sale, shopper = Sale.of(context, 1), enrol(context)
     address_id = sale.equip(shopper)
-    trace_id, caller = new_trace(stage)
+    trace_id, caller = new_trace(context)
     body = {"address_id": address_id}
     reply = shopper.ask("POST", "/api/orders/checkout", body, traceparent=f"00-{trace_id}-{caller}-01")
-    stage.record(ops.CHECKOUT, shopper.gateway.name, reply.outcome, status=reply.status, message=reply.message)
+    context.record(ops.CHECKOUT, shopper.gateway.name, reply.outcome, status=reply.status, message=reply.message)
     document = reply.document()
     if reply.accepted and isinstance(document, Mapping):
         path = f"/api/orders/{document['order_id']}"
-        until(stage, lambda: bool(done(shopper.ask("GET", path))["settled"]), _SETTLED_S)
-    services = {stage.topology.gateway.name, *(stage.topology.services[key].name for key in INVOLVED)}
+        until(context, lambda: bool(done(shopper.ask("GET", path))["settled"]), _SETTLED_S)
+    services = {context.topology.gateway.name, *(context.topology.services[key].name for key in INVOLVED)}
 
     def whole(trace: Trace) -> bool:
         """Each service exports its spans in batches of its own, so a span may arrive before its parent."""
         return services <= set(trace.services) and all(span.parent_id == caller for span in orphans(trace.spans))
 
-    _record_trace(stage, trace_id, caller, whole)
+    _record_trace(context, trace_id, caller, whole)
     sale.withdraw()
 
 
-def _broken_context(stage: ScenarioContext) -> None:
+def _broken_context(context: ScenarioContext) -> None:
     """Two requests of one trace. The second has an unrecorded parent span, as if a service lost the context."""
-    trace_id, caller = new_trace(stage)
-    _, lost = new_trace(stage)
+    trace_id, caller = new_trace(context)
+    _, lost = new_trace(context)
     for parent in (caller, lost):
-        _ping(stage, trace_id, parent)
+        _ping(context, trace_id, parent)
     _record_trace(
-        stage, trace_id, caller, lambda trace: {caller, lost} <= {span.parent_id for span in trace.spans}, lost=lost
+        context, trace_id, caller, lambda trace: {caller, lost} <= {span.parent_id for span in trace.spans}, lost=lost
     )
 
 
-def _delay(stage: ScenarioContext) -> None:
+def _delay(context: ScenarioContext) -> None:
     """The first request is not counted: it makes each service load its exporter."""
     for number in range(1 + _TIMED):
-        trace_id, caller = new_trace(stage)
-        _ping(stage, trace_id, caller)
+        trace_id, caller = new_trace(context)
+        _ping(context, trace_id, caller)
         _record_trace(
-            stage, trace_id, caller, lambda trace: len(trace.services) > 1, counted=number > 0, limit_s=FOUND_WITHIN_S
+            context, trace_id, caller, lambda trace: len(trace.services) > 1, counted=number > 0, limit_s=FOUND_WITHIN_S
         )
 
 
-def _silent_collector(stage: ScenarioContext) -> None:
+def _silent_collector(context: ScenarioContext) -> None:
     """Windows of requests in pairs, all traced: one while the collector answers, one while it is frozen."""
-    _window(stage, "warm-up", 0)
+    _window(context, "warm-up", 0)
     for pair in range(_PAIRS):
         # Each goes first in half of the pairs, so that a drift in machine speed affects both alike.
         for phase in (ANSWERING, SILENT) if pair % 2 == 0 else (SILENT, ANSWERING):
             if phase == ANSWERING:
-                _window(stage, phase, pair)
+                _window(context, phase, pair)
                 continue
-            with Pause(_store(stage).name).inject(stage) as effective:
+            with Pause(_store(context).name).inject(context) as effective:
                 if effective:
-                    _window(stage, phase, pair)
+                    _window(context, phase, pair)
 
 
-def _failure(stage: ScenarioContext) -> None:
+def _failure(context: ScenarioContext) -> None:
     """Kill a service's database and send requests until one fails; then look for the request's trace and log lines."""
-    service, gateway = stage.topology.services[_FAILING], stage.topology.gateway.name
-    database = stage.topology.databases[str(service.database)].deployment
-    server, began_s = stage.servers.sql(database), stage.clock.now_s()
+    service, gateway = context.topology.services[_FAILING], context.topology.gateway.name
+    database = context.topology.databases[str(service.database)].deployment
+    server, began_s = context.servers.sql(database), context.clock.now_s()
 
     def ask() -> tuple[str, str, HttpReply]:
-        trace_id, caller = new_trace(stage)
-        headers = {"traceparent": f"00-{trace_id}-{caller}-01", "X-Forwarded-For": address(stage)}
-        return trace_id, caller, stage.servers.gateway().request("GET", KINDS[_FAILING], headers=headers)
+        trace_id, caller = new_trace(context)
+        headers = {"traceparent": f"00-{trace_id}-{caller}-01", "X-Forwarded-For": address(context)}
+        return trace_id, caller, context.servers.gateway().request("GET", KINDS[_FAILING], headers=headers)
 
     def failed(asked: tuple[str, str, HttpReply]) -> bool:
         return asked[2].status >= _FAILED
 
-    with Kill(database, ready=lambda: bool(server.version())).inject(stage) as effective:
+    with Kill(database, ready=lambda: bool(server.version())).inject(context) as effective:
         if not effective:
             return
-        trace_id, caller, reply = poll(ask, stage.clock, deadline_s=_ARRIVAL_S, satisfied=failed, poll_s=_POLL_S)
-    stage.record(ops.CALL, _FAILING, reply.outcome, status=reply.status)
+        trace_id, caller, reply = poll(ask, context.clock, deadline_s=_ARRIVAL_S, satisfied=failed, poll_s=_POLL_S)
+    context.record(ops.CALL, _FAILING, reply.outcome, status=reply.status)
     _record_trace(
-        stage,
+        context,
         trace_id,
         caller,
         lambda trace: {span.service for span in trace.spans if span.error} >= {gateway, service.name},
         expected=[gateway, service.name],
     )
     for app in (gateway, service.name):
-        pods = [pod.name for pod in stage.plan.servers if pod.app == app]
-        lines = [text for pod in pods for _, text in stage.control.log_lines_since(pod, began_s) if trace_id in text]
-        stage.record(ops.TRACE, app, Outcome.OK, lines=len(lines))
+        pods = [pod.name for pod in context.plan.servers if pod.app == app]
+        lines = [text for pod in pods for _, text in context.control.log_lines_since(pod, began_s) if trace_id in text]
+        context.record(ops.TRACE, app, Outcome.OK, lines=len(lines))
 
 
-def _window(stage: ScenarioContext, phase: str, pair: int) -> None:
-    trace_id, caller = new_trace(stage)
-    replies = [_ping(stage, trace_id, caller) for _ in range(_REQUESTS)]
+def _window(context: ScenarioContext, phase: str, pair: int) -> None:
+    trace_id, caller = new_trace(context)
+    replies = [_ping(context, trace_id, caller) for _ in range(_REQUESTS)]
     taken_s = [round(latency_s, 6) for latency_s, answered in replies if answered]
     refused = len(replies) - len(taken_s)
-    stage.record(ops.LATENCIES, phase, Outcome.OK, pair=pair, taken_s=taken_s, refused=refused)
+    context.record(ops.LATENCIES, phase, Outcome.OK, pair=pair, taken_s=taken_s, refused=refused)
 
 
-def _ping(stage: ScenarioContext, trace_id: str, parent: str) -> tuple[float, bool]:
+def _ping(context: ScenarioContext, trace_id: str, parent: str) -> tuple[float, bool]:
     """The lightest request that passes the gateway, the broker and a service."""
-    running = {server.app for server in stage.plan.of_kind("service")}
-    service = next(key for key, documented in stage.topology.services.items() if documented.name in running)
-    headers = {"traceparent": f"00-{trace_id}-{parent}-01", "X-Forwarded-For": address(stage)}
-    reply = stage.servers.gateway().request("GET", f"/api/{service}/ping", headers=headers)
+    running = {server.app for server in context.plan.of_kind("service")}
+    service = next(key for key, documented in context.topology.services.items() if documented.name in running)
+    headers = {"traceparent": f"00-{trace_id}-{parent}-01", "X-Forwarded-For": address(context)}
+    reply = context.servers.gateway().request("GET", f"/api/{service}/ping", headers=headers)
     return reply.latency_s, reply.status == _ACCEPTED
 
 
-def _store(stage: ScenarioContext) -> TraceServer:
-    found: TraceServer = stage.servers.client(stage.plan.of_kind("jaeger")[0].name)
+def _store(context: ScenarioContext) -> TraceServer:
+    found: TraceServer = context.servers.client(context.plan.of_kind("jaeger")[0].name)
     return found
 
 
 def _record_trace(
-    stage: ScenarioContext, trace_id: str, caller: str, whole: Callable[[Trace], bool], **detail: Any
+    context: ScenarioContext, trace_id: str, caller: str, whole: Callable[[Trace], bool], **detail: Any
 ) -> None:
     """Wait until the trace is complete or the deadline passes, and record the spans that were seen last.
 
     It is not read once more: by then it may have grown by a span whose parent is still on its way.
     """
-    store, began_s, busy_share = _store(stage), stage.clock.now_s(), measure_host_load(stage)
+    store, began_s, busy_share = _store(context), context.clock.now_s(), measure_host_load(context)
 
     def arrived(found: Trace | None) -> bool:
         return found is not None and whole(found)
 
     try:
         trace = poll(
-            lambda: store.trace(trace_id), stage.clock, deadline_s=_ARRIVAL_S, satisfied=arrived, poll_s=_POLL_S
+            lambda: store.trace(trace_id), context.clock, deadline_s=_ARRIVAL_S, satisfied=arrived, poll_s=_POLL_S
         )
-        waited_s = round(stage.clock.now_s() - began_s, 3)
+        waited_s = round(context.clock.now_s() - began_s, 3)
         detail["host_busy_share"] = busy_share()
     except SimError as error:
-        stage.record(ops.SPANS, trace_id, Outcome.INDETERMINATE, caller=caller, message=str(error), **detail)
+        context.record(ops.SPANS, trace_id, Outcome.INDETERMINATE, caller=caller, message=str(error), **detail)
         return
     complete, spans = arrived(trace), _rows(trace) if trace else []
-    stage.record(
+    context.record(
         ops.SPANS, trace_id, Outcome.OK, caller=caller, complete=complete, waited_s=waited_s, spans=spans, **detail
     )
 

@@ -93,47 +93,47 @@ def _reply_queue(mark: str) -> str:
     return f"sim.answers-{mark}"
 
 
-def _run(stage: ScenarioContext, messages: int) -> None:
-    pods = [server.name for server in (*stage.plan.of_kind("gateway"), *stage.plan.of_kind("service"))]
-    deployments = {key: service.name for key, service in stage.topology.services.items()}
+def _run(context: ScenarioContext, messages: int) -> None:
+    pods = [server.name for server in (*context.plan.of_kind("gateway"), *context.plan.of_kind("service"))]
+    deployments = {key: service.name for key, service in context.topology.services.items()}
     queues = service_queues(deployments)
-    mark = f"{stage.rng.getrandbits(48):012x}"
-    shopper = enrol(stage, stays=True)
+    mark = f"{context.rng.getrandbits(48):012x}"
+    shopper = enrol(context, stays=True)
     answers = _reply_queue(mark)
-    stage.servers.broker().declare_queue(answers)
+    context.servers.broker().declare_queue(answers)
     try:
-        _record_pods(stage, pods, BEFORE)
-        _publish_all(stage, queues, messages, mark)
-        _record_drained(stage, [queue.name for queue in queues])
-        _record_replies(stage, answers)
+        _record_pods(context, pods, BEFORE)
+        _publish_all(context, queues, messages, mark)
+        _record_drained(context, [queue.name for queue in queues])
+        _record_replies(context, answers)
     finally:
-        stage.servers.broker().delete_queue(answers)
-    dead = _take_dead_letters(stage, [dead_letter_queue(d) for d in deployments.values()], mark)
-    stage.record(ops.DRAINED, "dead letters", Outcome.OK, messages=0, dead=dead)
+        context.servers.broker().delete_queue(answers)
+    dead = _take_dead_letters(context, [dead_letter_queue(d) for d in deployments.values()], mark)
+    context.record(ops.DRAINED, "dead letters", Outcome.OK, messages=0, dead=dead)
     for path in ("/api/auth/me", "/api/products?limit=1", "/api/baskets/current", "/api/orders?limit=1"):
-        answered = until(stage, lambda path=path: shopper.ask("GET", path).accepted, _SHOP_DEADLINE_S, poll_s=0.25)  # type: ignore[misc]
-        stage.record(ops.WELL, path, Outcome.OK if answered else Outcome.FAILED, actor="customer")
-    _record_pods(stage, pods, AFTER)
+        answered = until(context, lambda path=path: shopper.ask("GET", path).accepted, _SHOP_DEADLINE_S, poll_s=0.25)  # type: ignore[misc]
+        context.record(ops.WELL, path, Outcome.OK if answered else Outcome.FAILED, actor="customer")
+    _record_pods(context, pods, AFTER)
 
 
-def _publish_all(stage: ScenarioContext, queues: Sequence[QueueSpec], messages: int, mark: str) -> None:
+def _publish_all(context: ScenarioContext, queues: Sequence[QueueSpec], messages: int, mark: str) -> None:
     """Publish all messages, with several publishers in parallel."""
     shares = [messages // _PUBLISHERS] * _PUBLISHERS
     shares[0] += messages - sum(shares)
-    seeds = [stage.rng.getrandbits(32) for _ in shares]
+    seeds = [context.rng.getrandbits(32) for _ in shares]
     threads = [
-        threading.Thread(target=_publish_share, args=(stage, queues, share, seed, mark), daemon=True)
+        threading.Thread(target=_publish_share, args=(context, queues, share, seed, mark), daemon=True)
         for share, seed in zip(shares, seeds, strict=True)
     ]
     for thread in threads:
         thread.start()
-    until(stage, lambda: not any(thread.is_alive() for thread in threads), _PUBLISH_DEADLINE_S, poll_s=0.25)
+    until(context, lambda: not any(thread.is_alive() for thread in threads), _PUBLISH_DEADLINE_S, poll_s=0.25)
 
 
-def _publish_share(stage: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed: int, mark: str) -> None:
+def _publish_share(context: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed: int, mark: str) -> None:
     rng = random.Random(seed)  # noqa: S311 - reproducible, not secret
-    publisher = stage.servers.broker().publisher(seed)
-    malformed, subscriptions = _malformed_messages(rng, _reply_queue(mark)), _subscriptions(stage.topology)
+    publisher = context.servers.broker().publisher(seed)
+    malformed, subscriptions = _malformed_messages(rng, _reply_queue(mark)), _subscriptions(context.topology)
     outcomes = dict.fromkeys(Outcome, 0)
     expected = dict.fromkeys((DEAD, ANSWERED, IGNORED), 0)
     try:
@@ -153,13 +153,13 @@ def _publish_share(stage: ScenarioContext, queues: Sequence[QueueSpec], count: i
     finally:
         publisher.close()
         counts = {outcome.value.lower(): number for outcome, number in outcomes.items()}
-        stage.record(ops.FLOOD, "queues", Outcome.OK, actor="publisher", **counts, **expected)
+        context.record(ops.FLOOD, "queues", Outcome.OK, actor="publisher", **counts, **expected)
 
 
-def _record_drained(stage: ScenarioContext, queues: list[str]) -> None:
+def _record_drained(context: ScenarioContext, queues: list[str]) -> None:
     """Wait until every queue is empty, as reported by its leader, or until the deadline."""
-    broker = stage.servers.broker()
-    ends_s = stage.clock.now_s() + _DRAINED_S
+    broker = context.servers.broker()
+    ends_s = context.clock.now_s() + _DRAINED_S
     for name in queues:
         seen: list[int | SimError] = []
 
@@ -170,60 +170,60 @@ def _record_drained(stage: ScenarioContext, queues: list[str]) -> None:
                 seen[:] = [error]  # the queue may have no leader at the moment; retry until the deadline
             return seen == [0]
 
-        until(stage, empty, max(0.0, ends_s - stage.clock.now_s()), poll_s=0.5)
+        until(context, empty, max(0.0, ends_s - context.clock.now_s()), poll_s=0.5)
         if isinstance(seen[0], SimError):
-            stage.record(ops.DRAINED, name, Outcome.INDETERMINATE, message=str(seen[0]))
+            context.record(ops.DRAINED, name, Outcome.INDETERMINATE, message=str(seen[0]))
         else:
-            stage.record(ops.DRAINED, name, Outcome.OK, messages=seen[0])
+            context.record(ops.DRAINED, name, Outcome.OK, messages=seen[0])
 
 
-def _take_dead_letters(stage: ScenarioContext, queues: Sequence[str], mark: str) -> int:
+def _take_dead_letters(context: ScenarioContext, queues: Sequence[str], mark: str) -> int:
     """Remove the dead letters, waiting until all expected ones have arrived or the deadline passes.
 
     Messages on their way from one queue to the other are counted in neither.
     """
-    broker = stage.servers.broker()
-    expected_dead = _expected_count(stage, DEAD)
+    broker = context.servers.broker()
+    expected_dead = _expected_count(context, DEAD)
     taken = [0]
 
     def complete() -> bool:
         taken[0] += sum(broker.take_marked(queue, PROBE_HEADER, mark) for queue in queues)
         return taken[0] >= expected_dead
 
-    until(stage, complete, _DEAD_LETTERED_S, poll_s=0.5)
+    until(context, complete, _DEAD_LETTERED_S, poll_s=0.5)
     return taken[0]
 
 
-def _record_replies(stage: ScenarioContext, answers: str) -> None:
+def _record_replies(context: ScenarioContext, answers: str) -> None:
     """Record the number of replies once all expected ones have arrived or the deadline passes."""
-    expected = _expected_count(stage, ANSWERED)
+    expected = _expected_count(context, ANSWERED)
     try:
         replies = poll(
-            lambda: stage.servers.broker().waiting(answers),
-            stage.clock,
+            lambda: context.servers.broker().waiting(answers),
+            context.clock,
             deadline_s=_ANSWERED_S,
             satisfied=lambda count: count >= expected,
             poll_s=0.5,
         )
     except SimError as error:
-        stage.record(ops.REPLIES, answers, Outcome.INDETERMINATE, message=str(error))
+        context.record(ops.REPLIES, answers, Outcome.INDETERMINATE, message=str(error))
     else:
-        stage.record(ops.REPLIES, answers, Outcome.OK, replies=replies)
+        context.record(ops.REPLIES, answers, Outcome.OK, replies=replies)
 
 
-def _expected_count(stage: ScenarioContext, result: str) -> int:
+def _expected_count(context: ScenarioContext, result: str) -> int:
     """How many of the published messages must have that result."""
-    return sum(int(o.detail.get(result, 0)) for o in only(stage.history.of(stage.scenario), ops.FLOOD))
+    return sum(int(o.detail.get(result, 0)) for o in only(context.history.of(context.scenario), ops.FLOOD))
 
 
-def _record_pods(stage: ScenarioContext, pods: list[str], phase: str) -> None:
+def _record_pods(context: ScenarioContext, pods: list[str], phase: str) -> None:
     for pod in pods:
         try:
-            state = stage.control.state(pod)
+            state = context.control.state(pod)
         except SimError as error:
-            stage.record(ops.POD, pod, Outcome.INDETERMINATE, phase=phase, message=str(error))
+            context.record(ops.POD, pod, Outcome.INDETERMINATE, phase=phase, message=str(error))
             continue
-        stage.record(
+        context.record(
             ops.POD,
             pod,
             Outcome.OK,
@@ -242,7 +242,7 @@ def bad_messages(messages: int = _MESSAGES) -> Scenario:
         section="6",
         needs=("gateway", "service", "rabbitmq"),
         all_services=True,
-        run=lambda stage: _run(stage, messages),
+        run=lambda context: _run(context, messages),
         judge=judge_flood(messages),
         essential=False,
         parameters={"messages": float(messages)},

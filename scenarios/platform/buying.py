@@ -53,12 +53,12 @@ def _buy(sale: Sale, crowd: Crowd, shopper: Shopper, address_id: str, number: in
         try:
             sale.fill(shopper)
         except SimError:
-            sale.stage.clock.sleep_s(0.1)
+            sale.context.clock.sleep_s(0.1)
             continue
         # A basket can be ordered only once: if it was already cleared, the checkout is refused (409) and buys nothing.
         reply = sale.check_out(shopper, address_id, f"{sale.sku}-{number}-{turn}")
         if reply.accepted:
             crowd.accepted += 1
         elif reply.outcome is Outcome.INDETERMINATE:
-            sale.stage.clock.sleep_s(0.1)
-        sale.stage.clock.sleep_s(crowd.pause_s)
+            sale.context.clock.sleep_s(0.1)
+        sale.context.clock.sleep_s(crowd.pause_s)

@@ -63,11 +63,11 @@ LATER = (
 )
 
 
-def _run(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _run(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.run(STEPS)
     # If something were done twice, it would happen shortly afterwards.
-    stage.clock.sleep_s(_SECOND_LOOK_S)
+    context.clock.sleep_s(_SECOND_LOOK_S)
     runner.run(LATER)
 
 

@@ -71,47 +71,47 @@ STEPS = (*BAD_REQUESTS, *TOKENS, *SQL)
 _QUOTED_SQL = "%27%3B%20DROP%20TABLE%20orders%3B%20--%20"
 
 
-def _run(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _run(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.name(sql_quoted=_QUOTED_SQL)
     runner.run(BAD_REQUESTS)
     if "customer_token" in runner.memory:
-        runner.memory |= forgeries(stage, str(runner.memory["customer_token"]))
+        runner.memory |= forgeries(context, str(runner.memory["customer_token"]))
     runner.run(TOKENS)
     runner.run(SQL)
-    _burst(stage)
-    _paused_service(stage, runner)
+    _burst(context)
+    _paused_service(context, runner)
 
 
-def _burst(stage: ScenarioContext) -> None:
+def _burst(context: ScenarioContext) -> None:
     """One anonymous client sends far more requests at once than the rate limit allows.
 
     It has a forwarded address of its own, so that it does not use up another client's limit.
     """
-    gateway = stage.servers.gateway()
-    address = f"198.19.{stage.rng.randrange(256)}.{stage.rng.randrange(1, 255)}"
+    gateway = context.servers.gateway()
+    address = f"198.19.{context.rng.randrange(256)}.{context.rng.randrange(1, 255)}"
 
     def ask() -> None:
         for _ in range(_BURST // _AT_ONCE):
-            _record(stage, ops.BURST, gateway.request("GET", "/api/auth/me", headers={"X-Forwarded-For": address}))
+            _record(context, ops.BURST, gateway.request("GET", "/api/auth/me", headers={"X-Forwarded-For": address}))
 
     _run_in_parallel([ask] * _AT_ONCE)
 
 
-def _paused_service(stage: ScenarioContext, runner: JourneyRunner) -> None:
+def _paused_service(context: ScenarioContext, runner: JourneyRunner) -> None:
     """Pause a service: the first requests time out (504), then the circuit breaker must refuse at once (503).
 
     After the pause the service must answer again.
     """
-    pods = [s.name for s in stage.plan.of_kind("service") if s.app == stage.topology.services["questions"].name]
-    gateway = stage.servers.gateway()
+    pods = [s.name for s in context.plan.of_kind("service") if s.app == context.topology.services["questions"].name]
+    gateway = context.servers.gateway()
 
     def ask() -> None:
-        _record(stage, ops.DARK, gateway.request("GET", "/api/questions?limit=1", timeout_s=_PAUSED_TIMEOUT_S))
+        _record(context, ops.DARK, gateway.request("GET", "/api/questions?limit=1", timeout_s=_PAUSED_TIMEOUT_S))
 
     if len(pods) != 1:
         return  # with several replicas, pausing one does not make the service unavailable
-    with Pause(pods[0]).inject(stage) as paused:
+    with Pause(pods[0]).inject(context) as paused:
         if paused:
             _run_in_parallel([ask] * _REQUESTS_WHILE_PAUSED)
             for _ in range(3):
@@ -122,10 +122,10 @@ def _paused_service(stage: ScenarioContext, runner: JourneyRunner) -> None:
 BACK = Step("the silent service answers again", "GET", "/api/questions?limit=1", 200, within_s=_BACK_S)
 
 
-def _record(stage: ScenarioContext, op: str, reply: HttpReply) -> None:
-    stage.record(
+def _record(context: ScenarioContext, op: str, reply: HttpReply) -> None:
+    context.record(
         op,
-        stage.servers.gateway().name,
+        context.servers.gateway().name,
         reply.outcome if reply.answered else Outcome.INDETERMINATE,
         actor="stranger",
         status=reply.status,

@@ -42,26 +42,26 @@ def sign_in_steps(*actors: str) -> tuple[Step, ...]:
 class JourneyRunner:
     """``memory`` holds the kept values, including secrets; ``addresses`` has each actor's client address."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     memory: dict[str, Any] = field(default_factory=dict)
     addresses: dict[str, str] = field(default_factory=dict)
 
     def create_logins(self, *actors: str) -> None:
         """Create login data for the actors."""
         for actor in actors:
-            login = administrator(self.stage) if actor == ADMIN else new_login(self.stage)
+            login = administrator(self.context) if actor == ADMIN else new_login(self.context)
             self.memory[f"{actor}_password"] = login.password
             self.name(**{f"{actor}_email": login.email})
 
     def name(self, **names: Any) -> None:
         """Keep values that are not secret, and record them."""
         self.memory |= names
-        self.stage.record(ops.NAMES, self.stage.servers.gateway().name, Outcome.OK, **names)
+        self.context.record(ops.NAMES, self.context.servers.gateway().name, Outcome.OK, **names)
 
     def run(self, steps: Sequence[Step]) -> None:
         """Run all steps in order. A step is skipped if it needs a value that an earlier step did not provide."""
-        gateway = self.stage.servers.gateway().name
-        self.stage.record(ops.INTENT, gateway, Outcome.OK, tries=[step.name for step in steps])
+        gateway = self.context.servers.gateway().name
+        self.context.record(ops.INTENT, gateway, Outcome.OK, tries=[step.name for step in steps])
         for step in steps:
             try:
                 self._take(step)
@@ -69,16 +69,16 @@ class JourneyRunner:
                 continue
 
     def _take(self, step: Step) -> None:
-        ends_s = self.stage.clock.now_s() + step.within_s
+        ends_s = self.context.clock.now_s() + step.within_s
         while True:
             reply = self.ask(step)
             document = reply.document()
             seen = {place: found(document, place) for place in step.shows}
             known = {**self.memory, **{name: found(document, place) for name, place in step.keeps.items()}}
             good = reply.status == step.status and not differences(step, seen, known)
-            if good or self.stage.clock.now_s() >= ends_s:
+            if good or self.context.clock.now_s() >= ends_s:
                 break
-            self.stage.clock.sleep_s(_POLL_S)
+            self.context.clock.sleep_s(_POLL_S)
         self._write(step, reply, seen)
 
     def _write(self, step: Step, reply: HttpReply, seen: Mapping[str, Any]) -> None:
@@ -88,9 +88,9 @@ class JourneyRunner:
         self.memory |= {name: value for name, value in {**kept, **hidden}.items() if value is not None}
         # The response text is recorded only for an unexpected status; otherwise only the values that the step checks.
         said = reply.body[:_RECORDED_BODY_BYTES].decode("utf-8", "replace") if reply.status != step.status else ""
-        self.stage.record(
+        self.context.record(
             ops.STEP,
-            self.stage.servers.gateway().name,
+            self.context.servers.gateway().name,
             reply.outcome if reply.answered else Outcome.INDETERMINATE,
             actor=step.who or "stranger",
             name=step.name,
@@ -105,7 +105,7 @@ class JourneyRunner:
 
     def ask(self, step: Step) -> HttpReply:
         """Send a step's request. Raises KeyError when it needs a value that was not kept."""
-        gateway = self.stage.servers.gateway()
+        gateway = self.context.servers.gateway()
         path = str(filled(step.path, self.memory))
         if step.follows:
             return gateway.follow(step.method, path, body=step.content, content_type=step.content_type)
@@ -121,5 +121,5 @@ class JourneyRunner:
 
     def _address(self, who: str) -> str:
         if who not in self.addresses:
-            self.addresses[who] = address(self.stage)
+            self.addresses[who] = address(self.context)
         return self.addresses[who]

@@ -28,11 +28,11 @@ _TOKEN = re.compile(r"(?<![\w-])[\w-]{43}(?![\w-])")
 _ACTORS = (CUSTOMER, OTHER, ADMIN)
 
 
-def start_journey(stage: ScenarioContext) -> JourneyRunner:
+def start_journey(context: ScenarioContext) -> JourneyRunner:
     """A new journey with its actors and with names that are unique to this run."""
-    runner = JourneyRunner(stage)
+    runner = JourneyRunner(context)
     runner.create_logins(*_ACTORS)
-    mark = f"{stage.rng.getrandbits(48):012x}"
+    mark = f"{context.rng.getrandbits(48):012x}"
     runner.name(mark=mark, sku=f"SIM-{mark.upper()}", slug=f"sim-{mark}", message_id=f"sim-{mark}")
     return runner
 
@@ -42,22 +42,22 @@ def asked_services(steps: Iterable[Step]) -> Iterator[str]:
     return (step.path.split("/")[2].partition("?")[0] for step in steps if step.path.startswith("/api/"))
 
 
-def _auth(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _auth(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.name(given_roles=["administrator", "customer"])
     runner.run(account_steps.AUTH)
 
 
-def _sav(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _sav(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.run(support_steps.SAV)
     if "download_url" in runner.memory:
         runner.memory["bare_url"] = str(runner.memory["download_url"]).partition("?")[0]
     runner.run(support_steps.SAV_CLOSED)
 
 
-def _newsletters(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _newsletters(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.run(newsletter_steps.NEWSLETTERS)
     token = _TOKEN.search(str(runner.memory.get("mail", "")))
     if token is not None:
@@ -65,12 +65,12 @@ def _newsletters(stage: ScenarioContext) -> None:
     runner.run(newsletter_steps.NEWSLETTERS_CONFIRMED)
 
 
-def _messages_broker(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
+def _messages_broker(context: ScenarioContext) -> None:
+    runner = start_journey(context)
     runner.run(dead_letter_steps.MESSAGES_BROKER)
-    broker, mark = stage.servers.broker(), str(runner.memory["mark"])
-    deployment = stage.topology.services["messages-broker"].name
-    publisher = broker.publisher(stage.rng.getrandbits(32))
+    broker, mark = context.servers.broker(), str(runner.memory["mark"])
+    deployment = context.topology.services["messages-broker"].name
+    publisher = broker.publisher(context.rng.getrandbits(32))
     try:
         publisher.publish(
             "", deployment, b"nobody knows", headers={PROBE_HEADER: mark}, properties={"message_id": f"sim-{mark}"}
@@ -101,7 +101,7 @@ def _journey(
         needs=("gateway", "service", *needs),
         all_services=True,
         needs_reset_after=orders,
-        run=run or (lambda stage: start_journey(stage).run(steps)),
+        run=run or (lambda context: start_journey(context).run(steps)),
         judge=judge_journey(steps, claim, unnamed),
         requires=services(*dict.fromkeys(("auth", *asked_services(steps), *also))),
     )

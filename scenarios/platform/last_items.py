@@ -16,11 +16,11 @@ _ENROLLING = 4
 _SETTLED_S = 60.0
 
 
-def _run(stage: ScenarioContext, shoppers: int, items: int) -> None:
-    sale = Sale.of(stage, items)
+def _run(context: ScenarioContext, shoppers: int, items: int) -> None:
+    sale = Sale.of(context, items)
 
     def ready(_: int) -> tuple[Shopper, str]:
-        shopper = enrol(stage)
+        shopper = enrol(context)
         return shopper, sale.equip(shopper)
 
     with ThreadPoolExecutor(_ENROLLING) as pool:
@@ -47,7 +47,7 @@ def last_items(shoppers: int = _SHOPPERS, items: int = _ITEMS) -> Scenario:
         needs=("gateway", "service"),
         all_services=True,
         needs_reset_after=True,
-        run=lambda stage: _run(stage, shoppers, items),
+        run=lambda context: _run(context, shoppers, items),
         judge=judge_last_items(shoppers, items),
         parameters={"shoppers": float(shoppers), "items": float(items)},
     )

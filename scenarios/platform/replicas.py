@@ -14,16 +14,16 @@ from .shoppers import address
 _FOR_EACH_REPLICA = 20
 
 
-def _run(stage: ScenarioContext) -> None:
-    gateway = stage.servers.gateway()
-    for key, service in stage.topology.services.items():
-        pods = [s for s in stage.plan.of_kind("service") if s.app == service.name]
-        headers = {"X-Forwarded-For": address(stage)}
+def _run(context: ScenarioContext) -> None:
+    gateway = context.servers.gateway()
+    for key, service in context.topology.services.items():
+        pods = [s for s in context.plan.of_kind("service") if s.app == service.name]
+        headers = {"X-Forwarded-For": address(context)}
         for _ in range(_FOR_EACH_REPLICA * len(pods)):
             reply = gateway.request("GET", f"/api/{key}/ping", headers=headers)
             document = reply.document()
             said = document if isinstance(document, Mapping) else {}
-            stage.record(
+            context.record(
                 ops.SHARE,
                 service.name,
                 Outcome.OK if reply.accepted else Outcome.INDETERMINATE,

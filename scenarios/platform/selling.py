@@ -25,16 +25,16 @@ _ATTEMPTS = 5
 class Sale:
     """``staff`` is the administrator, ``sku`` the product. Raises Refused or Unreachable if the set-up fails."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     staff: Shopper
     sku: str
 
     @classmethod
-    def of(cls, stage: ScenarioContext, items: int) -> Sale:
+    def of(cls, context: ScenarioContext, items: int) -> Sale:
         """Create a product with ``items`` in stock, and record the stock."""
-        staff = sign_in(stage, administrator(stage), stays=True)
-        mark = f"{stage.rng.getrandbits(48):012x}"
-        sale = cls(stage, staff, f"SIM-{mark.upper()}")
+        staff = sign_in(context, administrator(context), stays=True)
+        mark = f"{context.rng.getrandbits(48):012x}"
+        sale = cls(context, staff, f"SIM-{mark.upper()}")
         slug = {"slug": f"sim-{mark}", "name": f"Sim {mark}"}
         done(staff.ask("POST", "/api/products/categories", slug))
         draft = {"sku": sale.sku, "name": f"Sim {mark}", "category": f"sim-{mark}", "unit_price_cents": 1250}
@@ -57,7 +57,7 @@ class Sale:
         """Try one checkout and record its result."""
         reply = shopper.ask("POST", "/api/orders/checkout", {"address_id": address_id}, key=call, timeout_s=20.0)
         document = reply.document()
-        self.stage.record(
+        self.context.record(
             ops.CHECKOUT,
             shopper.gateway.name,
             reply.outcome if reply.answered else Outcome.INDETERMINATE,
@@ -83,7 +83,7 @@ class Sale:
             card = done(self._get_with_retries(self.staff, path))
             movements += [{k: m[k] for k in ("quantity", "kind", "reference")} for m in card["movements"]]
             after = card["next"]
-        self.stage.record(
+        self.context.record(
             ops.STOCK,
             self.sku,
             Outcome.OK,
@@ -98,10 +98,10 @@ class Sale:
         orders = self._settled(shoppers, deadline_s)
         kept = ("order_id", "state", "settled")
         items = [{name: item[name] for name in kept} for item in orders]
-        self.stage.record(ops.ORDERS, "orders", Outcome.OK, items=items)
+        self.context.record(ops.ORDERS, "orders", Outcome.OK, items=items)
         deliveries = [item for s in shoppers for item in self._all(s, "/api/deliveries")]
         items = [{name: item[name] for name in ("order_id", "delivery_id", "state")} for item in deliveries]
-        self.stage.record(ops.DELIVERIES, "deliveries", Outcome.OK, items=items)
+        self.context.record(ops.DELIVERIES, "deliveries", Outcome.OK, items=items)
         self.see_stock(AFTER)
 
     def withdraw(self) -> None:
@@ -110,7 +110,7 @@ class Sale:
     def _settled(self, shoppers: Sequence[Shopper], deadline_s: float) -> list[Mapping[str, Any]]:
         return poll(
             lambda: [item for s in shoppers for item in self._all(s, "/api/orders")],
-            self.stage.clock,
+            self.context.clock,
             deadline_s=deadline_s,
             satisfied=lambda orders: all(item["settled"] for item in orders),
             poll_s=_POLL_S * 4,
@@ -130,7 +130,7 @@ class Sale:
         for _ in range(_ATTEMPTS):
             if reply.accepted:
                 break
-            self.stage.clock.sleep_s(_POLL_S * 4)
+            self.context.clock.sleep_s(_POLL_S * 4)
             reply = shopper.ask("GET", path)
         return reply
 
@@ -146,6 +146,6 @@ def done(reply: HttpReply) -> Mapping[str, Any]:
     return document
 
 
-def until(stage: ScenarioContext, condition: Callable[[], bool], deadline_s: float, poll_s: float = 0.05) -> bool:
+def until(context: ScenarioContext, condition: Callable[[], bool], deadline_s: float, poll_s: float = 0.05) -> bool:
     """Wait until the condition holds; False if the deadline passes first."""
-    return poll(condition, stage.clock, deadline_s=deadline_s, poll_s=poll_s)
+    return poll(condition, context.clock, deadline_s=deadline_s, poll_s=poll_s)

@@ -66,26 +66,26 @@ class _Questions:
                 return who.ask("POST", f"{self.attachment}/complete")
 
 
-def _run(stage: ScenarioContext) -> None:
-    shopper = enrol(stage)
+def _run(context: ScenarioContext) -> None:
+    shopper = enrol(context)
     ticket = done(shopper.ask("POST", "/api/sav", {"subject": "Sim", "message": "With a file."}))
     path = f"/api/sav/{ticket['ticket_id']}/attachments"
     file = {"file_name": "never.txt", "content_type": "text/plain", "size_bytes": 5}
     attachment = done(shopper.ask("POST", path, file))["attachment"]["attachment_id"]
     questions = _Questions(shopper, f"{path}/{attachment}")
-    for trouble, server, ready in _servers(stage):
+    for trouble, server, ready in _servers(context):
         fault = Kill(server, ready=ready, name=f"kill -9 ({trouble})")
-        with fault.inject(stage) as killed:
+        with fault.inject(context) as killed:
             if killed:
-                _probe(stage, questions, trouble, DURING)
-        _probe(stage, questions, trouble, HEALED)
+                _probe(context, questions, trouble, DURING)
+        _probe(context, questions, trouble, HEALED)
 
 
-def _servers(stage: ScenarioContext) -> Sequence[tuple[str, str, Callable[[], bool]]]:
+def _servers(context: ScenarioContext) -> Sequence[tuple[str, str, Callable[[], bool]]]:
     """(fault name, server, readiness check in the server's own protocol)."""
-    servers, topology = stage.servers, stage.topology
+    servers, topology = context.servers, context.topology
     database = topology.databases[str(topology.services["orders"].database)].deployment
-    node = stage.rng.choice(servers.broker().nodes)
+    node = context.rng.choice(servers.broker().nodes)
     return (
         (DATABASE, database, lambda: bool(servers.sql(database).version())),
         (NODE, node, lambda: node in servers.broker().running_nodes(node)),
@@ -94,8 +94,8 @@ def _servers(stage: ScenarioContext) -> Sequence[tuple[str, str, Callable[[], bo
     )
 
 
-def _probe(stage: ScenarioContext, questions: _Questions, trouble: str, phase: str) -> None:
-    began_s = stage.clock.now_s()
+def _probe(context: ScenarioContext, questions: _Questions, trouble: str, phase: str) -> None:
+    began_s = context.clock.now_s()
     for wanted in EXPECTED:
         if (wanted.trouble, wanted.phase) != (trouble, phase):
             continue
@@ -105,11 +105,11 @@ def _probe(stage: ScenarioContext, questions: _Questions, trouble: str, phase: s
             replies.append(questions.ask(wanted.probe))
             return replies[-1].status == wanted.status
 
-        until(stage, answered, wanted.within_s, _POLL_S)
+        until(context, answered, wanted.within_s, _POLL_S)
         last = replies[-1]
-        stage.record(
+        context.record(
             ops.PROBE,
-            stage.servers.gateway().name,
+            context.servers.gateway().name,
             last.outcome if last.answered else Outcome.INDETERMINATE,
             actor="customer",
             trouble=trouble,
@@ -118,7 +118,7 @@ def _probe(stage: ScenarioContext, questions: _Questions, trouble: str, phase: s
             status=last.status,
             message=last.message,
             asked=len(replies),
-            after_s=round(stage.clock.now_s() - began_s, 3),
+            after_s=round(context.clock.now_s() - began_s, 3),
         )
 
 

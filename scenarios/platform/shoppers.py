@@ -60,38 +60,43 @@ class Shopper:
         return True
 
 
-def new_login(stage: ScenarioContext) -> Login:
-    return Login(f"shopper-{stage.rng.getrandbits(48):012x}@example.com", secrets.token_urlsafe(18))
+def new_login(context: ScenarioContext) -> Login:
+    return Login(f"shopper-{context.rng.getrandbits(48):012x}@example.com", secrets.token_urlsafe(18))
 
 
-def address(stage: ScenarioContext) -> str:
+def address(context: ScenarioContext) -> str:
     """A random client address from the range reserved for benchmarks (RFC 2544)."""
-    return f"198.18.{stage.rng.randrange(256)}.{stage.rng.randrange(1, 255)}"
+    return f"198.18.{context.rng.randrange(256)}.{context.rng.randrange(1, 255)}"
 
 
-def new_trace(stage: ScenarioContext) -> tuple[str, str]:
+def new_trace(context: ScenarioContext) -> tuple[str, str]:
     """The id of a new trace, and the id of the caller's span in it."""
-    return f"{stage.rng.getrandbits(128) | 1:032x}", f"{stage.rng.getrandbits(64) | 1:016x}"
+    return f"{context.rng.getrandbits(128) | 1:032x}", f"{context.rng.getrandbits(64) | 1:016x}"
 
 
-def administrator(stage: ScenarioContext) -> Login:
-    return Login(*stage.administrator())
+def administrator(context: ScenarioContext) -> Login:
+    return Login(*context.administrator())
 
 
-def enrol(stage: ScenarioContext, gateway: HttpGateway | None = None, *, stays: bool = False) -> Shopper:
+def enrol(context: ScenarioContext, gateway: HttpGateway | None = None, *, stays: bool = False) -> Shopper:
     """Register a new customer and sign in. Raises Refused or Unreachable when the platform does not let them in."""
-    shopper = Shopper(gateway or stage.servers.gateway(), new_login(stage), address(stage))
+    shopper = Shopper(gateway or context.servers.gateway(), new_login(context), address(context))
     name = {"name": "Sim Shopper"}
     document = _document(
         shopper.ask("POST", REGISTER, {"email": shopper.login.email, "password": shopper.login.password, **name})
     )
-    return sign_in(stage, shopper.login, shopper.gateway, user_id=str(document["user_id"]), stays=stays)
+    return sign_in(context, shopper.login, shopper.gateway, user_id=str(document["user_id"]), stays=stays)
 
 
 def sign_in(
-    stage: ScenarioContext, login: Login, gateway: HttpGateway | None = None, *, user_id: str = "", stays: bool = False
+    context: ScenarioContext,
+    login: Login,
+    gateway: HttpGateway | None = None,
+    *,
+    user_id: str = "",
+    stays: bool = False,
 ) -> Shopper:
-    shopper = Shopper(gateway or stage.servers.gateway(), login, address(stage))
+    shopper = Shopper(gateway or context.servers.gateway(), login, address(context))
     document = _document(shopper.ask("POST", LOGIN, {"email": login.email, "password": login.password}))
     return Shopper(shopper.gateway, login, shopper.address, user_id, str(document["access_token"]), stays)
 

@@ -121,29 +121,29 @@ AFTER = (
 )
 
 
-def _run(stage: ScenarioContext) -> None:
-    runner = start_journey(stage)
-    trace_id, caller = new_trace(stage)
+def _run(context: ScenarioContext) -> None:
+    runner = start_journey(context)
+    trace_id, caller = new_trace(context)
     runner.name(trace_id=trace_id, caller=caller)
     runner.run((*BEFORE, TRACED, *AFTER))
-    for deployment in (stage.topology.gateway.name, *(stage.topology.services[key].name for key in INVOLVED)):
-        _find(stage, deployment, trace_id)
+    for deployment in (context.topology.gateway.name, *(context.topology.services[key].name for key in INVOLVED)):
+        _find(context, deployment, trace_id)
 
 
-def _find(stage: ScenarioContext, deployment: str, trace_id: str) -> None:
+def _find(context: ScenarioContext, deployment: str, trace_id: str) -> None:
     """Record how many log lines of a deployment's pods contain the checkout's trace ID."""
-    pods = [s.name for s in (*stage.plan.of_kind("gateway"), *stage.plan.of_kind("service")) if s.app == deployment]
+    pods = [s.name for s in (*context.plan.of_kind("gateway"), *context.plan.of_kind("service")) if s.app == deployment]
     try:
-        until(stage, lambda: any(_lines(stage, pod, trace_id) for pod in pods), _LOGS_S, poll_s=0.5)
-        lines = sum(_lines(stage, pod, trace_id) for pod in pods)
+        until(context, lambda: any(_lines(context, pod, trace_id) for pod in pods), _LOGS_S, poll_s=0.5)
+        lines = sum(_lines(context, pod, trace_id) for pod in pods)
     except SimError as error:
-        stage.record(ops.TRACE, deployment, Outcome.INDETERMINATE, message=str(error))
+        context.record(ops.TRACE, deployment, Outcome.INDETERMINATE, message=str(error))
         return
-    stage.record(ops.TRACE, deployment, Outcome.OK, lines=lines)
+    context.record(ops.TRACE, deployment, Outcome.OK, lines=lines)
 
 
-def _lines(stage: ScenarioContext, pod: str, trace_id: str) -> int:
-    return sum(_is_of(line, trace_id) for line in stage.control.logs(pod).splitlines() if trace_id in line)
+def _lines(context: ScenarioContext, pod: str, trace_id: str) -> int:
+    return sum(_is_of(line, trace_id) for line in context.control.logs(pod).splitlines() if trace_id in line)
 
 
 def _is_of(line: str, trace_id: str) -> bool:

@@ -170,7 +170,7 @@ class _MajorityLoss:
     def target(self) -> str:
         return ",".join(shard.master for shard in self.shards)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         masters = [shard.master for shard in self.shards]
         undo_steps = [UndoStep("start", master) for master in masters]
 
@@ -190,7 +190,7 @@ class _MajorityLoss:
                 apply_all(undo_steps, control)
 
         healing = Step(take_over, lambda control: all_serving(control, masters, control.ready), _DEADLINE_S)
-        return fault_handle(stage, self.name, self.target, Step(kill, noticed, _DEADLINE_S), healing, undo_steps)
+        return fault_handle(context, self.name, self.target, Step(kill, noticed, _DEADLINE_S), healing, undo_steps)
 
 
 def _majority_down(drill: _Drill) -> None:

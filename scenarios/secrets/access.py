@@ -25,36 +25,36 @@ _WRITTEN_S = 5.0
 _WILDCARD = "database/*"
 
 
-def read_everything(stage: ScenarioContext) -> None:
+def read_everything(context: ScenarioContext) -> None:
     """The operator first: a missing entry would be refused to the services as well."""
-    stored = all_entries(stage.topology, stage.plan.secret_names)
-    _try_all(stage, OPERATOR, as_operator(stage), stored)
-    for service in deployment_names(stage.topology):
-        _try_all(stage, service, as_service(stage, service), stored)
+    stored = all_entries(context.topology, context.plan.secret_names)
+    _try_all(context, OPERATOR, as_operator(context), stored)
+    for service in deployment_names(context.topology):
+        _try_all(context, service, as_service(context, service), stored)
 
 
-def widen_a_policy(stage: ScenarioContext) -> None:
+def widen_a_policy(context: ScenarioContext) -> None:
     """Try every entry while one service's policy has a wildcard for all databases, and again without it."""
-    service, stored = stage.topology.gateway.name, entries(stage.topology)
+    service, stored = context.topology.gateway.name, entries(context.topology)
     own = tuple(entry.path for entry in stored if service in entry.readers)
-    with undone(stage, "wide policy", [UndoStep("access", vault(stage).name, ("policy", service, *own))]):
-        as_operator(stage).set_policy(service, (*own, _WILDCARD))
-        stage.record(ops.POLICY_WIDENED, vault(stage).name, Outcome.OK, actor=service, path=_WILDCARD)
-        _try_all(stage, service, as_service(stage, service), stored)
-    _try_all(stage, service, as_service(stage, service), stored)
+    with undone(context, "wide policy", [UndoStep("access", vault(context).name, ("policy", service, *own))]):
+        as_operator(context).set_policy(service, (*own, _WILDCARD))
+        context.record(ops.POLICY_WIDENED, vault(context).name, Outcome.OK, actor=service, path=_WILDCARD)
+        _try_all(context, service, as_service(context, service), stored)
+    _try_all(context, service, as_service(context, service), stored)
 
 
-def _try_all(stage: ScenarioContext, actor: str, session: SecretsSession, stored: tuple[Entry, ...]) -> None:
-    values = {entry.path: entry.filled(stage.servers.secret) for entry in stored}
+def _try_all(context: ScenarioContext, actor: str, session: SecretsSession, stored: tuple[Entry, ...]) -> None:
+    values = {entry.path: entry.filled(context.servers.secret) for entry in stored}
     found = {path: _unless_forbidden(session.read, path) for path in values}
     own = next((entry.path for entry in stored if actor in entry.readers), stored[0].path)
     beyond = {
         "change its entries": _unless_forbidden(session.write, own, values[own]),
         "list entries": _unless_forbidden(session.names, own.partition("/")[0]),
     }
-    stage.record(
+    context.record(
         ops.SECRETS_READ,
-        vault(stage).name,
+        vault(context).name,
         Outcome.OK,
         actor=actor,
         read=[path for path, answer in found.items() if answer is not None],
@@ -74,25 +74,25 @@ def _unless_forbidden(attempt: Callable[..., Any], *arguments: Any) -> Any:
         return None
 
 
-def audit(stage: ScenarioContext) -> None:
+def audit(context: ScenarioContext) -> None:
     """Each service logs in, reads an entry of its own and tries one that no service may read."""
-    server, stored, began_s = vault(stage).name, entries(stage.topology), stage.clock.now_s()
+    server, stored, began_s = vault(context).name, entries(context.topology), context.clock.now_s()
     (unowned, *_) = (entry.path for entry in stored if not entry.readers)
     asked: list[tuple[str, str, bool]] = []
-    for service in deployment_names(stage.topology):
-        session = as_service(stage, service)
+    for service in deployment_names(context.topology):
+        session = as_service(context, service)
         asked.append((service, LOGIN, True))
         for path in (next(entry.path for entry in stored if service in entry.readers), unowned):
             allowed = _unless_forbidden(session.read, path) is not None
             asked.append((service, f"{ENTRIES}/data/{path}", allowed))
     lines = poll(
-        lambda: [line for _, line in stage.control.log_lines_since(server, began_s)],
-        stage.clock,
+        lambda: [line for _, line in context.control.log_lines_since(server, began_s)],
+        context.clock,
         deadline_s=_WRITTEN_S,
         satisfied=lambda found: len(list(_answers(found))) >= len(asked),
     )
-    known = {name: stage.servers.secret(name) for entry in stored for name in entry.secrets}
-    stage.record(
+    known = {name: context.servers.secret(name) for entry in stored for name in entry.secrets}
+    context.record(
         ops.AUDIT,
         server,
         Outcome.OK,
@@ -111,9 +111,9 @@ def _answers(lines: list[str]) -> Iterator[tuple[str, str, bool]]:
             yield login.get("role_name", ""), line["request"]["path"], not line.get("error")
 
 
-def exposed(stage: ScenarioContext) -> None:
+def exposed(context: ScenarioContext) -> None:
     """Search each pod's environment and command line, which anyone who may inspect the pod can read."""
-    values = {name: stage.servers.secret(name) for name in stage.plan.secret_names}
-    for server in stage.plan.servers:
-        found = stage.control.exposed(server.name, values)
-        stage.record(ops.EXPOSED, server.name, Outcome.OK, app=server.app, secrets=list(found))
+    values = {name: context.servers.secret(name) for name in context.plan.secret_names}
+    for server in context.plan.servers:
+        found = context.control.exposed(server.name, values)
+        context.record(ops.EXPOSED, server.name, Outcome.OK, app=server.app, secrets=list(found))

@@ -47,17 +47,17 @@ class _Change:
     new: Credential
 
     @classmethod
-    def of(cls, stage: ScenarioContext, key: str, kind: ServerKind) -> _Change:
-        service = stage.topology.services[key]
-        pod, (password, opens) = pods_of(stage.plan, service.name)[0], _VARIABLES[kind]
-        path = external_secret(stage.topology, pod).data[password].path
-        entry = next(entry for entry in entries(stage.topology) if entry.path == path)
+    def of(cls, context: ScenarioContext, key: str, kind: ServerKind) -> _Change:
+        service = context.topology.services[key]
+        pod, (password, opens) = pods_of(context.plan, service.name)[0], _VARIABLES[kind]
+        path = external_secret(context.topology, pod).data[password].path
+        entry = next(entry for entry in entries(context.topology) if entry.path == path)
         (secret,), scope = entry.secrets, pod.environment[opens]
-        server = stage.plan.of_kind(kind)[0].name
+        server = context.plan.of_kind(kind)[0].name
         if kind == "mysql":
-            server = stage.topology.databases[str(service.database)].deployment
-        rotator = ROTATORS[kind](stage.servers, server, scope)
-        old = Credential(entry.properties["username"], stage.servers.secret(secret))
+            server = context.topology.databases[str(service.database)].deployment
+        rotator = ROTATORS[kind](context.servers, server, scope)
+        old = Credential(entry.properties["username"], context.servers.secret(secret))
         return cls(kind, server, scope, path, secret, rotator, old, rotator.successor(old, secrets.token_hex(16)))
 
     def log_in(self) -> tuple[str, str]:
@@ -68,22 +68,24 @@ class _Change:
 class Rotation:
     """``service`` is the Deployment whose credentials change."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     service: str
     changes: tuple[_Change, ...]
 
     @classmethod
-    def of(cls, stage: ScenarioContext, key: str, kinds: Sequence[ServerKind]) -> Rotation:
+    def of(cls, context: ScenarioContext, key: str, kinds: Sequence[ServerKind]) -> Rotation:
         """Generates the new passwords; changes nothing yet."""
-        return cls(stage, stage.topology.services[key].name, tuple(_Change.of(stage, key, kind) for kind in kinds))
+        return cls(
+            context, context.topology.services[key].name, tuple(_Change.of(context, key, kind) for kind in kinds)
+        )
 
     @property
     def pods(self) -> list[str]:
-        return pod_names(self.stage, self.service)
+        return pod_names(self.context, self.service)
 
     def undo_steps(self) -> list[UndoStep]:
         """Restore the stack's own credentials on the servers, in the store and in the pods."""
-        store = vault(self.stage).name
+        store = vault(self.context).name
         return [
             *(UndoStep("access", c.server, ("credential", c.old.user, c.secret, c.scope)) for c in self.changes),
             *(UndoStep("access", store, ("entry", c.path, c.old.user, c.secret)) for c in self.changes),
@@ -92,16 +94,16 @@ class Rotation:
 
     @contextmanager
     def undone(self) -> Iterator[None]:
-        with undone(self.stage, "credential rotation", self.undo_steps()):
+        with undone(self.context, "credential rotation", self.undo_steps()):
             yield
         for pod in self.pods:
-            wait_ready(self.stage, pod)
+            wait_ready(self.context, pod)
 
     def add_new(self) -> None:
         """The server first: a sync must never fetch a credential that is not valid yet."""
         for change in self.changes:
             change.rotator.add(change.old, change.new)
-            as_operator(self.stage).write(change.path, {"username": change.new.user, "password": change.new.password})
+            as_operator(self.context).write(change.path, {"username": change.new.user, "password": change.new.password})
 
     def revoke_old(self) -> None:
         for change in self.changes:
@@ -111,15 +113,17 @@ class Rotation:
         """Try the old and the new credentials. A cluster or a reload may take a moment to apply a change."""
         for change in self.changes:
             expected = expected_codes(change.kind, phase)
-            old, new = poll(change.log_in, self.stage.clock, deadline_s=_APPLIED_S, satisfied=expected.__eq__)
-            self.stage.record(ops.PASSWORDS, change.server, Outcome.OK, phase=phase, kind=change.kind, old=old, new=new)
+            old, new = poll(change.log_in, self.context.clock, deadline_s=_APPLIED_S, satisfied=expected.__eq__)
+            self.context.record(
+                ops.PASSWORDS, change.server, Outcome.OK, phase=phase, kind=change.kind, old=old, new=new
+            )
 
     def record_pods(self, phase: str) -> None:
         """Which passwords each pod has, and which servers its health report says it cannot use."""
         values = {c.secret: c.old.password for c in self.changes} | {c.kind: c.new.password for c in self.changes}
         for pod in self.pods:
-            found = self.stage.control.exposed(pod, values)
-            self.stage.record(
+            found = self.context.control.exposed(pod, values)
+            self.context.record(
                 ops.POD_CREDENTIALS,
                 pod,
                 Outcome.OK,
@@ -131,14 +135,14 @@ class Rotation:
 
     def dependencies_down(self, pod: str) -> Mapping[str, str]:
         """Dependency → reason, from the pod's health report."""
-        report = self.stage.servers.service(pod).health().document()
+        report = self.context.servers.service(pod).health().document()
         listed = report.get("dependencies", {}) if isinstance(report, Mapping) else {}
         return {name: str(entry.get("reason", "")) for name, entry in listed.items() if entry.get("state") != "up"}
 
     def record_log_search(self) -> None:
         """Search the logs of all servers involved for the new passwords, which no other scenario knows."""
-        plan = self.stage.plan
-        apps = {self.service, vault(self.stage).app, *(plan.server(change.server).app for change in self.changes)}
-        logs = {server.name: self.stage.control.logs(server.name) for server in plan.servers if server.app in apps}
+        plan = self.context.plan
+        apps = {self.service, vault(self.context).app, *(plan.server(change.server).app for change in self.changes)}
+        logs = {server.name: self.context.control.logs(server.name) for server in plan.servers if server.app in apps}
         found = [(name, c.kind) for name, text in logs.items() for c in self.changes if c.new.password in text]
-        self.stage.record(ops.PASSWORDS_LOGGED, "", Outcome.OK, characters=sum(map(len, logs.values())), found=found)
+        self.context.record(ops.PASSWORDS_LOGGED, "", Outcome.OK, characters=sum(map(len, logs.values())), found=found)

@@ -29,7 +29,7 @@ class _Consumers:
     ``now_s`` is the syncs' time, which advances by one refresh interval in each phase.
     """
 
-    stage: ScenarioContext
+    context: ScenarioContext
     existing: SecretSync
     new: SecretSync
     pod: str
@@ -42,8 +42,8 @@ class _Consumers:
         self.existing.reconcile(self.now_s)
         self.new.reconcile(self.now_s)
         waiting = self._start_pod()
-        stage = self.stage
-        stage.record(
+        context = self.context
+        context.record(
             ops.SECRET_CONSUMERS,
             self.pod,
             Outcome.OK,
@@ -52,7 +52,7 @@ class _Consumers:
             reason=self.new.reason,
             message=self.new.message,
             waiting=waiting,
-            ready=self.started and poll(lambda: stage.control.ready(self.pod), stage.clock, deadline_s=READY_S),
+            ready=self.started and poll(lambda: context.control.ready(self.pod), context.clock, deadline_s=READY_S),
         )
 
     def _start_pod(self) -> str:
@@ -62,41 +62,41 @@ class _Consumers:
         except Refused as refusal:
             return f"{refusal.code}: {refusal.what}"
         if not self.started:
-            self.stage.control.add(self.pod, variables)
+            self.context.control.add(self.pod, variables)
             self.started = True
         return ""
 
 
-def take_away(stage: ScenarioContext) -> None:
+def take_away(context: ScenarioContext) -> None:
     """The store unseals itself when it starts again."""
-    server, service = vault(stage), stage.topology.services["orders"].name
+    server, service = vault(context), context.topology.services["orders"].name
     unseal = UndoStep("inside", server.name, ("sh", "-c", unseal_script(server.port("http").number)))
-    stage.record(ops.INTENT, server.name, Outcome.OK, tries=[ops.SECRET_CONSUMERS])
-    with shopping(stage) as shop, extra_pod(stage, service) as pod:
-        consumers = _Consumers(stage, secret_sync(stage, service), secret_sync(stage, service), pod)
+    context.record(ops.INTENT, server.name, Outcome.OK, tries=[ops.SECRET_CONSUMERS])
+    with shopping(context) as shop, extra_pod(context, service) as pod:
+        consumers = _Consumers(context, secret_sync(context, service), secret_sync(context, service), pod)
         consumers.existing.reconcile(0.0)
-        _read_as(stage, service, BEFORE)
-        with recorded_undo(stage, "seal", (unseal,)):
-            as_operator(stage).seal()
-            _read_as(stage, service, SEALED)
+        _read_as(context, service, BEFORE)
+        with recorded_undo(context, "seal", (unseal,)):
+            as_operator(context).seal()
+            _read_as(context, service, SEALED)
             consumers.record(SEALED)
             shop.wait_for_orders()
-            with Terminate(server.name, lambda: stage.control.ready(server.name)).inject(stage):
-                _read_as(stage, service, AWAY)
+            with Terminate(server.name, lambda: context.control.ready(server.name)).inject(context):
+                _read_as(context, service, AWAY)
                 consumers.record(AWAY)
                 shop.wait_for_orders()
-        _read_as(stage, service, AFTER)
+        _read_as(context, service, AFTER)
         consumers.record(AFTER)
 
 
-def _read_as(stage: ScenarioContext, service: str, phase: str) -> None:
+def _read_as(context: ScenarioContext, service: str, phase: str) -> None:
     """Log in as the service and read one of its entries."""
-    path = next(entry.path for entry in entries(stage.topology) if service in entry.readers)
+    path = next(entry.path for entry in entries(context.topology) if service in entry.readers)
     code = ""
     try:
-        as_service(stage, service).read(path)
+        as_service(context, service).read(path)
     except Refused as refusal:
         code = refusal.code
     except Unreachable:
         code = UNANSWERED
-    stage.record(ops.STORE_ANSWER, vault(stage).name, Outcome.OK, actor=service, phase=phase, code=code)
+    context.record(ops.STORE_ANSWER, vault(context).name, Outcome.OK, actor=service, phase=phase, code=code)

@@ -23,32 +23,32 @@ from .shopping import Shop, shopping
 _CATALOGUE = "/api/products?limit=1"
 
 
-def rotate_database(stage: ScenarioContext) -> None:
-    _rotate(Rotation.of(stage, "orders", ("mysql",)), Shop.wait_for_orders)
+def rotate_database(context: ScenarioContext) -> None:
+    _rotate(Rotation.of(context, "orders", ("mysql",)), Shop.wait_for_orders)
 
 
-def rotate_shared(stage: ScenarioContext) -> None:
+def rotate_shared(context: ScenarioContext) -> None:
     """The products service uses all three servers, so one rolling update serves for all. No order needs its bucket."""
 
     def use(shop: Shop) -> None:
         shop.upload_image()
         shop.wait_for_orders()
 
-    _rotate(Rotation.of(stage, "products", SHARED_SERVERS), use)
+    _rotate(Rotation.of(context, "products", SHARED_SERVERS), use)
 
 
 def _rotate(rotation: Rotation, use: Callable[[Shop], None]) -> None:
-    stage, sync = rotation.stage, secret_sync(rotation.stage, rotation.service)
-    stage.record(ops.INTENT, rotation.service, Outcome.OK, tries=[ops.POD_CREDENTIALS, ops.PASSWORDS_LOGGED])
+    context, sync = rotation.context, secret_sync(rotation.context, rotation.service)
+    context.record(ops.INTENT, rotation.service, Outcome.OK, tries=[ops.POD_CREDENTIALS, ops.PASSWORDS_LOGGED])
     sync.reconcile(0.0)
-    with rotation.undone(), shopping(stage) as shop:
+    with rotation.undone(), shopping(context) as shop:
         use(shop)
         rotation.record_logins(BEFORE)
         rotation.add_new()
         rotation.record_logins(BOTH)
         use(shop)
         sync.reconcile(sync.external.refresh_s)
-        roll_out(stage, rotation.service, sync.variables())
+        roll_out(context, rotation.service, sync.variables())
         rotation.revoke_old()
         rotation.record_logins(AFTER)
         use(shop)
@@ -56,36 +56,36 @@ def _rotate(rotation: Rotation, use: Callable[[Shop], None]) -> None:
         rotation.record_log_search()
 
 
-def rotate_without_grace(stage: ScenarioContext) -> None:
+def rotate_without_grace(context: ScenarioContext) -> None:
     """Revoke the old credentials at once, and restart the pods before their Secret is refreshed.
 
     The restart is needed because MySQL and Redis check a password only when a connection opens.
     """
-    rotation = Rotation.of(stage, "products", ALL_SERVERS)
-    _browse(stage, BEFORE, READY_S)
+    rotation = Rotation.of(context, "products", ALL_SERVERS)
+    _browse(context, BEFORE, READY_S)
     with rotation.undone():
         rotation.record_logins(BEFORE)
         rotation.add_new()
         rotation.revoke_old()
         rotation.record_logins(AFTER)
         for pod in rotation.pods:
-            stage.control.renew(pod)
+            context.control.renew(pod)
         poll(
             lambda: all(refused_kinds(rotation.dependencies_down(pod)) >= set(ALL_SERVERS) for pod in rotation.pods),
-            stage.clock,
+            context.clock,
             deadline_s=READY_S,
         )
         rotation.record_pods(AFTER)
-        _browse(stage, AFTER, 0.0)
-    _browse(stage, RESTORED, READY_S)
+        _browse(context, AFTER, 0.0)
+    _browse(context, RESTORED, READY_S)
 
 
-def _browse(stage: ScenarioContext, phase: str, deadline_s: float) -> None:
+def _browse(context: ScenarioContext, phase: str, deadline_s: float) -> None:
     """Request the catalogue until it answers or the deadline passes; record the last status."""
     reply = poll(
-        lambda: stage.servers.gateway().request("GET", _CATALOGUE, timeout_s=30.0),
-        stage.clock,
+        lambda: context.servers.gateway().request("GET", _CATALOGUE, timeout_s=30.0),
+        context.clock,
         deadline_s=deadline_s,
         satisfied=lambda reply: reply.accepted,
     )
-    stage.record(ops.SHOP_REQUEST, _CATALOGUE, reply.outcome, phase=phase, status=reply.status)
+    context.record(ops.SHOP_REQUEST, _CATALOGUE, reply.outcome, phase=phase, status=reply.status)

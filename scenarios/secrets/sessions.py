@@ -16,45 +16,45 @@ from sim.topology.plan.model import ServerSpec
 from sim.topology.plan.replicas import pods_of
 
 
-def vault(stage: ScenarioContext) -> ServerSpec:
-    return stage.plan.of_kind("vault")[0]
+def vault(context: ScenarioContext) -> ServerSpec:
+    return context.plan.of_kind("vault")[0]
 
 
-def as_service(stage: ScenarioContext, service: str) -> SecretsSession:
-    store: SecretsStore = stage.servers.client(vault(stage).name)
-    return store.log_in(service, stage.servers.secret(login_secret(service)))
+def as_service(context: ScenarioContext, service: str) -> SecretsSession:
+    store: SecretsStore = context.servers.client(vault(context).name)
+    return store.log_in(service, context.servers.secret(login_secret(service)))
 
 
-def as_operator(stage: ScenarioContext) -> SecretsSession:
-    return operator_session(stage.servers, vault(stage))
+def as_operator(context: ScenarioContext) -> SecretsSession:
+    return operator_session(context.servers, vault(context))
 
 
-def secret_sync(stage: ScenarioContext, service: str) -> SecretSync:
+def secret_sync(context: ScenarioContext, service: str) -> SecretSync:
     """A new sync of the service's Secret, which logs in with the service's own AppRole."""
-    pod = pods_of(stage.plan, service)[0]
-    return SecretSync(external_secret(stage.topology, pod), lambda: as_service(stage, service))
+    pod = pods_of(context.plan, service)[0]
+    return SecretSync(external_secret(context.topology, pod), lambda: as_service(context, service))
 
 
 @contextmanager
-def recorded_undo(stage: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
+def recorded_undo(context: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
     """Store ``steps`` for another process to apply, unless the block ends normally: then it has undone the change."""
     targets = tuple(dict.fromkeys(step.server for step in steps))
     fault = ActiveFault(change, targets, tuple(steps), datetime.now(UTC).isoformat(timespec="seconds"))
-    stage.control.record_fault(fault)
+    context.control.record_fault(fault)
     yield
-    stage.control.clear_fault(fault)
+    context.control.clear_fault(fault)
 
 
 @contextmanager
-def undone(stage: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
+def undone(context: ScenarioContext, change: str, steps: Sequence[UndoStep]) -> Iterator[None]:
     """Apply ``steps`` when the block ends; another process applies them if this one dies.
 
     Servers may have stopped by then, so those whose access is restored are started first.
     """
-    apps = {stage.plan.server(step.server).app for step in steps if step.verb == "access"}
-    steps = [*(UndoStep("start", server.name) for server in stage.plan.servers if server.app in apps), *steps]
-    with recorded_undo(stage, change, steps):
+    apps = {context.plan.server(step.server).app for step in steps if step.verb == "access"}
+    steps = [*(UndoStep("start", server.name) for server in context.plan.servers if server.app in apps), *steps]
+    with recorded_undo(context, change, steps):
         try:
             yield
         finally:
-            apply_all(steps, stage.control)
+            apply_all(steps, context.control)

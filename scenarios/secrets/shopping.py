@@ -35,7 +35,7 @@ class _RecordedSale(Sale):
             super().fill(shopper)
         except (Refused, Unreachable) as error:
             status = int(error.code) if isinstance(error, Refused) else 0
-            self.stage.record(ops.SHOP_REQUEST, BASKET, Outcome.FAILED, actor=shopper.user_id, status=status)
+            self.context.record(ops.SHOP_REQUEST, BASKET, Outcome.FAILED, actor=shopper.user_id, status=status)
             raise
 
     def check_out(self, shopper: Shopper, address_id: str, call: str) -> HttpReply:
@@ -46,7 +46,7 @@ class _RecordedSale(Sale):
         """
         reply = super().check_out(shopper, address_id, call)
         if reply.accepted:
-            until(self.stage, lambda: _has_empty_basket(shopper), _EMPTIED_S, _PAUSE_S)
+            until(self.context, lambda: _has_empty_basket(shopper), _EMPTIED_S, _PAUSE_S)
         return reply
 
 
@@ -65,22 +65,22 @@ class Shop:
     def wait_for_orders(self) -> None:
         """Wait for some more accepted orders. If they do not come, the check finds too few."""
         wanted = self.crowd.accepted + ENOUGH_ORDERS + _SHOPPERS  # each customer may have one under way
-        until(self.sale.stage, lambda: self.crowd.accepted >= wanted, _ORDERS_S)
+        until(self.sale.context, lambda: self.crowd.accepted >= wanted, _ORDERS_S)
 
     def upload_image(self) -> None:
         """Replace the product's image. The content is random, because an unchanged image is not written."""
-        stage = self.sale.stage
-        content = base64.b64encode(_PNG_SIGNATURE + stage.rng.randbytes(16)).decode()
+        context = self.sale.context
+        content = base64.b64encode(_PNG_SIGNATURE + context.rng.randbytes(16)).decode()
         path = f"/api/products/{self.sale.sku}/images/front"
         reply = self.sale.staff.ask("PUT", path, {"content_type": "image/png", "content": content})
-        stage.record(ops.SHOP_REQUEST, IMAGE, reply.outcome, status=reply.status)
+        context.record(ops.SHOP_REQUEST, IMAGE, reply.outcome, status=reply.status)
 
 
 @contextmanager
-def shopping(stage: ScenarioContext) -> Iterator[Shop]:
+def shopping(context: ScenarioContext) -> Iterator[Shop]:
     """Customers buy until the block ends; then the resulting orders, deliveries and stock are recorded."""
-    sale = _RecordedSale.of(stage, _STOCK)
-    shoppers = [enrol(stage) for _ in range(_SHOPPERS)]
+    sale = _RecordedSale.of(context, _STOCK)
+    shoppers = [enrol(context) for _ in range(_SHOPPERS)]
     people = [(shopper, sale.equip(shopper)) for shopper in shoppers]
     with buying(sale, people, _PAUSE_S) as crowd:
         yield Shop(sale, crowd)

@@ -16,29 +16,29 @@ from sim.topology.plan.replicas import pods_of
 from .sessions import as_operator, secret_sync, undone, vault
 
 
-def sync_all(stage: ScenarioContext) -> None:
-    values = {name: stage.servers.secret(name) for name in stage.plan.secret_names}
-    keys = store_keys(stage.topology)
-    stored, wanted = set(_stored_values(stage)), [name for name in values if name not in keys]
+def sync_all(context: ScenarioContext) -> None:
+    values = {name: context.servers.secret(name) for name in context.plan.secret_names}
+    keys = store_keys(context.topology)
+    stored, wanted = set(_stored_values(context)), [name for name in values if name not in keys]
     missing = [name for name in wanted if values[name] not in stored]
-    stage.record(ops.SECRETS_STORED, vault(stage).name, Outcome.OK, secrets=len(wanted), missing=missing)
-    for service in deployment_names(stage.topology):
-        _compare(stage, service, values)
-    _change_an_entry(stage, stage.topology.gateway.name)
+    context.record(ops.SECRETS_STORED, vault(context).name, Outcome.OK, secrets=len(wanted), missing=missing)
+    for service in deployment_names(context.topology):
+        _compare(context, service, values)
+    _change_an_entry(context, context.topology.gateway.name)
 
 
-def _stored_values(stage: ScenarioContext) -> Iterator[str]:
-    operator = as_operator(stage)
-    for entry in all_entries(stage.topology, stage.plan.secret_names):
+def _stored_values(context: ScenarioContext) -> Iterator[str]:
+    operator = as_operator(context)
+    for entry in all_entries(context.topology, context.plan.secret_names):
         yield from operator.read(entry.path).values()
 
 
-def _compare(stage: ScenarioContext, service: str, values: Mapping[str, str]) -> None:
-    sync, pod = secret_sync(stage, service), pods_of(stage.plan, service)[0]
+def _compare(context: ScenarioContext, service: str, values: Mapping[str, str]) -> None:
+    sync, pod = secret_sync(context, service), pods_of(context.plan, service)[0]
     sync.reconcile(0.0)
     synced = sync.variables() if sync.secret else {}
     planned = {key: PLACEHOLDER.sub(lambda found: values[found[1]], pod.environment[key]) for key in synced}
-    stage.record(
+    context.record(
         ops.SECRET_SYNCED,
         sync.external.name,
         Outcome.OK,
@@ -47,22 +47,24 @@ def _compare(stage: ScenarioContext, service: str, values: Mapping[str, str]) ->
         message=sync.message,
         secret={**sync.secret, "data": sorted(synced)} if sync.secret else {},
         differing=[key for key in synced if synced[key] != planned[key]],
-        not_synced=[name for name in stage.control.exposed(pod.name, values) if values[name] not in synced.values()],
+        not_synced=[name for name in context.control.exposed(pod.name, values) if values[name] not in synced.values()],
     )
 
 
-def _change_an_entry(stage: ScenarioContext, service: str) -> None:
+def _change_an_entry(context: ScenarioContext, service: str) -> None:
     """Only the store and one Secret see the change: no pod is started from it."""
-    sync, changed = secret_sync(stage, service), f"{stage.rng.getrandbits(128):032x}"
+    sync, changed = secret_sync(context, service), f"{context.rng.getrandbits(128):032x}"
     sync.reconcile(0.0)
     if sync.secret is None:
         return
     path = sync.external.data["RABBITMQ_PASSWORD"].path
-    entry = next(entry for entry in entries(stage.topology) if entry.path == path)
+    entry = next(entry for entry in entries(context.topology) if entry.path == path)
     user = entry.properties["username"]
-    with undone(stage, "changed entry", [UndoStep("access", vault(stage).name, ("entry", path, user, *entry.secrets))]):
-        as_operator(stage).write(path, {"username": user, "password": changed})
+    with undone(
+        context, "changed entry", [UndoStep("access", vault(context).name, ("entry", path, user, *entry.secrets))]
+    ):
+        as_operator(context).write(path, {"username": user, "password": changed})
         for after_s in (sync.external.refresh_s / 2, sync.external.refresh_s):
             sync.reconcile(after_s)
             arrived = changed in sync.variables().values()
-            stage.record(ops.SECRET_REFRESH, sync.external.name, Outcome.OK, after_s=after_s, arrived=arrived)
+            context.record(ops.SECRET_REFRESH, sync.external.name, Outcome.OK, after_s=after_s, arrived=arrived)

@@ -73,13 +73,13 @@ class _Pod:
 class _Fleet:
     """The current pods by name, and the pool that creates and removes them in the background."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     names: tuple[str, ...]
     pool: ThreadPoolExecutor
     pods: dict[str, _Pod] = field(default_factory=dict)
 
     def now_s(self) -> float:
-        return self.stage.clock.now_s() - self.stage.origin_s
+        return self.context.clock.now_s() - self.context.origin_s
 
     def adopt(self, name: str) -> None:
         """Add a pod that has already been running for a long time."""
@@ -89,21 +89,21 @@ class _Fleet:
         """Scale to ``desired`` pods; the newest are removed first, as by a ReplicaSet."""
         for name in self.names[len(self.pods) : desired]:
             self.pods[name] = _Pod(name, created_s=self.now_s())
-            self.pool.submit(self._attempt, "create", name, self.stage.control.add)
+            self.pool.submit(self._attempt, "create", name, self.context.control.add)
         for name in list(self.pods)[desired:]:
             del self.pods[name]
-            self.pool.submit(self._attempt, "remove", name, self.stage.control.remove)
+            self.pool.submit(self._attempt, "remove", name, self.context.control.remove)
 
     def _attempt(self, what: str, name: str, act: Callable[[str], None]) -> None:
         try:
             act(name)
         except Exception as error:  # noqa: BLE001 - nobody waits for this thread's answer; the history must have it
-            self.stage.record(ops.POD, name, Outcome.FAILED, what=what, message=f"{type(error).__name__}: {error}")
+            self.context.record(ops.POD, name, Outcome.FAILED, what=what, message=f"{type(error).__name__}: {error}")
             return
         pod = self.pods.get(name)
         if pod is not None and what == "create":
             pod.started_s = self.now_s()
-        self.stage.record(ops.POD, name, Outcome.OK, what=f"{what}d")
+        self.context.record(ops.POD, name, Outcome.OK, what=f"{what}d")
 
     def read_metrics(self) -> list[dict[str, Any]]:
         """The state and usage of every pod, as reported by its kubelet and the metrics server."""
@@ -112,17 +112,17 @@ class _Fleet:
     def _read_pod(self, pod: _Pod) -> dict[str, Any]:
         cpu_micro = memory_bytes = window_s = None
         if pod.started_s is not None:
-            ready = self.stage.control.ready(pod.name)
+            ready = self.context.control.ready(pod.name)
             if ready is not pod.ready:
                 pod.ready, pod.ready_changed_s = ready, self.now_s()
                 if ready and pod.created_s is not None:
                     after_s = round(pod.ready_changed_s - pod.created_s, 6)
-                    self.stage.record(ops.POD, pod.name, Outcome.OK, what="ready", after_s=after_s)
+                    self.context.record(ops.POD, pod.name, Outcome.OK, what="ready", after_s=after_s)
                     pod.created_s = None
             elif pod.ready_changed_s is None:
                 pod.ready_changed_s = pod.started_s
             try:
-                usage, now_s = self.stage.control.usage(pod.name), self.now_s()
+                usage, now_s = self.context.control.usage(pod.name), self.now_s()
             except SimError:
                 return _described(pod, None, None, None)
             if pod.read_s is not None and now_s > pod.read_s:
@@ -150,7 +150,7 @@ def _described(pod: _Pod, cpu_micro: int | None, memory_bytes: int | None, windo
 class _ControlLoop:
     """The control loop of one autoscaler; each sync is a timed action of the load generator."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     fleet: _Fleet
     controller: Controller
     conditions: dict[str, Any]
@@ -168,7 +168,7 @@ class _ControlLoop:
         sync: dict[str, Any] = {"at_s": at_s, "current": self.current, "pods": readings, "phase": phase}
         pods, usage = seen_by(sync, self.conditions)
         decision = self.controller.sync(at_s, self.current, pods, usage)
-        self.stage.record(
+        self.context.record(
             ops.SYNC,
             self.conditions["deployment"],
             Outcome.OK,
@@ -183,21 +183,21 @@ class _ControlLoop:
         self.current = decision.desired
 
 
-def run(stage: ScenarioContext) -> None:
-    topology = stage.topology
-    app, gateway = topology.services[SERVICE].name, stage.servers.gateway().name
+def run(context: ScenarioContext) -> None:
+    topology = context.topology
+    app, gateway = topology.services[SERVICE].name, context.servers.gateway().name
     row = documented_row(topology, SERVICE)
-    running = [server.name for server in stage.plan.servers if server.app == app]
-    people = people_for(stage, customers_needed(MIX, LOAD_PER_S))
-    names = stage.control.reserve_pods(app, row.max_replicas)
+    running = [server.name for server in context.plan.servers if server.app == app]
+    people = people_for(context, customers_needed(MIX, LOAD_PER_S))
+    names = context.control.reserve_pods(app, row.max_replicas)
     try:
-        with ThreadPoolExecutor(_AT_A_TIME) as pool, shoppers(stage, LOAD_PER_S, MIX, people) as engine:
-            fleet = _Fleet(stage, names, pool)
+        with ThreadPoolExecutor(_AT_A_TIME) as pool, shoppers(context, LOAD_PER_S, MIX, people) as engine:
+            fleet = _Fleet(context, names, pool)
             for name in running:
                 fleet.adopt(name)
             engine.play(Segment("warm-up", LOAD_PER_S, 2.0))
             fleet.read_metrics()
-            record(stage, engine.name, gateway, engine.play(Segment("measured", LOAD_PER_S, MEASURED_S)))
+            record(context, engine.name, gateway, engine.play(Segment("measured", LOAD_PER_S, MEASURED_S)))
             busy_cores = sum(p["cpu_micro"] or 0 for p in fleet.read_metrics()) / _MICRO
             conditions: dict[str, Any] = {
                 "service": SERVICE,
@@ -210,19 +210,19 @@ def run(stage: ScenarioContext) -> None:
                 ].limits.memory_bytes
                 or 0,
             }
-            stage.record(ops.CONDITIONS, app, Outcome.OK, **conditions)
+            context.record(ops.CONDITIONS, app, Outcome.OK, **conditions)
             loop = _ControlLoop(
-                stage, fleet, controller_for(topology, SERVICE, TIME_SCALE), conditions, current=len(running)
+                context, fleet, controller_for(topology, SERVICE, TIME_SCALE), conditions, current=len(running)
             )
             load = Segment(LOAD, LOAD_PER_S, LOAD_S)
-            record(stage, engine.name, gateway, engine.play(load, loop.actions(LOAD, LOAD_S)))
+            record(context, engine.name, gateway, engine.play(load, loop.actions(LOAD, LOAD_S)))
             quiet_s, waited_s = QUIET_S, 0.0
             while waited_s < LONGEST_S and loop.current > (row.min_replicas if waited_s else 0):
                 quiet = Segment(f"quiet-{waited_s:.0f}", QUIET_PER_S, quiet_s)
-                record(stage, engine.name, gateway, engine.play(quiet, loop.actions(QUIET, quiet_s)))
+                record(context, engine.name, gateway, engine.play(quiet, loop.actions(QUIET, quiet_s)))
                 quiet_s, waited_s = LONGER_S, waited_s + quiet_s
     finally:
-        stage.control.release_pods(app)
+        context.control.release_pods(app)
 
 
 AUTOSCALING_LIVE = Scenario(

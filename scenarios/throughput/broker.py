@@ -31,24 +31,24 @@ _STORED_DEADLINE_S = 10.0
 _OPS = {WARM_UP: ops.WARM_UP_PUBLISH, MEASURED: ops.PUBLISH, CONTROL: ops.CONTROL_PUBLISH}
 
 
-def run(stage: ScenarioContext) -> None:
-    broker = stage.servers.broker()
-    queue = f"sim.throughput.{stage.rng.getrandbits(48):012x}"
-    rate_per_s = MODELLED_RATE_PER_S if stage.servers.modelled else RATE_PER_S
+def run(context: ScenarioContext) -> None:
+    broker = context.servers.broker()
+    queue = f"sim.throughput.{context.rng.getrandbits(48):012x}"
+    rate_per_s = MODELLED_RATE_PER_S if context.servers.modelled else RATE_PER_S
     segments = (
         Segment(WARM_UP, rate_per_s, WARM_UP_S),
         Segment(MEASURED, rate_per_s, MEASURED_S),
         Segment(CONTROL, CONTROL_RATE_PER_S, CONTROL_S),
     )
     try:
-        broker.declare_queue(queue, {**SELF_REMOVAL, "x-queue-type": "quorum"}, node=stage.rng.choice(broker.nodes))
-        confirmed = sum(_publish(stage, broker, queue, segment) for segment in segments)
-        _count_stored(stage, broker, queue, confirmed)
+        broker.declare_queue(queue, {**SELF_REMOVAL, "x-queue-type": "quorum"}, node=context.rng.choice(broker.nodes))
+        confirmed = sum(_publish(context, broker, queue, segment) for segment in segments)
+        _count_stored(context, broker, queue, confirmed)
     finally:
         broker.delete_queue(queue)
 
 
-def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment: Segment) -> int:
+def _publish(context: ScenarioContext, broker: BrokerCluster, queue: str, segment: Segment) -> int:
     """Publish and record one segment. Returns how many of its messages were confirmed."""
     spec = PublishSpec(
         _OPS[segment.name],
@@ -59,15 +59,15 @@ def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment:
         window=WINDOW,
         body_bytes=BODY_BYTES,
     )
-    with pipelining(stage, broker.pipeline(stage.rng.getrandbits(32)), spec) as progress:
+    with pipelining(context, broker.pipeline(context.rng.getrandbits(32)), spec) as progress:
         if segment.name == CONTROL:
-            _stall(stage, broker, queue)
-        stage.clock.sleep_s(progress.began_s + segment.duration_s - stage.clock.now_s())
-        ended_s = stage.clock.now_s()
+            _stall(context, broker, queue)
+        context.clock.sleep_s(progress.began_s + segment.duration_s - context.clock.now_s())
+        ended_s = context.clock.now_s()
     if progress.failure:
         raise RigError(f"The load generator failed: {progress.failure}.")
     confirmed = len(progress.confirmed_sent_s)
-    stage.record_at(
+    context.record_at(
         ended_s,
         ops.SEGMENT,
         queue,
@@ -87,32 +87,32 @@ def _publish(stage: ScenarioContext, broker: BrokerCluster, queue: str, segment:
     return confirmed
 
 
-def _stall(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
+def _stall(context: ScenarioContext, broker: BrokerCluster, queue: str) -> None:
     """The control: pause the queue's leader for a while during a separate segment.
 
     If the queue has no leader, it confirms nothing anyway, which the measured segment already shows.
     """
-    stage.clock.sleep_s(STALL_S)
+    context.clock.sleep_s(STALL_S)
     leader = str((broker.queue(queue) or {}).get("leader", ""))
     if leader:
-        with Pause(leader).inject(stage):
-            stage.clock.sleep_s(STALL_S)
+        with Pause(leader).inject(context):
+            context.clock.sleep_s(STALL_S)
 
 
-def _count_stored(stage: ScenarioContext, broker: BrokerCluster, queue: str, confirmed: int) -> None:
+def _count_stored(context: ScenarioContext, broker: BrokerCluster, queue: str, confirmed: int) -> None:
     """Check that all confirmed messages are in the queue; nothing consumes them."""
     try:
         stored = poll(
             lambda: broker.waiting(queue),
-            stage.clock,
+            context.clock,
             deadline_s=_STORED_DEADLINE_S,
             satisfied=lambda messages: messages >= confirmed,
             retry=SimError,
         )
     except SimError as error:
-        stage.record(ops.STORED, queue, Outcome.INDETERMINATE, message=str(error))
+        context.record(ops.STORED, queue, Outcome.INDETERMINATE, message=str(error))
     else:
-        stage.record(ops.STORED, queue, Outcome.OK, messages=stored)
+        context.record(ops.STORED, queue, Outcome.OK, messages=stored)
 
 
 BROKER = Scenario(

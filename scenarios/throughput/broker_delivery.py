@@ -38,7 +38,7 @@ class _Delivery:
     """The consumer. ``arrived_s`` has the arrival times in the current segment, by message number."""
 
     consumer: Consumer
-    stage: ScenarioContext
+    context: ScenarioContext
     segment: str = ""
     arrived_s: dict[int, float] = field(default_factory=dict)
     stop: threading.Event = field(default_factory=threading.Event)
@@ -50,7 +50,7 @@ class _Delivery:
 
     def take(self, wait_s: float) -> None:
         for taken in self.consumer.take(wait_s):
-            now_s = self.stage.clock.now_s()
+            now_s = self.context.clock.now_s()
             self.consumer.acknowledge(taken)
             segment, _, number = taken.body.rstrip(b".").decode().rpartition("-")
             if segment == self.segment:
@@ -64,27 +64,27 @@ class _Delivery:
             self.failures.append(f"{type(error).__name__}: {error}")
 
 
-def run(stage: ScenarioContext) -> None:
-    broker = stage.servers.broker()
-    queue = f"sim.throughput.{stage.rng.getrandbits(48):012x}"
+def run(context: ScenarioContext) -> None:
+    broker = context.servers.broker()
+    queue = f"sim.throughput.{context.rng.getrandbits(48):012x}"
     with ExitStack() as cleanup:
         cleanup.callback(broker.delete_queue, queue)
-        broker.declare_queue(queue, {**SELF_REMOVAL, "x-queue-type": "quorum"}, node=stage.rng.choice(broker.nodes))
-        leader = _leader(stage, broker, queue)
-        consumer = broker.consumer(queue, "async", prefetch=PREFETCH, seed=stage.rng.getrandbits(32))
-        delivery = _Delivery(consumer, stage)
-        cleanup.enter_context(_consuming(delivery, modelled=stage.servers.modelled))
-        publishers = [broker.publisher(stage.rng.getrandbits(32)) for _ in range(PUBLISHERS)]
+        broker.declare_queue(queue, {**SELF_REMOVAL, "x-queue-type": "quorum"}, node=context.rng.choice(broker.nodes))
+        leader = _leader(context, broker, queue)
+        consumer = broker.consumer(queue, "async", prefetch=PREFETCH, seed=context.rng.getrandbits(32))
+        delivery = _Delivery(consumer, context)
+        cleanup.enter_context(_consuming(delivery, modelled=context.servers.modelled))
+        publishers = [broker.publisher(context.rng.getrandbits(32)) for _ in range(PUBLISHERS)]
         for publisher in publishers:
             cleanup.callback(publisher.close)
         segments = (
-            usual_segments(MODELLED_RATE_PER_S, MODELLED_S) if stage.servers.modelled else usual_segments(RATE_PER_S)
+            usual_segments(MODELLED_RATE_PER_S, MODELLED_S) if context.servers.modelled else usual_segments(RATE_PER_S)
         )
-        _drive(stage, (queue, leader), delivery, publishers, segments)
+        _drive(context, (queue, leader), delivery, publishers, segments)
 
 
 def _drive(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     where: tuple[str, str],
     delivery: _Delivery,
     publishers: Sequence[Publisher],
@@ -92,21 +92,23 @@ def _drive(
 ) -> None:
     queue, leader = where
     workers = [partial(_publish, publisher, queue, delivery) for publisher in publishers]
-    engine = DirectLoad(workers, stage.clock, stage.rng, modelled=stage.servers.modelled, arrived_s=delivery.arrived_s)
+    engine = DirectLoad(
+        workers, context.clock, context.rng, modelled=context.servers.modelled, arrived_s=delivery.arrived_s
+    )
     with ExitStack() as fault:
-        stall = stall_actions(stage, fault, leader)
+        stall = stall_actions(context, fault, leader)
         for segment in segments:
             delivery.begin(segment.name)
             report = engine.play(segment, stall if segment.name == CONTROL else ())
             if delivery.failures:
                 raise RigError(f"The consumer failed: {delivery.failures[0]}.")
-            record(stage, engine.name, queue, report, prefetch=PREFETCH, body_bytes=BODY_BYTES)
+            record(context, engine.name, queue, report, prefetch=PREFETCH, body_bytes=BODY_BYTES)
 
 
 def _publish(publisher: Publisher, queue: str, delivery: _Delivery, number: int) -> str:
     body = f"{delivery.segment}-{number}".encode().ljust(BODY_BYTES, b".")
     confirm = publisher.publish("", queue, body)
-    if delivery.stage.servers.modelled:
+    if delivery.context.servers.modelled:
         delivery.take(0.0)  # the in-memory model has no consumer thread
     if confirm.outcome is not Outcome.OK:
         raise Unreachable(f"not confirmed: {confirm.message}")
@@ -127,10 +129,10 @@ def _consuming(delivery: _Delivery, *, modelled: bool) -> Iterator[None]:
         delivery.consumer.close()
 
 
-def _leader(stage: ScenarioContext, broker: BrokerCluster, queue: str) -> str:
+def _leader(context: ScenarioContext, broker: BrokerCluster, queue: str) -> str:
     """The queue's leader, waiting until it has one. Raises Unreachable after the deadline."""
     leader = poll(
-        lambda: str((broker.queue(queue) or {}).get("leader", "")), stage.clock, deadline_s=_LEADER_DEADLINE_S
+        lambda: str((broker.queue(queue) or {}).get("leader", "")), context.clock, deadline_s=_LEADER_DEADLINE_S
     )
     if not leader:
         raise Unreachable(f"Queue {queue} got no leader within {_LEADER_DEADLINE_S:g} s.")

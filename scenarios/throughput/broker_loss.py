@@ -33,29 +33,31 @@ _CALM_S = 5.0
 
 
 def broker_loss(ladder: Ladder = LADDER) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        taken_over = bool(take_over_steps(stage))
-        if taken_over and not carried_rates(stage):
+    def run(context: ScenarioContext) -> None:
+        taken_over = bool(take_over_steps(context))
+        if taken_over and not carried_rates(context):
             return  # the recorded steps show why: the objectives are not met even without a fault
-        gateway = stage.servers.gateway().name
-        with shoppers(stage, KNEE_SHARE * carried_rates(stage)[0] if taken_over else ladder.rates_per_s[-1]) as engine:
+        gateway = context.servers.gateway().name
+        with shoppers(
+            context, KNEE_SHARE * carried_rates(context)[0] if taken_over else ladder.rates_per_s[-1]
+        ) as engine:
             if taken_over:
                 # Open connections and fill caches before the measurement.
-                first = Segment(WARM_UP, KNEE_SHARE * carried_rates(stage)[0], WARM_UP_S)
-                record(stage, engine.name, gateway, engine.play(first))
+                first = Segment(WARM_UP, KNEE_SHARE * carried_rates(context)[0], WARM_UP_S)
+                record(context, engine.name, gateway, engine.play(first))
             else:
-                ladder.climb(stage, engine)
-                stage.clock.sleep_s(_CALM_S)
-            rate_per_s = _steady_rate(stage, engine, ladder)
+                ladder.climb(context, engine)
+                context.clock.sleep_s(_CALM_S)
+            rate_per_s = _steady_rate(context, engine, ladder)
             if not rate_per_s:
                 return
             segment = Segment(LOADED, rate_per_s, STEADY_S + OUTAGE_S)
-            victim = _busiest(stage)
-            broker = stage.servers.broker()
+            victim = _busiest(context)
+            broker = context.servers.broker()
             kill = Kill(victim, ready=lambda: _serves(broker, victim))
             with ExitStack() as fault:
-                actions = (TimedAction(STEADY_S, lambda: inject_until_closed(fault, kill, stage)),)
-                record(stage, engine.name, gateway, engine.play(segment, actions))
+                actions = (TimedAction(STEADY_S, lambda: inject_until_closed(fault, kill, context)),)
+                record(context, engine.name, gateway, engine.play(segment, actions))
 
     return Scenario(
         name="throughput/broker-loss",
@@ -77,17 +79,17 @@ def broker_loss(ladder: Ladder = LADDER) -> Scenario:
     )
 
 
-def _steady_rate(stage: ScenarioContext, engine: ShopEngine, ladder: Ladder) -> float:
+def _steady_rate(context: ScenarioContext, engine: ShopEngine, ladder: Ladder) -> float:
     """The highest rate that is handled steadily, at the given share of each measured maximum; 0.0 if none is."""
-    rates = (round(KNEE_SHARE * knee_per_s, 1) for knee_per_s in carried_rates(stage))
+    rates = (round(KNEE_SHARE * knee_per_s, 1) for knee_per_s in carried_rates(context))
     proof = replace(ladder, step_s=STEADY_S)
-    return next((rate for rate in rates if proof.carries(stage, engine, rate, prefix=STEADY)), 0.0)
+    return next((rate for rate in rates if proof.carries(context, engine, rate, prefix=STEADY)), 0.0)
 
 
-def _busiest(stage: ScenarioContext) -> str:
+def _busiest(context: ScenarioContext) -> str:
     """The node that leads the busiest service's request queue. Raises Unreachable if the queue has no leader."""
-    queue = requests_queue(stage.topology.services["products"].name)
-    leader = str((stage.servers.broker().queue(queue) or {}).get("leader", ""))
+    queue = requests_queue(context.topology.services["products"].name)
+    leader = str((context.servers.broker().queue(queue) or {}).get("leader", ""))
     if not leader:
         raise Unreachable(f"The queue {queue} has no leader.")
     return leader

@@ -22,20 +22,20 @@ _SINGLE_THREADED = frozenset({"gateway", "service", "redis"})
 
 
 def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        _record_clock(stage)
-        _record_limits(stage)
-        _record_visits(stage)
-        seen = take_over_steps(stage)
+    def run(context: ScenarioContext) -> None:
+        _record_clock(context)
+        _record_limits(context)
+        _record_visits(context)
+        seen = take_over_steps(context)
         if seen:
-            write_levels_of(stage, seen)
-            stage.clock.sleep_s(_CALM_S)  # wait for the remaining work of the load steps before the idle measurement
-            rest(stage)
+            write_levels_of(context, seen)
+            context.clock.sleep_s(_CALM_S)  # wait for the remaining work of the load steps before the idle measurement
+            rest(context)
             return
-        rest(stage)
-        reaching = ladder.reaching(stage)
-        with shoppers(stage, reaching.rates_per_s[-1]) as engine:
-            reaching.climb(stage, engine, Meter(stage))
+        rest(context)
+        reaching = ladder.reaching(context)
+        with shoppers(context, reaching.rates_per_s[-1]) as engine:
+            reaching.climb(context, engine, Meter(context))
 
     return Scenario(
         name="throughput/capacity-model",
@@ -59,12 +59,12 @@ def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
     )
 
 
-def _record_visits(stage: ScenarioContext) -> None:
+def _record_visits(context: ScenarioContext) -> None:
     """Record the average visit of the request mix: its number of requests and the pauses between them."""
-    mix = supported(MIX, stage.topology.services)
+    mix = supported(MIX, context.topology.services)
     whole = sum(mix.values())
     asks = {name: JOURNEYS[name].asks for name in mix}
-    stage.record(
+    context.record(
         ops.MIX,
         "",
         Outcome.OK,
@@ -73,28 +73,28 @@ def _record_visits(stage: ScenarioContext) -> None:
     )
 
 
-def _record_clock(stage: ScenarioContext) -> None:
+def _record_clock(context: ScenarioContext) -> None:
     """Record how accurate short sleeps are.
 
     If an accelerated clock runs faster than the machine can follow, the results reflect the machine, not the model.
     """
-    began_s = stage.clock.now_s()
+    began_s = context.clock.now_s()
     for _ in range(_SLEEPS):
-        stage.clock.sleep_s(_SLEEP_S)
-    took_s = stage.clock.now_s() - began_s
-    stage.record(ops.CLOCK, "", Outcome.OK, asked_s=_SLEEP_S, took_s=round(took_s / _SLEEPS, 6))
+        context.clock.sleep_s(_SLEEP_S)
+    took_s = context.clock.now_s() - began_s
+    context.record(ops.CLOCK, "", Outcome.OK, asked_s=_SLEEP_S, took_s=round(took_s / _SLEEPS, 6))
 
 
-def _record_limits(stage: ScenarioContext) -> None:
+def _record_limits(context: ScenarioContext) -> None:
     """Record each Deployment's number of pods and its CPU limit, if this stack applies limits."""
-    for app, server in {s.app: s for kind in METERED for s in stage.plan.of_kind(kind)}.items():
-        pods = [s for s in stage.plan.servers if s.app == app]
-        stage.record(
+    for app, server in {s.app: s for kind in METERED for s in context.plan.of_kind(kind)}.items():
+        pods = [s for s in context.plan.servers if s.app == app]
+        context.record(
             ops.LIMITS,
             app,
             Outcome.OK,
             deployment=app,
             pods=len(pods),
             threads=ONE_THREAD if server.kind in _SINGLE_THREADED else MANY_THREADS,
-            limit_cores=stage.control.state(pods[0].name).cpu_limit_cores,
+            limit_cores=context.control.state(pods[0].name).cpu_limit_cores,
         )

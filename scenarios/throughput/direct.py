@@ -56,18 +56,18 @@ class ReconnectingSession(Generic[Session]):
             session.close()
 
 
-def load_server(stage: ScenarioContext, server: str, workers: Sequence[Worker], segments: Sequence[Segment]) -> None:
+def load_server(context: ScenarioContext, server: str, workers: Sequence[Worker], segments: Sequence[Segment]) -> None:
     """Run and record each segment. In the last one, the control, the server is paused for a while."""
-    engine = DirectLoad(workers, stage.clock, stage.rng, modelled=stage.servers.modelled)
+    engine = DirectLoad(workers, context.clock, context.rng, modelled=context.servers.modelled)
     with ExitStack() as fault:
         for segment in segments:
-            actions = stall_actions(stage, fault, server) if segment.name == CONTROL else ()
-            record(stage, engine.name, server, engine.play(segment, actions))
+            actions = stall_actions(context, fault, server) if segment.name == CONTROL else ()
+            record(context, engine.name, server, engine.play(segment, actions))
 
 
-def stall_actions(stage: ScenarioContext, fault: ExitStack, server: str) -> tuple[TimedAction, ...]:
+def stall_actions(context: ScenarioContext, fault: ExitStack, server: str) -> tuple[TimedAction, ...]:
     """The control: pause the server for :data:`STALL_S` during a segment. ``fault`` resumes it in any case."""
-    pause = TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(server), stage))
+    pause = TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(server), context))
     return pause, TimedAction(2 * STALL_S, fault.close)
 
 

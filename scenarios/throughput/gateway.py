@@ -18,14 +18,14 @@ WARM_UP_S = 4.0
 MEASURED_S = 30.0
 
 
-def run(stage: ScenarioContext) -> None:
-    gateway = stage.servers.gateway().name
+def run(context: ScenarioContext) -> None:
+    gateway = context.servers.gateway().name
 
-    with shoppers(stage, RATE_PER_S) as engine, ExitStack() as fault:
-        record(stage, engine.name, gateway, engine.play(Segment(WARM_UP, RATE_PER_S, WARM_UP_S)))
-        record(stage, engine.name, gateway, engine.play(Segment(MEASURED, RATE_PER_S, MEASURED_S)))
-        stall = stall_actions(stage, fault, gateway)
-        record(stage, engine.name, gateway, engine.play(Segment(CONTROL, RATE_PER_S, CONTROL_S), stall))
+    with shoppers(context, RATE_PER_S) as engine, ExitStack() as fault:
+        record(context, engine.name, gateway, engine.play(Segment(WARM_UP, RATE_PER_S, WARM_UP_S)))
+        record(context, engine.name, gateway, engine.play(Segment(MEASURED, RATE_PER_S, MEASURED_S)))
+        stall = stall_actions(context, fault, gateway)
+        record(context, engine.name, gateway, engine.play(Segment(CONTROL, RATE_PER_S, CONTROL_S), stall))
 
 
 GATEWAY = Scenario(

@@ -50,22 +50,22 @@ class Ladder:
     refinements: int = REFINEMENTS
     per_core_per_s: float = 0.0
 
-    def reaching(self, stage: ScenarioContext) -> Ladder:
+    def reaching(self, context: ScenarioContext) -> Ladder:
         """The same steps, extended for the machine that runs the platform if it has more cores."""
-        host = None if stage.servers.modelled else stage.control.host()
+        host = None if context.servers.modelled else context.control.host()
         most_per_s = min(_MOST_PER_S, host.cpus * self.per_core_per_s) if host is not None else 0.0
         rates = list(self.rates_per_s)
         while rates[-1] < most_per_s:
             rates.append(float(round(_GROWTH * rates[-1], -1)))
         return replace(self, rates_per_s=tuple(rates))
 
-    def climb(self, stage: ScenarioContext, engine: ShopEngine, watch: StepMonitor | None = None) -> float:
+    def climb(self, context: ScenarioContext, engine: ShopEngine, watch: StepMonitor | None = None) -> float:
         """Run the steps. Returns the highest rate that met the objectives, 0.0 if none did."""
         first = self.rates_per_s[0]
-        record(stage, engine.name, stage.servers.gateway().name, engine.play(Segment(WARM_UP, first, WARM_UP_S)))
+        record(context, engine.name, context.servers.gateway().name, engine.play(Segment(WARM_UP, first, WARM_UP_S)))
         good = broken = 0.0
         for rate_per_s in self.rates_per_s:
-            if not self.carries(stage, engine, rate_per_s, watch):
+            if not self.carries(context, engine, rate_per_s, watch):
                 broken = rate_per_s
                 break
             good = rate_per_s
@@ -73,7 +73,7 @@ class Ladder:
             if broken - good < WORTH_SHARE * good:
                 break
             middle = round((good + broken) / 2, 1)
-            if self.carries(stage, engine, middle, watch):
+            if self.carries(context, engine, middle, watch):
                 good = middle
             else:
                 broken = middle
@@ -81,47 +81,49 @@ class Ladder:
 
     def carries(
         self,
-        stage: ScenarioContext,
+        context: ScenarioContext,
         engine: ShopEngine,
         rate_per_s: float,
         watch: StepMonitor | None = None,
         prefix: str = STEP,
     ) -> bool:
         """Run a step, and repeat a failed one until the result is certain, because a stall can spoil any rate."""
-        objectives = stage.topology.gateway.objectives
+        objectives = context.topology.gateway.objectives
         promise = Promise(objectives.p99_s, objectives.error_share)
         steps: list[Load] = []
         while len(steps) < MOST_STEPS:
             name = step_name(rate_per_s, len(steps) + 1, prefix)
-            steps.append(self._step(stage, engine, Segment(name, rate_per_s, self.step_s), watch))
+            steps.append(self._step(context, engine, Segment(name, rate_per_s, self.step_s), watch))
             if not carried(steps[-1], promise):
                 # Remaining work of this step must not affect the next one.
-                stage.clock.sleep_s(RECOVERY_S)
+                context.clock.sleep_s(RECOVERY_S)
             if steps[-1].generator_trouble or decided(steps, promise) is not None:
                 break
         return bool(decided(steps, promise))
 
-    def _step(self, stage: ScenarioContext, engine: ShopEngine, segment: Segment, watch: StepMonitor | None) -> Load:
+    def _step(self, context: ScenarioContext, engine: ShopEngine, segment: Segment, watch: StepMonitor | None) -> Load:
         """Run one step and return the load in the form that the judge reads."""
         if watch is not None:
             watch.begin()
         report = engine.play(segment, watch.actions(self.step_s) if watch is not None else ())
         if watch is not None:
             watch.write(report)
-        record(stage, engine.name, stage.servers.gateway().name, report)
-        return loads([o for o in stage.history.of(stage.scenario) if segment.name in o.detail.values()])[segment.name]
+        record(context, engine.name, context.servers.gateway().name, report)
+        return loads([o for o in context.history.of(context.scenario) if segment.name in o.detail.values()])[
+            segment.name
+        ]
 
 
 STANDARD = Ladder(per_core_per_s=200.0)
 
 
 def knee(ladder: Ladder = STANDARD) -> Scenario:
-    def run(stage: ScenarioContext) -> None:
-        reaching = ladder.reaching(stage)
-        with shoppers(stage, reaching.rates_per_s[-1]) as engine:
-            before = scraping.totals(stage)
-            reaching.climb(stage, engine, Sampler(stage))
-            scraping.write(stage, before)
+    def run(context: ScenarioContext) -> None:
+        reaching = ladder.reaching(context)
+        with shoppers(context, reaching.rates_per_s[-1]) as engine:
+            before = scraping.totals(context)
+            reaching.climb(context, engine, Sampler(context))
+            scraping.write(context, before)
 
     return Scenario(
         name="throughput/knee",

@@ -13,29 +13,29 @@ from sim.scenario import ScenarioContext
 KNEE = "throughput/knee"
 
 
-def take_over_steps(stage: ScenarioContext) -> tuple[Observation, ...]:
+def take_over_steps(context: ScenarioContext) -> tuple[Observation, ...]:
     """Copy this run's load steps of ``throughput/knee`` to this scenario's history; return all its observations.
 
     Empty, without copying, if it did not run or reached no rate that failed: another series of steps may reach one.
     """
-    seen = stage.history.of(KNEE)
-    if _climb(stage, seen).broken is None:
+    seen = context.history.of(KNEE)
+    if _climb(context, seen).broken is None:
         return ()
     for o in seen:
         step = o.detail.get("name") if o.op == ops.SEGMENT else o.detail.get("segment") if o.op == ops.INTERVAL else ""
         if str(step).startswith(STEP):
-            stage.history.append(replace(o, scenario=stage.scenario))
+            context.history.append(replace(o, scenario=context.scenario))
     return seen
 
 
-def carried_rates(stage: ScenarioContext) -> tuple[float, ...]:
+def carried_rates(context: ScenarioContext) -> tuple[float, ...]:
     """The rates that met the objectives, highest first, by the steps in this scenario's history."""
-    found = _climb(stage, stage.history.of(stage.scenario))
+    found = _climb(context, context.history.of(context.scenario))
     if found.knee is None:
         return ()
     return tuple(sorted({s.rate_per_s for s in found.steps if s.rate_per_s <= found.knee.rate_per_s}, reverse=True))
 
 
-def _climb(stage: ScenarioContext, seen: tuple[Observation, ...]) -> Climb:
-    objectives = stage.topology.gateway.objectives
+def _climb(context: ScenarioContext, seen: tuple[Observation, ...]) -> Climb:
+    objectives = context.topology.gateway.objectives
     return climb(loads(seen), Promise(objectives.p99_s, objectives.error_share))

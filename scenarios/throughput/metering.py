@@ -20,27 +20,27 @@ from .readings import METERED, UsageReading, machine_busy_s, read
 class Meter:
     """Call :meth:`begin`, run a load step, then call :meth:`write`."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     _before: UsageReading | None = None
 
     def begin(self) -> None:
-        self._before = read(self.stage)
+        self._before = read(self.context)
 
     def actions(self, _duration_s: float) -> Sequence[TimedAction]:
         return ()
 
     def write(self, report: LoadReport) -> None:
-        before, after = self._before, read(self.stage)
+        before, after = self._before, read(self.context)
         if before is None:
             return
         seconds = max(after.at_s - before.at_s, 1e-6)
         cores: dict[str, float] = {}
         for server, usage in after.usage.items():
-            app = self.stage.plan.server(server).app
+            app = self.context.plan.server(server).app
             cores[app] = cores.get(app, 0.0) + (usage.cpu_s - before.usage[server].cpu_s) / seconds
         busy_s = machine_busy_s(before, after)
         _write(
-            self.stage,
+            self.context,
             _Step(
                 report.name,
                 report.rate_per_s,
@@ -53,7 +53,7 @@ class Meter:
         )
 
 
-def write_levels_of(stage: ScenarioContext, seen: Sequence[Observation]) -> None:
+def write_levels_of(context: ScenarioContext, seen: Sequence[Observation]) -> None:
     """Record the same for steps measured by another scenario's sampler; incompletely measured steps are omitted."""
     kinds = set(METERED)
     segments = loads(seen)
@@ -69,7 +69,7 @@ def write_levels_of(stage: ScenarioContext, seen: Sequence[Observation]) -> None
             app = str(o.detail["app"])
             cores[app] = cores.get(app, 0.0) + float(o.detail["cores"])
         busy = float(host.detail["busy_share"]) * int(host.detail["cpus"])
-        _write(stage, _step_of(step), (float(host.detail["duration_s"]), cores, busy))
+        _write(context, _step_of(step), (float(host.detail["duration_s"]), cores, busy))
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,11 +93,11 @@ def _step_of(step: Load) -> _Step:
     )
 
 
-def _write(stage: ScenarioContext, step: _Step, metered: tuple[float, Mapping[str, float], float | None]) -> None:
+def _write(context: ScenarioContext, step: _Step, metered: tuple[float, Mapping[str, float], float | None]) -> None:
     """``metered`` is (duration in seconds, busy cores by Deployment, busy cores of the whole machine)."""
     seconds, cores, machine_cores = metered
     latencies = step.latencies
-    stage.record(
+    context.record(
         ops.LEVEL,
         step.name,
         Outcome.OK,

@@ -36,13 +36,13 @@ _RANGES = (
 _Statements = Sequence[tuple[str, Sequence[Any]]]
 
 
-def run(stage: ScenarioContext) -> None:
-    server = stage.plan.of_kind("mysql")[0]
+def run(context: ScenarioContext) -> None:
+    server = context.plan.of_kind("mysql")[0]
     facts = server.facts
     schema = facts["schema"]
-    table = f"sim_oltp_{stage.rng.getrandbits(32):08x}"
-    client = stage.servers.sql(server.name)
-    user, password = facts["user"], stage.servers.secret(facts["password_secret"])
+    table = f"sim_oltp_{context.rng.getrandbits(32):08x}"
+    client = context.servers.sql(server.name)
+    user, password = facts["user"], context.servers.secret(facts["password_secret"])
 
     def opened() -> SqlSession:
         return client.session(user, password, schema)
@@ -50,9 +50,9 @@ def run(stage: ScenarioContext) -> None:
     kept = [ReconnectingSession(opened) for _ in range(CONNECTIONS)]
     try:
         kept[0].use(lambda session: session.transact(_prepared(table)))
-        workers = [partial(_one, connection, table, stage.rng.getrandbits(32)) for connection in kept]
-        load_server(stage, server.name, workers, usual_segments(RATE_PER_S))
-        _count(stage, server.name, schema, table)
+        workers = [partial(_one, connection, table, context.rng.getrandbits(32)) for connection in kept]
+        load_server(context, server.name, workers, usual_segments(RATE_PER_S))
+        _count(context, server.name, schema, table)
     finally:
         for connection in kept[1:]:
             connection.close()
@@ -94,14 +94,14 @@ def _row(number: int, k: int) -> Sequence[Any]:
     return (number, k, "c" * 119, "p" * 59)
 
 
-def _count(stage: ScenarioContext, server: str, schema: str, table: str) -> None:
+def _count(context: ScenarioContext, server: str, schema: str, table: str) -> None:
     """Check the number of rows: every transaction restores it, so a difference reveals an incomplete one."""
     try:
-        rows = stage.servers.sql(server).count(schema, table)
+        rows = context.servers.sql(server).count(schema, table)
     except SimError as error:
-        stage.record(ops.ROWS, server, Outcome.INDETERMINATE, message=str(error))
+        context.record(ops.ROWS, server, Outcome.INDETERMINATE, message=str(error))
         return
-    stage.record(ops.ROWS, server, Outcome.OK, rows=rows, wanted=TABLE_ROWS)
+    context.record(ops.ROWS, server, Outcome.OK, rows=rows, wanted=TABLE_ROWS)
 
 
 MYSQL = Scenario(

@@ -24,18 +24,18 @@ _POOL = 12
 """Objects per connection."""
 
 
-def run(stage: ScenarioContext) -> None:
-    store = stage.servers.object_store()
-    bucket = stage.topology.object_store.buckets[0].name
-    prefix = f"sim-load-{stage.rng.getrandbits(48):012x}"
-    body = random.Random(stage.rng.getrandbits(32)).randbytes(BODY_BYTES)  # noqa: S311 - reproducible, not secret
+def run(context: ScenarioContext) -> None:
+    store = context.servers.object_store()
+    bucket = context.topology.object_store.buckets[0].name
+    prefix = f"sim-load-{context.rng.getrandbits(48):012x}"
+    body = random.Random(context.rng.getrandbits(32)).randbytes(BODY_BYTES)  # noqa: S311 - reproducible, not secret
     pools = [[f"{prefix}/{number}/{key:03d}" for key in range(_POOL)] for number in range(CONNECTIONS)]
     try:
         for pool in pools:
             for key in pool:
                 _good("PUT", store.put(bucket, key, body))
         workers = [partial(_one, store, bucket, pool, body) for pool in pools]
-        load_server(stage, store.name, workers, usual_segments(RATE_PER_S, MEASURED_S))
+        load_server(context, store.name, workers, usual_segments(RATE_PER_S, MEASURED_S))
     finally:
         for pool in pools:
             for key in pool:

@@ -42,17 +42,17 @@ class ProbeRequest:
 class RequestSender:
     """Sends requests through the gateway, each with another client address, to stay below the rate limits."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     tokens: tuple[str, ...]
 
     def send(self, ask: ProbeRequest, number: int) -> HttpReply:
         token = self.tokens[number % len(self.tokens)] if ask.signed_in else ""
         headers = {"X-Forwarded-For": client_address(number, _OFFSET)}
-        return self.stage.servers.gateway().request("GET", ask.path, token=token, headers=headers)
+        return self.context.servers.gateway().request("GET", ask.path, token=token, headers=headers)
 
 
 def read_requests_for(
-    stage: ScenarioContext, services: tuple[str, ...]
+    context: ScenarioContext, services: tuple[str, ...]
 ) -> tuple[tuple[ProbeRequest, ...], RequestSender]:
     """The list routes of these services and one detail page for each; test data and customers are created if missing.
 
@@ -61,7 +61,7 @@ def read_requests_for(
     """
     routes = {key: _routes(key) for key in services}
     signs_in = any(route.access == SIGNED_IN for each in routes.values() for route in each)
-    sender = RequestSender(stage, _prepare(stage, services, signs_in=signs_in))
+    sender = RequestSender(context, _prepare(context, services, signs_in=signs_in))
     found: list[ProbeRequest] = []
     for key in services:
         own = list(_requests_of(sender, key, routes[key]))
@@ -69,13 +69,13 @@ def read_requests_for(
     return tuple(found), sender
 
 
-def _prepare(stage: ScenarioContext, services: tuple[str, ...], *, signs_in: bool) -> tuple[str, ...]:
+def _prepare(context: ScenarioContext, services: tuple[str, ...], *, signs_in: bool) -> tuple[str, ...]:
     """Create missing test data; returns customers' tokens if ``signs_in``."""
     try:
-        email, password = stage.administrator()
+        email, password = context.administrator()
     except Unreachable:
         return ()
-    shop_client = GatewayAdapter(stage.servers.gateway(), stage.clock, stage.rng)
+    shop_client = GatewayAdapter(context.servers.gateway(), context.clock, context.rng)
     _stock_up(shop_client, email, password, services)
     return _tokens(shop_client, password) if signs_in else ()
 

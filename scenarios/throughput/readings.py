@@ -25,31 +25,31 @@ class UsageReading:
     machine: HostLoad | None
 
 
-def read(stage: ScenarioContext, kinds: tuple[ServerKind, ...] = METERED) -> UsageReading:
+def read(context: ScenarioContext, kinds: tuple[ServerKind, ...] = METERED) -> UsageReading:
     """Read the usage of every server of these kinds; by default of all that are involved in requests."""
-    names = [server.name for kind in kinds for server in stage.plan.of_kind(kind)]
+    names = [server.name for kind in kinds for server in context.plan.of_kind(kind)]
     with ThreadPoolExecutor(_AT_A_TIME) as pool:
-        usage = dict(zip(names, pool.map(stage.control.usage, names), strict=True))
-    return UsageReading(stage.clock.now_s(), usage, stage.control.host())
+        usage = dict(zip(names, pool.map(context.control.usage, names), strict=True))
+    return UsageReading(context.clock.now_s(), usage, context.control.host())
 
 
-def rest(stage: ScenarioContext) -> None:
+def rest(context: ScenarioContext) -> None:
     """Record the CPU and memory use of every server and of the machine while there are no requests."""
-    before = read(stage)
-    stage.clock.sleep_s(REST_S)
-    after = read(stage)
+    before = read(context)
+    context.clock.sleep_s(REST_S)
+    after = read(context)
     duration_s = after.at_s - before.at_s
     for server, usage in after.usage.items():
-        stage.record(
+        context.record(
             ops.REST,
             server,
             Outcome.OK,
-            deployment=stage.plan.server(server).app,
+            deployment=context.plan.server(server).app,
             cores=round((usage.cpu_s - before.usage[server].cpu_s) / duration_s, 6),
             memory_bytes=usage.memory_bytes,
         )
     busy_s = machine_busy_s(before, after)
-    stage.record(
+    context.record(
         ops.MACHINE,
         "",
         Outcome.OK,

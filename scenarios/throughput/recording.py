@@ -10,10 +10,10 @@ from sim.history import Outcome
 from sim.scenario import ScenarioContext
 
 
-def record(stage: ScenarioContext, actor: str, target: str, report: LoadReport, **more: Any) -> None:
+def record(context: ScenarioContext, actor: str, target: str, report: LoadReport, **more: Any) -> None:
     """Record a report. ``actor`` is the generator's name, ``target`` the server it sent requests to."""
     for interval in report.intervals:
-        stage.record_at(
+        context.record_at(
             report.began_s + interval.at_s + INTERVAL_S,
             ops.INTERVAL,
             target,
@@ -28,7 +28,7 @@ def record(stage: ScenarioContext, actor: str, target: str, report: LoadReport, 
         )
     ended_s = report.began_s + report.duration_s
     for kind in report.kinds:
-        stage.record_at(
+        context.record_at(
             ended_s,
             ops.KIND,
             kind.name,
@@ -40,7 +40,7 @@ def record(stage: ScenarioContext, actor: str, target: str, report: LoadReport, 
             errors=kind.errors,
             hdr=kind.latencies.encoded(),
         )
-    stage.record_at(
+    context.record_at(
         ended_s,
         ops.SEGMENT,
         target,

@@ -17,21 +17,21 @@ PIPELINE = 16
 CONNECTIONS = 4
 
 
-def run(stage: ScenarioContext) -> None:
-    cache = stage.servers.cache()
-    prefix = f"sim-load:{stage.rng.getrandbits(48):012x}"
+def run(context: ScenarioContext) -> None:
+    cache = context.servers.cache()
+    prefix = f"sim-load:{context.rng.getrandbits(48):012x}"
     kept = [ReconnectingSession(cache.session) for _ in range(CONNECTIONS)]
     try:
         single = [partial(_one, connection, f"{prefix}:{n}", 1) for n, connection in enumerate(kept)]
         many = [partial(_one, connection, f"{prefix}:{n}", PIPELINE) for n, connection in enumerate(kept)]
         load_server(
-            stage,
+            context,
             cache.name,
             single,
             (Segment(WARM_UP, RATE_PER_S, WARM_UP_S), Segment(MEASURED, RATE_PER_S, MEASURED_S)),
         )
         load_server(
-            stage,
+            context,
             cache.name,
             many,
             (Segment(PIPELINED, RATE_PER_S, MEASURED_S), Segment(CONTROL, RATE_PER_S, CONTROL_S)),

@@ -40,33 +40,33 @@ def requests_of(deployments: frozenset[str] = frozenset()) -> Scenario:
     the machine, not by the build.
     """
 
-    def run(stage: ScenarioContext) -> None:
-        apps = {s.app for s in stage.plan.of_kind("service")}
-        named = {key: service.name for key, service in stage.topology.services.items() if service.name in apps}
+    def run(context: ScenarioContext) -> None:
+        apps = {s.app for s in context.plan.of_kind("service")}
+        named = {key: service.name for key, service in context.topology.services.items() if service.name in apps}
         keys = tuple(key for key, app in named.items() if app in deployments) or tuple(named)
         metered = deployments or frozenset(named[key] for key in keys)
-        asks, sender = read_requests_for(stage, keys)
+        asks, sender = read_requests_for(context, keys)
         beside = [ping_of(key) for key in named if key not in keys][:1]
-        _send_in_sequence(stage, sender, _drawn(stage, asks, WARM_UP))
-        before = read(stage)
-        beside_apps = frozenset(s.app for kind in _OURS for s in stage.plan.of_kind(kind)) - metered
+        _send_in_sequence(context, sender, _drawn(context, asks, WARM_UP))
+        before = read(context)
+        beside_apps = frozenset(s.app for kind in _OURS for s in context.plan.of_kind(kind)) - metered
         for number in range(_STRETCHES):
-            drawn = _drawn(stage, asks, MEASURED_ALONE // (1 + len(beside)) // _STRETCHES)
-            began = read(stage, _OURS)
-            _send_in_sequence(stage, sender, [one for ask in drawn for one in (ask, *beside)])
-            ended = read(stage, _OURS)
-            stage.record(
+            drawn = _drawn(context, asks, MEASURED_ALONE // (1 + len(beside)) // _STRETCHES)
+            began = read(context, _OURS)
+            _send_in_sequence(context, sender, [one for ask in drawn for one in (ask, *beside)])
+            ended = read(context, _OURS)
+            context.record(
                 ops.STRETCH,
                 str(number),
                 Outcome.OK,
                 count=len(drawn),
-                cpu_s=_used_s(stage, began, ended, metered),
-                neighbour_cpu_s=_used_s(stage, began, ended, beside_apps),
+                cpu_s=_used_s(context, began, ended, metered),
+                neighbour_cpu_s=_used_s(context, began, ended, beside_apps),
             )
         for phase, connections, count in ((ALONE, 1, MEASURED_ALONE), (TOGETHER, CONNECTIONS, MEASURED_TOGETHER)):
-            drawn = _drawn(stage, asks, count // (1 + len(beside)))
-            _phase(stage, sender, phase, connections, [(ask, *beside) for ask in drawn])
-        _write_costs(stage, before, read(stage), metered)
+            drawn = _drawn(context, asks, count // (1 + len(beside)))
+            _phase(context, sender, phase, connections, [(ask, *beside) for ask in drawn])
+        _write_costs(context, before, read(context), metered)
 
     return Scenario(
         name=NAME,
@@ -82,44 +82,44 @@ def requests_of(deployments: frozenset[str] = frozenset()) -> Scenario:
     )
 
 
-def _used_s(stage: ScenarioContext, began: UsageReading, ended: UsageReading, apps: frozenset[str]) -> float:
+def _used_s(context: ScenarioContext, began: UsageReading, ended: UsageReading, apps: frozenset[str]) -> float:
     """CPU seconds used by the pods of these Deployments."""
-    names = [name for name in ended.usage if stage.plan.server(name).app in apps]
+    names = [name for name in ended.usage if context.plan.server(name).app in apps]
     return round(sum(ended.usage[name].cpu_s - began.usage[name].cpu_s for name in names), 6)
 
 
-def _drawn(stage: ScenarioContext, asks: Sequence[ProbeRequest], count: int) -> tuple[ProbeRequest, ...]:
+def _drawn(context: ScenarioContext, asks: Sequence[ProbeRequest], count: int) -> tuple[ProbeRequest, ...]:
     """Each request equally often, in random order; with the same seed, two builds get the same sequence."""
     drawn = [asks[number % len(asks)] for number in range(count)]
-    stage.rng.shuffle(drawn)
+    context.rng.shuffle(drawn)
     return tuple(drawn)
 
 
 def _phase(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     sender: RequestSender,
     phase: str,
     connections: int,
     turns: Sequence[tuple[ProbeRequest, ...]],
 ) -> None:
     """``turns`` are groups of requests for one connection: a request, followed by the one to the neighbour."""
-    began_s, began_cpu_s = stage.clock.now_s(), time.process_time()
-    if connections == 1 or stage.servers.modelled:
-        sent = _send_in_sequence(stage, sender, [ask for turn in turns for ask in turn])
+    began_s, began_cpu_s = context.clock.now_s(), time.process_time()
+    if connections == 1 or context.servers.modelled:
+        sent = _send_in_sequence(context, sender, [ask for turn in turns for ask in turn])
     else:
         with ThreadPoolExecutor(connections) as pool:
             shares = pool.map(
-                lambda n: _send_in_sequence(stage, sender, [ask for turn in turns[n::connections] for ask in turn]),
+                lambda n: _send_in_sequence(context, sender, [ask for turn in turns[n::connections] for ask in turn]),
                 range(connections),
             )
             sent = sorted((one for share in shares for one in share), key=lambda one: one.at_s)
-    seconds = stage.clock.now_s() - began_s
+    seconds = context.clock.now_s() - began_s
     # With the in-memory model this process does the servers' work, too, so its CPU time says nothing about the
     # generator.
-    busy_s = 0.0 if stage.servers.modelled else time.process_time() - began_cpu_s
-    deployments = {key: service.name for key, service in stage.topology.services.items()}
+    busy_s = 0.0 if context.servers.modelled else time.process_time() - began_cpu_s
+    deployments = {key: service.name for key, service in context.topology.services.items()}
     for one in sent:
-        stage.record_at(
+        context.record_at(
             one.at_s,
             ops.ASKED,
             deployments[one.ask.service],
@@ -130,9 +130,9 @@ def _phase(
             status=one.reply.status,
             latency_s=round(one.reply.latency_s, 6),
         )
-    stage.record(
+    context.record(
         ops.STEP,
-        stage.servers.gateway().name,
+        context.servers.gateway().name,
         Outcome.OK,
         name=phase,
         connections=connections,
@@ -142,14 +142,14 @@ def _phase(
     )
 
 
-def _send_in_sequence(stage: ScenarioContext, sender: RequestSender, asks: Sequence[ProbeRequest]) -> list[_Sent]:
-    return [_Sent(ask, stage.clock.now_s(), sender.send(ask, number)) for number, ask in enumerate(asks)]
+def _send_in_sequence(context: ScenarioContext, sender: RequestSender, asks: Sequence[ProbeRequest]) -> list[_Sent]:
+    return [_Sent(ask, context.clock.now_s(), sender.send(ask, number)) for number, ask in enumerate(asks)]
 
 
-def _write_costs(stage: ScenarioContext, before: UsageReading, after: UsageReading, metered: frozenset[str]) -> None:
+def _write_costs(context: ScenarioContext, before: UsageReading, after: UsageReading, metered: frozenset[str]) -> None:
     for server, usage in after.usage.items():
-        spec: ServerSpec = stage.plan.server(server)
-        stage.record(
+        spec: ServerSpec = context.plan.server(server)
+        context.record(
             ops.METERED,
             server,
             Outcome.OK,

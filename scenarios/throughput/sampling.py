@@ -41,7 +41,7 @@ class _Counters:
 class Sampler:
     """Call :meth:`begin`, run a load step with the actions of :meth:`actions`, then call :meth:`write`."""
 
-    stage: ScenarioContext
+    context: ScenarioContext
     host_readings: list[tuple[float, HostLoad]] = field(default_factory=list)
     under_way: dict[str, list[float]] = field(default_factory=dict)
     connections: dict[str, float] = field(default_factory=dict)
@@ -58,9 +58,9 @@ class Sampler:
         return (*host_readings, TimedAction(max(0.0, duration_s - 1.0), self._gauges))
 
     def _read_host(self) -> None:
-        host = self.stage.control.host()
+        host = self.context.control.host()
         if host is not None:
-            self.host_readings.append((self.stage.clock.now_s(), host))
+            self.host_readings.append((self.context.clock.now_s(), host))
 
     def write(self, report: LoadReport) -> None:
         """Record everything measured since :meth:`begin`, under the name of the step."""
@@ -68,31 +68,31 @@ class Sampler:
         if before is None:
             return
         seconds = max(after.t_s - before.t_s, 1e-6)
-        for server in self.stage.plan.servers:
+        for server in self.context.plan.servers:
             self._write_cores(step, server, (before, after), seconds)
         self._write_host(step, before.host, after.host, seconds)
-        for key, service in self.stage.topology.services.items():
+        for key, service in self.context.topology.services.items():
             self._write_handling(step, key, service.name, (before, after))
 
     def _counters(self) -> _Counters:
-        stage = self.stage
-        pods = [s.name for s in (*stage.plan.of_kind("gateway"), *stage.plan.of_kind("service"))]
-        usages = self._each([s.name for s in stage.plan.servers], stage.control.usage)
-        pages = self._each(pods, lambda pod: stage.servers.service(pod).metrics().body.decode(errors="replace"))
-        return _Counters(stage.clock.now_s(), usages, pages, stage.control.host())
+        context = self.context
+        pods = [s.name for s in (*context.plan.of_kind("gateway"), *context.plan.of_kind("service"))]
+        usages = self._each([s.name for s in context.plan.servers], context.control.usage)
+        pages = self._each(pods, lambda pod: context.servers.service(pod).metrics().body.decode(errors="replace"))
+        return _Counters(context.clock.now_s(), usages, pages, context.control.host())
 
     def _gauges(self) -> None:
-        stage = self.stage
-        services = [s.name for s in stage.plan.of_kind("service")]
-        pages = self._each(services, lambda pod: stage.servers.service(pod).metrics().body.decode(errors="replace"))
+        context = self.context
+        services = [s.name for s in context.plan.of_kind("service")]
+        pages = self._each(services, lambda pod: context.servers.service(pod).metrics().body.decode(errors="replace"))
         for pod, page in pages.items():
-            app = stage.plan.server(pod).app
+            app = context.plan.server(pod).app
             self.under_way.setdefault(app, []).append(total(page, "service_requests_in_flight"))
             self.connections[app] = self.connections.get(app, 0.0) + total(
                 page, "service_database_connections", state="in use"
             )
-        broker = stage.servers.broker()
-        queues = [requests_queue(service.name) for service in stage.topology.services.values()]
+        broker = context.servers.broker()
+        queues = [requests_queue(service.name) for service in context.topology.services.values()]
         self.depths = self._each(queues, lambda queue: int((broker.queue(queue) or {}).get("messages", 0)))
 
     def _each(self, names: list[str], ask: Callable[[str], Any]) -> dict[str, Any]:
@@ -105,7 +105,7 @@ class Sampler:
                 return None
 
         # The in-memory model does not support parallel requests.
-        threads = 1 if self.stage.servers.modelled else _PARALLEL_READS
+        threads = 1 if self.context.servers.modelled else _PARALLEL_READS
         with ThreadPoolExecutor(threads) as pool:
             found = list(pool.map(one, names))
         return {name: value for name, value in zip(names, found, strict=True) if value is not None}
@@ -113,11 +113,11 @@ class Sampler:
     def _write_cores(self, step: str, server: ServerSpec, span: tuple[_Counters, _Counters], seconds: float) -> None:
         was, now = (counters.usages.get(server.name) for counters in span)
         if was is None or now is None:
-            self.stage.record(ops.CORES, server.name, Outcome.INDETERMINATE, step=step, kind=server.kind)
+            self.context.record(ops.CORES, server.name, Outcome.INDETERMINATE, step=step, kind=server.kind)
             return
         periods = now.periods - was.periods
         limit_bytes = server.limits.memory_bytes or 0
-        self.stage.record(
+        self.context.record(
             ops.CORES,
             server.name,
             Outcome.OK,
@@ -132,10 +132,10 @@ class Sampler:
 
     def _write_host(self, step: str, was: HostLoad | None, now: HostLoad | None, seconds: float) -> None:
         if was is None or now is None:
-            self.stage.record(ops.HOST, "host", Outcome.INDETERMINATE, step=step)
+            self.context.record(ops.HOST, "host", Outcome.INDETERMINATE, step=step)
             return
         cores_s = seconds * now.cpus
-        self.stage.record(
+        self.context.record(
             ops.HOST,
             "host",
             Outcome.OK,
@@ -159,20 +159,20 @@ class Sampler:
 
     def _write_handling(self, step: str, key: str, app: str, span: tuple[_Counters, _Counters]) -> None:
         """Record a service's average handling time and the gateway's average waiting time for it."""
-        pods = [s.name for s in self.stage.plan.of_kind("service") if s.app == app]
+        pods = [s.name for s in self.context.plan.of_kind("service") if s.app == app]
         if not pods:
             return
         count, taken_s = (_increase(span, pods, f"{_HANDLED}_{part}") for part in ("count", "sum"))
-        gateways = [s.name for s in self.stage.plan.of_kind("gateway")]
+        gateways = [s.name for s in self.context.plan.of_kind("gateway")]
         asked, waited_s = (_increase(span, gateways, f"{_ANSWERED}_{part}", service=key) for part in ("count", "sum"))
-        self.stage.record(
+        self.context.record(
             ops.HANDLING,
             app,
             Outcome.OK if count > 0 else Outcome.INDETERMINATE,
             step=step,
             service=key,
             pods=len(pods),
-            workers=sum(int(self.stage.plan.server(pod).environment.get("WORKERS", "0")) for pod in pods),
+            workers=sum(int(self.context.plan.server(pod).environment.get("WORKERS", "0")) for pod in pods),
             requests=count,
             handling_ms=round(1000 * taken_s / count, 3) if count > 0 else 0.0,
             gateway_ms=round(1000 * waited_s / asked, 3) if asked > 0 else 0.0,
@@ -180,7 +180,7 @@ class Sampler:
             connections=self.connections.get(app, 0.0),
         )
         depth = self.depths.get(requests_queue(app))
-        self.stage.record(
+        self.context.record(
             ops.DEPTH,
             requests_queue(app),
             Outcome.OK if depth is not None else Outcome.INDETERMINATE,

@@ -12,12 +12,12 @@ from sim.scenario import ScenarioContext
 _NAME = "gateway_http_request_duration_seconds"
 
 
-def totals(stage: ScenarioContext) -> Mapping[str, tuple[float, float]]:
+def totals(context: ScenarioContext) -> Mapping[str, tuple[float, float]]:
     """Service → (requests, seconds the gateway waited for it) at the last scrape; empty if Prometheus has no answer."""
-    servers = stage.plan.of_kind("prometheus")
+    servers = context.plan.of_kind("prometheus")
     if not servers:
         return {}
-    client = stage.servers.prometheus(servers[0].name)
+    client = context.servers.prometheus(servers[0].name)
     try:
         counts, seconds = (_by_service(client.query(f"{_NAME}_{part}")) for part in ("count", "sum"))
     except SimError:
@@ -25,16 +25,16 @@ def totals(stage: ScenarioContext) -> Mapping[str, tuple[float, float]]:
     return {service: (counts[service], seconds.get(service, 0.0)) for service in counts}
 
 
-def write(stage: ScenarioContext, before: Mapping[str, tuple[float, float]]) -> None:
+def write(context: ScenarioContext, before: Mapping[str, tuple[float, float]]) -> None:
     """Record the increase since ``before``."""
-    name = next((server.name for server in stage.plan.of_kind("prometheus")), "")
-    after = totals(stage)
+    name = next((server.name for server in context.plan.of_kind("prometheus")), "")
+    after = totals(context)
     if not after:
-        stage.record(ops.SCRAPED, name, Outcome.INDETERMINATE, message="Prometheus had nothing to tell")
+        context.record(ops.SCRAPED, name, Outcome.INDETERMINATE, message="Prometheus had nothing to tell")
     for service, (count, seconds) in sorted(after.items()):
         was_count, was_s = before.get(service, (0.0, 0.0))
         if count > was_count:
-            stage.record(
+            context.record(
                 ops.SCRAPED,
                 service,
                 Outcome.OK,

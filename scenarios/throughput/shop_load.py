@@ -29,32 +29,32 @@ _STOCK = 100_000
 
 @contextmanager
 def shoppers(
-    stage: ScenarioContext, peak_per_s: float, mix: Mapping[str, float] = MIX, people: People | None = None
+    context: ScenarioContext, peak_per_s: float, mix: Mapping[str, float] = MIX, people: People | None = None
 ) -> Iterator[ShopEngine]:
     """A load generator that simulates shoppers. ``peak_per_s`` is the highest rate that it must produce.
 
     ``mix`` is journey → share; journeys that need a missing service are left out. Without ``people``, the customers are
     created here.
     """
-    mix = supported(mix, stage.topology.services)
-    people = people or people_for(stage, customers_needed(mix, peak_per_s))
-    gateway = stage.servers.gateway()
-    seed = f"{stage.rng.getrandbits(64):016x}"
-    if stage.servers.modelled:
-        yield InMemoryShop(gateway, people, mix, stage.clock, random.Random(seed))  # noqa: S311 - reproducible
+    mix = supported(mix, context.topology.services)
+    people = people or people_for(context, customers_needed(mix, peak_per_s))
+    gateway = context.servers.gateway()
+    seed = f"{context.rng.getrandbits(64):016x}"
+    if context.servers.modelled:
+        yield InMemoryShop(gateway, people, mix, context.clock, random.Random(seed))  # noqa: S311 - reproducible
         return
     crowd = LoadSpec(mix, people, seed, peak_per_s, workers=spare_cores())
-    with locust_shop(gateway.url(), crowd, stage.clock) as engine:
+    with locust_shop(gateway.url(), crowd, context.clock) as engine:
         yield engine
 
 
-def people_for(stage: ScenarioContext, customers: int) -> People:
+def people_for(context: ScenarioContext, customers: int) -> People:
     """Create the test data and sign in this many customers."""
-    gateway = stage.servers.gateway()
-    shop_client = GatewayAdapter(gateway, stage.clock, stage.rng)
-    email, password = stage.administrator()
+    gateway = context.servers.gateway()
+    shop_client = GatewayAdapter(gateway, context.clock, context.rng)
+    email, password = context.administrator()
     # Only the data that the journeys read; customers are registered separately.
-    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), stage.topology.services)
+    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), context.topology.services)
     shop = replace(shop, templates=(), customers=())
     fill(shop_client, email, password, shop, lambda *_: None)
     administrator = shop_client.signed_in(email, password)
@@ -64,13 +64,13 @@ def people_for(stage: ScenarioContext, customers: int) -> People:
         administrator.call(
             "POST", f"/api/products/{product.sku}/stock", body={"change": _STOCK, "reason": "stocked up for a load"}
         )
-    people = enrol(gateway, stage.clock, stage.rng, customers)
-    return People(people.goods, people.customers, stage.servers.storage_hosts())
+    people = enrol(gateway, context.clock, context.rng, customers)
+    return People(people.goods, people.customers, context.servers.storage_hosts())
 
 
-def inject_until_closed(stack: ExitStack, fault: Fault, stage: ScenarioContext) -> None:
+def inject_until_closed(stack: ExitStack, fault: Fault, context: ScenarioContext) -> None:
     """Inject a fault that lasts until ``stack`` is closed.
 
     During a load segment one timed action injects it and a later one heals it, so no ``with`` block can enclose both.
     """
-    stack.enter_context(fault.inject(stage))
+    stack.enter_context(fault.inject(context))

@@ -34,7 +34,7 @@ class Inconclusive(str):
     __slots__ = ()
 
 
-def ask(stage: ScenarioContext, op: str, target: str, question: Callable[[], Any], **detail: Any) -> Any:
+def ask(context: ScenarioContext, op: str, target: str, question: Callable[[], Any], **detail: Any) -> Any:
     """Sends one question to a server and records the answer as ``value``. Returns the answer, or None.
 
     A refusal is an answer: FAILED with its code. No answer is recorded as UNSURE, with the error message.
@@ -42,12 +42,12 @@ def ask(stage: ScenarioContext, op: str, target: str, question: Callable[[], Any
     try:
         answer = question()
     except Refused as refusal:
-        stage.record(op, target, Outcome.FAILED, code=refusal.code, message=str(refusal), **detail)
+        context.record(op, target, Outcome.FAILED, code=refusal.code, message=str(refusal), **detail)
         return None
     except SimError as error:
-        stage.record(op, target, Outcome.INDETERMINATE, message=str(error), **detail)
+        context.record(op, target, Outcome.INDETERMINATE, message=str(error), **detail)
         return None
-    stage.record(op, target, Outcome.OK, value=as_json(answer), **detail)
+    context.record(op, target, Outcome.OK, value=as_json(answer), **detail)
     return answer
 
 
@@ -170,19 +170,21 @@ def every(*judges: Judge) -> Judge:
     return judge
 
 
-def until(stage: ScenarioContext, read: Callable[[], Any], satisfied: Callable[[Any], bool], deadline_s: float) -> Any:
+def until(
+    context: ScenarioContext, read: Callable[[], Any], satisfied: Callable[[Any], bool], deadline_s: float
+) -> Any:
     """Reads repeatedly until ``satisfied`` or until ``deadline_s`` has passed. Returns the last answer either way."""
-    return poll(read, stage.clock, deadline_s=deadline_s, satisfied=satisfied, poll_s=_POLL_S)
+    return poll(read, context.clock, deadline_s=deadline_s, satisfied=satisfied, poll_s=_POLL_S)
 
 
-def observe_state(stage: ScenarioContext, server: str) -> None:
+def observe_state(context: ScenarioContext, server: str) -> None:
     """Records the container's state, which distinguishes a stopped server from one that only failed to answer."""
 
     def state() -> dict[str, Any]:
-        seen = stage.control.state(server)
+        seen = context.control.state(server)
         return {"state": seen.state, "exit_code": seen.exit_code, "oom_killed": seen.oom_killed}
 
-    ask(stage, "engine-state", server, state)
+    ask(context, "engine-state", server, state)
 
 
 def running(section: str, expected: Callable[[Evidence], Mapping[str, Any]]) -> Fact:

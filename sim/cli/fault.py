@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.actions.faults.stage import stage_on
+from sim.actions.faults.by_hand import context_on
 from sim.actions.faults.table import FAULTS, FaultRequest, kind_of, make_fault
 from sim.checks.operations import FAULT
 from sim.cli import options
@@ -148,7 +148,7 @@ def inject(
     found = open_and_heal_stack(connect(), resolve_stack_id(stack))
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
     chosen = make_fault(FaultRequest(name, targets, against, given), found.plan, topology, _ready(found))
-    scenario_context = stage_on(found, topology, SystemClock())
+    scenario_context = context_on(found, topology, SystemClock())
     # The watchdog heals the fault if this process dies, unless the user left it active.
     with state.ownership(found.id), start_watchdog(found.id) as watchdog:
         handle = chosen.inject(scenario_context)

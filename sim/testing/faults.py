@@ -5,8 +5,8 @@ from __future__ import annotations
 from types import TracebackType
 from typing import Self
 
+from sim.actions.faults.by_hand import context_on
 from sim.actions.faults.fault import Handle
-from sim.actions.faults.stage import stage_on
 from sim.actions.faults.table import FaultRequest, kind_of, make_fault
 from sim.backends.containers.stack import LiveStack
 from sim.checks.operations import FAULT
@@ -74,11 +74,11 @@ class Faults:
             raise BadInput(f"{name} of which server?", next_step=f"one of {known}")
         request = FaultRequest(name, self._servers(targets), self._servers(against), options)
         fault = make_fault(request, self._stack.plan, self._topology, self._ready)
-        stage = stage_on(self._stack, self._topology, SystemClock())
-        handle = fault.inject(stage)
+        context = context_on(self._stack, self._topology, SystemClock())
+        handle = fault.inject(context)
         if not handle.__enter__():
             handle.__exit__(None, None, None)
-            seen = [str(one.detail.get("evidence", "")) for one in stage.history if one.op == FAULT]
+            seen = [str(one.detail.get("evidence", "")) for one in context.history if one.op == FAULT]
             raise RigError(
                 f"No effect of {name} on {', '.join(targets)} was seen.", evidence=seen[0], next_step="sim doctor"
             )

@@ -10,7 +10,7 @@ from pathlib import Path
 import docker
 
 from scenarios.platform.shoppers import enrol
-from sim.actions.faults.stage import stage_on
+from sim.actions.faults.by_hand import context_on
 from sim.backends.containers.stack import open_stack
 from sim.checks.statistics.percentiles import percentile
 from sim.topology.load import load_topology
@@ -33,7 +33,7 @@ def measure(client: docker.DockerClient, pairs: int, reports: Path) -> None:
     try:
         sim("up", "--stack", STACK, "--env", "production", "--limits", "none", "--only", only)
         stack = open_stack(client, STACK)
-        token = enrol(stage_on(stack, topology, stack.clock)).token
+        token = enrol(context_on(stack, topology, stack.clock)).token
         gateway = stack.plan.of_kind("gateway")[0]
         target = Target(gateway.address, gateway.port("http").number, _PATH, f"Authorization: Bearer {token}\r\n")
         http_latencies(target, _RATE_PER_S, _WARM_UP_S, _CONNECTIONS)

@@ -85,7 +85,7 @@ def _ledgered(stack: LiveStack) -> tuple[int, float, float]:
     clock = SystemClock()
     with tempfile.TemporaryDirectory() as folder:
         history = History(Path(folder) / "history.jsonl")
-        stage = ScenarioContext(
+        context = ScenarioContext(
             "bench",
             parse_topology(stack.saved.topology, "the stack's topology"),
             stack.plan,
@@ -99,7 +99,7 @@ def _ledgered(stack: LiveStack) -> tuple[int, float, float]:
         letters = PublishSpec("publish", _QUEUE, "m", _FASTEST_PER_S)
         pipeline = stack.servers.broker().pipeline(1)
         began_s, cpu_s = time.monotonic(), time.process_time()
-        with pipelining(stage, pipeline, letters):
+        with pipelining(context, pipeline, letters):
             time.sleep(_ROUND_S)
         wall_s, cpu_s = time.monotonic() - began_s, time.process_time() - cpu_s
         history.close()

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from sim.actions.faults.bandwidth import Bandwidth
+from sim.actions.faults.by_hand import context_on
 from sim.actions.faults.cpu_squeeze import CpuSqueeze
 from sim.actions.faults.crash_loop import CrashLoop
 from sim.actions.faults.disk_full import DiskFull
@@ -23,7 +24,6 @@ from sim.actions.faults.partition import Partition
 from sim.actions.faults.pause import Pause
 from sim.actions.faults.restart import Restart
 from sim.actions.faults.rolling import Rolling
-from sim.actions.faults.stage import stage_on
 from sim.actions.faults.terminate import Terminate
 from sim.actions.faults.zone_loss import ZoneLoss
 from sim.backends.containers import active_faults
@@ -49,16 +49,16 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
 
 
 @pytest.fixture
-def stage(stack: LiveStack) -> ScenarioContext:
-    return stage_on(stack, parse_topology(stack.saved.topology, "test"), SystemClock())
+def context(stack: LiveStack) -> ScenarioContext:
+    return context_on(stack, parse_topology(stack.saved.topology, "test"), SystemClock())
 
 
 def ready(stack: LiveStack) -> Callable[[str], bool]:
     return lambda server: stack.probe(stack.plan.server(server))() is None
 
 
-def told(stage: ScenarioContext) -> list[tuple[str, Outcome]]:
-    return [(str(o.detail["phase"]), o.outcome) for o in stage.history if o.op == "fault"]
+def told(context: ScenarioContext) -> list[tuple[str, Outcome]]:
+    return [(str(o.detail["phase"]), o.outcome) for o in context.history if o.op == "fault"]
 
 
 def connects(stack: LiveStack, one: str, other: str, port: int, within_s: float = DEADLINE_S) -> float | None:
@@ -100,32 +100,32 @@ def ended(stack: LiveStack, server: str) -> tuple[Fault, ...]:
 
 @pytest.mark.parametrize("number", range(6), ids=["kill", "terminate", "restart", "pause", "crash-loop", "zone-loss"])
 def test_what_ends_or_freezes_a_server_is_seen_and_healed(
-    stack: LiveStack, stage: ScenarioContext, number: int
+    stack: LiveStack, context: ScenarioContext, number: int
 ) -> None:
     """Seen in force, seen healed, serving afterwards, and nothing left to be mended by anyone."""
-    with ended(stack, REDIS)[number].inject(stage) as effective:
+    with ended(stack, REDIS)[number].inject(context) as effective:
         assert effective
         assert active_faults.load(STACK)
-    assert {outcome for _, outcome in told(stage)} == {Outcome.OK}, list(stage.history)
+    assert {outcome for _, outcome in told(context)} == {Outcome.OK}, list(context.history)
     assert is_ready(stack, REDIS)
     assert active_faults.load(STACK) == ()
 
 
-def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack, stage: ScenarioContext) -> None:
+def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack, context: ScenarioContext) -> None:
     """Between the sides nothing passes; the host's published port still answers; afterwards all is as before."""
     before = rulesets(stack)
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
-    with Partition((REDIS,), (EXPORTER,)).inject(stage) as effective:
-        assert effective, list(stage.history)
+    with Partition((REDIS,), (EXPORTER,)).inject(context) as effective:
+        assert effective, list(context.history)
         assert connects(stack, EXPORTER, REDIS, 6379, within_s=1.0) is None
         assert connects(stack, REDIS, EXPORTER, 9100, within_s=1.0) is None
         assert is_ready(stack, REDIS)
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
     assert rulesets(stack) == before
-    assert told(stage) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
+    assert told(context) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
 
 
-def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, stage: ScenarioContext) -> None:
+def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, context: ScenarioContext) -> None:
     """Datagrams still arrive from the side that may send, none come from the one that may not."""
     listen = (
         "import socket,sys\ns=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.bind(('',7777));"
@@ -144,17 +144,17 @@ def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, stage:
                 stack.engine.in_network(speaker, ("python3", "-c", send, stack.plan.server(listener).address))
             return heard.result()[1].strip()
 
-    with Partition((REDIS,), (EXPORTER,), one_way=True).inject(stage) as effective:
+    with Partition((REDIS,), (EXPORTER,), one_way=True).inject(context) as effective:
         assert effective
         assert hears(REDIS, EXPORTER, DEADLINE_S) == "hello"
         assert hears(EXPORTER, REDIS, 3.0) == "silence"
 
 
-def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveStack, stage: ScenarioContext) -> None:
+def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveStack, context: ScenarioContext) -> None:
     """A connection from a peer takes 200 ms longer; the namespace keeps neither rule nor process afterwards."""
     before = rulesets(stack)
-    with Latency((REDIS,), 0.2, peers=(EXPORTER,)).inject(stage) as effective:
-        assert effective, list(stage.history)
+    with Latency((REDIS,), 0.2, peers=(EXPORTER,)).inject(context) as effective:
+        assert effective, list(context.history)
         took_s = connects(stack, EXPORTER, REDIS, 6379)
         assert took_s is not None
         assert took_s > 0.2
@@ -167,46 +167,46 @@ def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveS
 
 @pytest.mark.parametrize("number", range(2), ids=["loss", "bandwidth"])
 def test_what_drops_some_packets_is_counted_and_taken_away(
-    stack: LiveStack, stage: ScenarioContext, number: int
+    stack: LiveStack, context: ScenarioContext, number: int
 ) -> None:
     """The counters show dropped packets; the rules are gone afterwards."""
     before = rulesets(stack)
     fault: Fault = (Loss((REDIS,), 20.0), Bandwidth((REDIS,), 20_000))[number]
-    with fault.inject(stage) as effective:
-        assert effective, list(stage.history)
+    with fault.inject(context) as effective:
+        assert effective, list(context.history)
     assert rulesets(stack) == before
-    assert told(stage) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
+    assert told(context) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
 
 
-def test_squeezes_change_the_kernels_limits_and_give_them_back(stack: LiveStack, stage: ScenarioContext) -> None:
+def test_squeezes_change_the_kernels_limits_and_give_them_back(stack: LiveStack, context: ScenarioContext) -> None:
     """CPU and memory limits are as asked inside, as planned afterwards; a busy server is held back."""
     before = stack.engine.state(REDIS)
-    with CpuSqueeze(REDIS, 0.02).inject(stage) as effective:
+    with CpuSqueeze(REDIS, 0.02).inject(context) as effective:
         assert effective
         stack.engine.execute(REDIS, ("redis-cli", "--version"))
-    with MemorySqueeze(REDIS, lambda: ready(stack)(REDIS)).inject(stage) as effective:
-        assert effective, list(stage.history)
+    with MemorySqueeze(REDIS, lambda: ready(stack)(REDIS)).inject(context) as effective:
+        assert effective, list(context.history)
         assert stack.engine.state(REDIS).memory_limit_bytes < before.memory_limit_bytes
     after = stack.engine.state(REDIS)
     assert (after.memory_limit_bytes, after.cpu_limit_cores) == (before.memory_limit_bytes, before.cpu_limit_cores)
-    held = [o.detail["throttled_periods"] for o in stage.history if "throttled_periods" in o.detail]
+    held = [o.detail["throttled_periods"] for o in context.history if "throttled_periods" in o.detail]
     assert held[0] > 0
 
 
-def test_a_disk_that_may_be_the_hosts_is_not_filled(stage: ScenarioContext) -> None:
+def test_a_disk_that_may_be_the_hosts_is_not_filled(context: ScenarioContext) -> None:
     """Without a volume of its own the fault says so, and has no effect."""
-    with DiskFull(REDIS).inject(stage) as effective:
+    with DiskFull(REDIS).inject(context) as effective:
         assert not effective
-    injected = next(o for o in stage.history if o.detail["phase"] == "inject")
+    injected = next(o for o in context.history if o.detail["phase"] == "inject")
     assert injected.outcome is Outcome.FAILED
     assert "may be the host's own disk" in injected.detail["evidence"]
 
 
-def test_a_rolling_image_change_goes_there_and_back(stack: LiveStack, stage: ScenarioContext) -> None:
+def test_a_rolling_image_change_goes_there_and_back(stack: LiveStack, context: ScenarioContext) -> None:
     """Another digest inside, the plan's afterwards, on the same address."""
     before = stack.engine.state(REDIS).image_digest
-    with Rolling((REDIS,), ready(stack), change_image=True).inject(stage) as effective:
-        assert effective, list(stage.history)
+    with Rolling((REDIS,), ready(stack), change_image=True).inject(context) as effective:
+        assert effective, list(context.history)
         assert stack.engine.state(REDIS).image_digest != before
         assert is_ready(stack, REDIS)
     assert stack.engine.state(REDIS).image_digest == before
@@ -221,10 +221,10 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveSta
         "from sim.backends.containers.stack import open_stack\n"
         "from sim.backends.containers.watchdog import start_watchdog\n"
         "from sim.actions.faults.partition import Partition\nfrom sim.actions.faults.pause import Pause\n"
-        "from sim.actions.faults.stage import stage_on\nfrom sim.clock import SystemClock\n"
+        "from sim.actions.faults.by_hand import context_on\nfrom sim.clock import SystemClock\n"
         "from sim.topology.load import load_topology\n"
         f"with state.ownership('{STACK}'), start_watchdog('{STACK}'):\n"
-        f" played=stage_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
+        f" played=context_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
         f" Partition(('{REDIS}',),('{EXPORTER}',)).inject(played).__enter__()\n"
         f" Pause('{EXPORTER}').inject(played).__enter__()\n"
         " os.kill(os.getpid(),signal.SIGKILL)\n"
@@ -244,9 +244,9 @@ def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: LiveStac
     script = (
         "import os,signal\n"
         "from sim.backends.containers.engine import connect\nfrom sim.backends.containers.stack import open_stack\n"
-        "from sim.actions.faults.latency import Latency\nfrom sim.actions.faults.stage import stage_on\n"
+        "from sim.actions.faults.latency import Latency\nfrom sim.actions.faults.by_hand import context_on\n"
         "from sim.clock import SystemClock\nfrom sim.topology.load import load_topology\n"
-        f"played=stage_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
+        f"played=context_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
         f"Latency(('{REDIS}',),0.3,peers=('{EXPORTER}',)).inject(played).__enter__()\n"
         "os.kill(os.getpid(),signal.SIGKILL)\n"
     )

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from scenarios.failover import broker_drills, cache_and_store_crash, mysql_crash, shop_drills
-from sim.actions.faults.stage import stage_on
+from sim.actions.faults.by_hand import context_on
 from sim.actions.load.probing import Question, probing
 from sim.actions.load.publishing import PublishSpec, pipelining
 from sim.actions.load.writing import Entries, writing
@@ -61,7 +61,7 @@ def _messages(stack: LiveStack) -> Kind:
     broker = stack.servers.broker()
     broker.declare_queue(_QUEUE, {})
     letters = PublishSpec("publish", _QUEUE, "m", broker_drills.RATE_PER_S)
-    return Kind("publish", broker.nodes, lambda stage: pipelining(stage, broker.pipeline(1), letters))
+    return Kind("publish", broker.nodes, lambda context: pipelining(context, broker.pipeline(1), letters))
 
 
 def _rows(stack: LiveStack) -> Kind:
@@ -71,9 +71,9 @@ def _rows(stack: LiveStack) -> Kind:
     entries = Entries("row", server.name, "r", mysql_crash._LOAD.rate_per_s, mysql_crash._LOAD.writers)
     ledger_store = partial(server.ledger_store, database.schema_name, _TABLE)
 
-    def load(stage: ScenarioContext) -> AbstractContextManager[object]:
+    def load(context: ScenarioContext) -> AbstractContextManager[object]:
         ledger_store().clear()  # Rows of an earlier measurement have the same keys.
-        return writing(stage, entries, ledger_store)
+        return writing(context, entries, ledger_store)
 
     return Kind("row", (server.name,), load)
 
@@ -83,7 +83,7 @@ def _entries(stack: LiveStack) -> Kind:
     entries = Entries(
         "entry", cache.name, "e", cache_and_store_crash._CACHE.rate_per_s, cache_and_store_crash._CACHE.writers
     )
-    return Kind("entry", (cache.name,), lambda stage: writing(stage, entries, partial(cache.ledger_store, _PREFIX)))
+    return Kind("entry", (cache.name,), lambda context: writing(context, entries, partial(cache.ledger_store, _PREFIX)))
 
 
 def _objects(stack: LiveStack) -> Kind:
@@ -94,7 +94,7 @@ def _objects(stack: LiveStack) -> Kind:
         "object", store.name, "o", cache_and_store_crash._OBJECTS.rate_per_s, cache_and_store_crash._OBJECTS.writers
     )
     return Kind(
-        "object", (store.name,), lambda stage: writing(stage, entries, partial(store.ledger_store, bucket, _PREFIX))
+        "object", (store.name,), lambda context: writing(context, entries, partial(store.ledger_store, bucket, _PREFIX))
     )
 
 
@@ -102,28 +102,30 @@ def _requests(stack: LiveStack) -> Kind:
     gateway = stack.servers.gateway()
     ask = partial(gateway.request, "GET", KINDS["questions"])
     questions = {"questions": Question(ask, shop_drills._WATCHED_PER_S, shop_drills._ASKERS, insists=True)}
-    return Kind("call", (gateway.name,), lambda stage: probing(stage, questions))
+    return Kind("call", (gateway.name,), lambda context: probing(context, questions))
 
 
-def _serves_again(stage: ScenarioContext, kind: Kind, still: Still) -> bool:
-    return any(o.outcome is Outcome.OK and o.t_s > still.to_s - stage.origin_s for o in only(stage.history, kind.op))
+def _serves_again(context: ScenarioContext, kind: Kind, still: Still) -> bool:
+    return any(
+        o.outcome is Outcome.OK and o.t_s > still.to_s - context.origin_s for o in only(context.history, kind.op)
+    )
 
 
 def _measure(stack: LiveStack, kind: Kind, rng: random.Random) -> tuple[Still, OperationTimeline] | None:
     clock = SystemClock()
-    stage = stage_on(stack, parse_topology(stack.saved.topology, "the stack's topology"), clock)
-    with kind.load(stage):
+    context = context_on(stack, parse_topology(stack.saved.topology, "the stack's topology"), clock)
+    with kind.load(context):
         ends_s = clock.now_s() + DEADLINE_S
-        while len(only(stage.history, kind.op)) < _STEADY and clock.now_s() < ends_s:
+        while len(only(context.history, kind.op)) < _STEADY and clock.now_s() < ends_s:
             time.sleep(_POLL_S)
         time.sleep(rng.uniform(*_STEADY_S))
         still = freeze(stack, kind.servers, rng.uniform(0.5, 1.2))
         time.sleep(_AFTER_S)
-        poll(lambda: _serves_again(stage, kind, still), clock, deadline_s=DEADLINE_S)
-    found = operation_timeline(only(stage.history, kind.op), still.from_s - stage.origin_s)
+        poll(lambda: _serves_again(context, kind, still), clock, deadline_s=DEADLINE_S)
+    found = operation_timeline(only(context.history, kind.op), still.from_s - context.origin_s)
     if found is None:
         return None
-    return replace(still, from_s=still.from_s - stage.origin_s, to_s=still.to_s - stage.origin_s), found
+    return replace(still, from_s=still.from_s - context.origin_s, to_s=still.to_s - context.origin_s), found
 
 
 @pytest.mark.parametrize("kind", [_messages, _rows, _entries, _objects, _requests])

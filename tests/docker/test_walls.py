@@ -51,7 +51,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
             yield found
 
 
-def _stage(stack: LiveStack) -> ScenarioContext:
+def _context(stack: LiveStack) -> ScenarioContext:
     clock = SystemClock()
     rng = random.Random(1)  # noqa: S311 - repeatable, not secret
     return ScenarioContext(
@@ -67,18 +67,18 @@ def _evidence(stack: LiveStack, observations: tuple[Observation, ...]) -> Eviden
 @pytest.mark.parametrize("scenario", _SHARED, ids=lambda scenario: scenario.name)
 def test_a_wall_stands(stack: LiveStack, scenario: Scenario) -> None:
     """Every user and key does its work on the shared servers and nothing beside it; the control was seen both ways."""
-    stage = _stage(stack)
-    scenario.run(stage)
-    result = judge(scenario, _evidence(stack, stage.history.of("t")))
+    context = _context(stack)
+    scenario.run(context)
+    result = judge(scenario, _evidence(stack, context.history.of("t")))
     assert result.verdict is Status.PASS, (result.reason, result.evidence[:5])
 
 
 def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:
     """Each statement is allowed or refused by the real server as its grants say, and leaves nothing behind."""
-    stage = _stage(stack)
+    context = _context(stack)
     before = stack.servers.sql(_DATABASE).accounts(), stack.servers.sql(_DATABASE).schemas()
     for name in ("root", "statements", "foreign-schemas"):
-        mysql.OBSERVERS[name](stage, stack.plan.server(_DATABASE))
+        mysql.OBSERVERS[name](context, stack.plan.server(_DATABASE))
     evidence = _evidence(stack, ())
     expected: dict[object, Access] = {
         question: access
@@ -86,19 +86,19 @@ def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:
         for question, access in table(evidence).items()
         if question.server == _DATABASE
     }
-    assert observed_table(stage.history.of("t"), SQL) == expected
-    assert len([o for o in stage.history.of("t") if o.op == ATTEMPT]) >= len(expected)
+    assert observed_table(context.history.of("t"), SQL) == expected
+    assert len([o for o in context.history.of("t") if o.op == ATTEMPT]) >= len(expected)
     assert (stack.servers.sql(_DATABASE).accounts(), stack.servers.sql(_DATABASE).schemas()) == before
 
 
 def test_no_mutant_of_the_shared_servers_survives(stack: LiveStack) -> None:
     """Rules, permissions and policies loosened one at a time: each is noticed, and closed again."""
-    stage = _stage(stack)
+    context = _context(stack)
     makers = (mutants_broker.mutants, mutants_store.mutants, mutants_cache.mutants)
     # Of fourteen alike on the broker some are enough here; the scenario itself tries them all.
-    some = (mutant for make in makers for mutant in make(stage) if not _left_out(mutant))
-    play(stage, {scenario.name: scenario.run for scenario in _SHARED}, some)
-    verdict = Mutations({s.name: s.judge for s in _SHARED})(_evidence(stack, stage.history.of("t")))
+    some = (mutant for make in makers for mutant in make(context) if not _left_out(mutant))
+    play(context, {scenario.name: scenario.run for scenario in _SHARED}, some)
+    verdict = Mutations({s.name: s.judge for s in _SHARED})(_evidence(stack, context.history.of("t")))
     assert verdict.status is Status.PASS, (verdict.reason, verdict.evidence[:10])
     assert verdict.numbers["mutants"] >= 100
 
@@ -110,15 +110,15 @@ def _left_out(mutant: Mutant) -> bool:
 
 def test_no_mutant_of_a_database_survives(stack: LiveStack) -> None:
     """Grants and accounts added one at a time to one of two servers: each makes its check FAIL, and goes again."""
-    stage, control = _stage(stack), _stage(stack)
+    context, control = _context(stack), _context(stack)
     mysql.canary(control)
     before = {name: stack.servers.sql(name).accounts() for name in _DATABASES}
-    play(stage, {}, mutants_mysql.mutants(stage))
-    lives = [o for o in stage.history.of("t") if o.op == MUTANT]
+    play(context, {}, mutants_mysql.mutants(context))
+    lives = [o for o in context.history.of("t") if o.op == MUTANT]
     assert len(lives) >= 40
     assert {o.outcome for o in lives} == {Outcome.OK}, [o.detail for o in lives if o.outcome is not Outcome.OK]
     judges = {scenario.name: scenario.judge for scenario in (DATABASES, *mysql.SCENARIOS)}
-    seen = by_mutant(stage.history.of("t"))
+    seen = by_mutant(context.history.of("t"))
     for life in lives:
         for check, observations in seen[life.detail["name"]].items():
             verdict = judges[check](_evidence(stack, (*control.history.of("t"), *observations)))

@@ -122,11 +122,11 @@ def test_history_read_back_from_json_gives_the_same_result(name: str) -> None:
 def test_crash_loop_waits_for_the_alert_of_an_earlier_one_to_end() -> None:
     scenario = BY_NAME["alerts/crash-loop"]
 
-    def after_another(stage: ScenarioContext) -> None:
-        with CRASH_LOOP.trouble(stage) as effective:
+    def after_another(context: ScenarioContext) -> None:
+        with CRASH_LOOP.trouble(context) as effective:
             assert effective
-            stage.clock.sleep_s(CRASH_LOOP.fires_s)
-        scenario.run(stage)
+            context.clock.sleep_s(CRASH_LOOP.fires_s)
+        scenario.run(context)
 
     drill = run(replace(scenario, run=after_another))
     assert drill.result.verdict is Status.PASS, (drill.result.reason, drill.result.evidence)

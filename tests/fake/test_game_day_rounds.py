@@ -14,7 +14,7 @@ from scenarios.failover.durability import redis_storage
 from scenarios.failover.game_day_clusters import CLUSTER_KINDS
 from scenarios.failover.game_day_round import Targets
 from scenarios.recovery.cluster_drill import wait_until_complete
-from sim.actions.faults.stage import stage_on
+from sim.actions.faults.by_hand import context_on
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, fake_stack
 from sim.checks import operations as ops
@@ -91,8 +91,8 @@ def test_loss_in_a_cluster_and_a_bad_backup_fail_and_a_users_stack_keeps_its_dat
 
 def _breaking_rounds(interrupted: int = 0) -> Callable[..., None]:
     def play(targets: Targets, *_: object, **__: object) -> None:
-        targets.stage.servers.broker().declare_queue(targets.queue)
-        if next(iter(targets.stage.history)).detail["number"] == interrupted:
+        targets.context.servers.broker().declare_queue(targets.queue)
+        if next(iter(targets.context.history)).detail["number"] == interrupted:
             raise KeyboardInterrupt
         raise RigError("The engine did not answer.")
 
@@ -121,6 +121,6 @@ def test_interrupt_keeps_the_rounds_played_so_far(monkeypatch: pytest.MonkeyPatc
 
 def test_long_wait_for_a_cluster_is_announced(capsys: pytest.CaptureFixture[str]) -> None:
     platform, view = _platform(), RunView(announces=False)
-    context = replace(stage_on(platform, topology(), platform.processes.clock), history=History(listen=view.see))
+    context = replace(context_on(platform, topology(), platform.processes.clock), history=History(listen=view.see))
     assert not wait_until_complete(context, replace(redis_storage(context, "sim."), ready=lambda: False), "before")
     assert capsys.readouterr().err == "waiting up to 100 s more for redis, until it has all its nodes\n"

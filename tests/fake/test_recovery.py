@@ -107,10 +107,10 @@ def test_scenario_waits_for_writers_that_stall_after_the_dump(monkeypatch: pytes
     """Without a row between the dump and the recovery point, the control would show nothing."""
     put = writing.put
 
-    def put_after_a_stall(stage: ScenarioContext, *arguments: Any) -> bool:
-        for dump in only(stage.history, BACKUP)[:1]:
-            stage.clock.sleep_s(max(0.0, stage.origin_s + dump.t_s + 5.0 - stage.clock.now_s()))
-        return put(stage, *arguments)
+    def put_after_a_stall(context: ScenarioContext, *arguments: Any) -> bool:
+        for dump in only(context.history, BACKUP)[:1]:
+            context.clock.sleep_s(max(0.0, context.origin_s + dump.t_s + 5.0 - context.clock.now_s()))
+        return put(context, *arguments)
 
     monkeypatch.setattr(writing, "put", put_after_a_stall)
     result = run(_BY_NAME["recovery/dropped-table"], environment="production").result

@@ -71,17 +71,17 @@ def _platform() -> FakePlatform:
     return FakePlatform(packaged(), plan, SteppedClock(), 1)
 
 
-def _ask(stage: ScenarioContext) -> None:
-    stage.record(
-        "asked", "gateway", Outcome.OK, status=stage.servers.gateway().request("GET", KINDS["questions"]).status
+def _ask(context: ScenarioContext) -> None:
+    context.record(
+        "asked", "gateway", Outcome.OK, status=context.servers.gateway().request("GET", KINDS["questions"]).status
     )
 
 
-def _ask_without_database(stage: ScenarioContext) -> None:
-    stage.control.kill(_DATABASE)
+def _ask_without_database(context: ScenarioContext) -> None:
+    context.control.kill(_DATABASE)
     for _ in range(5):
-        _ask(stage)
-    stage.control.start(_DATABASE)
+        _ask(context)
+    context.control.start(_DATABASE)
 
 
 def _scenario(run: Any) -> Scenario:

@@ -6,33 +6,33 @@ import pytest
 
 from sim.actions.faults.backlog import Backlog
 from sim.history import Outcome
-from tests.unit.staging import phases, platform_stage
+from tests.unit.contexts import phases, platform_context
 
 _QUEUE = "sim.backlog"
 _OK = [("inject", Outcome.OK), ("heal", Outcome.OK)]
 
 
 def test_backlog_messages_stay_in_their_queue_until_healed() -> None:
-    stage, platform = platform_stage()
-    with Backlog(_QUEUE, 300).inject(stage) as effective:
+    context, platform = platform_context()
+    with Backlog(_QUEUE, 300).inject(context) as effective:
         assert effective
         assert len(platform.broker.queues[_QUEUE].messages) == 300
     assert _QUEUE not in platform.broker.queues
-    assert phases(stage) == _OK
+    assert phases(context) == _OK
 
 
 def test_backlog_queue_is_deleted_after_an_exception() -> None:
-    stage, platform = platform_stage()
-    with pytest.raises(ZeroDivisionError), Backlog(_QUEUE, 10).inject(stage):
+    context, platform = platform_context()
+    with pytest.raises(ZeroDivisionError), Backlog(_QUEUE, 10).inject(context):
         raise ZeroDivisionError
     assert _QUEUE not in platform.broker.queues
-    assert phases(stage) == _OK
+    assert phases(context) == _OK
 
 
 def test_backlog_whose_messages_never_arrive_is_recorded_as_failed() -> None:
     """The broker confirms every message and stores none."""
-    stage, platform = platform_stage()
+    context, platform = platform_context()
     platform.broker.enqueue = lambda *_: None  # type: ignore[method-assign]
-    with Backlog(_QUEUE, 10).inject(stage) as effective:
+    with Backlog(_QUEUE, 10).inject(context) as effective:
         assert not effective
-    assert phases(stage) == [("inject", Outcome.FAILED), ("heal", Outcome.OK)]
+    assert phases(context) == [("inject", Outcome.FAILED), ("heal", Outcome.OK)]

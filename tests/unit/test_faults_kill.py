@@ -8,7 +8,7 @@ from sim.actions.faults.kill import Kill
 from sim.errors import RigError, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from tests.unit.staging import StubbornControl, stage
+from tests.unit.contexts import StubbornControl, make_context
 
 
 def _phases(context: ScenarioContext) -> list[tuple[str, Outcome]]:
@@ -17,7 +17,7 @@ def _phases(context: ScenarioContext) -> list[tuple[str, Outcome]]:
 
 def test_kill_ends_the_server_with_exit_code_137_and_restarts_it_afterwards() -> None:
     control = StubbornControl()
-    context = stage(control)
+    context = make_context(control)
     with Kill("redis", ready=lambda: True).inject(context) as effective:
         assert effective
         assert control.state("redis").exit_code == 137
@@ -30,7 +30,7 @@ def test_kill_ends_the_server_with_exit_code_137_and_restarts_it_afterwards() ->
 
 def test_killed_server_is_restarted_after_an_exception() -> None:
     control = StubbornControl()
-    with pytest.raises(KeyboardInterrupt), Kill("redis", ready=lambda: True).inject(stage(control)):
+    with pytest.raises(KeyboardInterrupt), Kill("redis", ready=lambda: True).inject(make_context(control)):
         raise KeyboardInterrupt
     assert control.state("redis").state == "running"
 
@@ -39,7 +39,7 @@ def test_killed_server_is_restarted_after_an_exception() -> None:
     "control", [StubbornControl(ignores=frozenset({"kill"})), StubbornControl(refuses=frozenset({"kill"}))]
 )
 def test_kill_that_the_engine_ignores_or_refuses_is_recorded_as_failed(control: StubbornControl) -> None:
-    context = stage(control)
+    context = make_context(control)
     with Kill("redis", ready=lambda: True).inject(context) as effective:
         assert not effective
     assert _phases(context) == [("inject", Outcome.FAILED), ("heal", Outcome.OK)]
@@ -52,7 +52,7 @@ def test_killed_server_that_runs_but_never_gets_ready_raises_at_the_deadline() -
         calls.append(1)
         raise Unreachable("redis gave no answer.")
 
-    context = stage()
+    context = make_context()
     with (
         pytest.raises(RigError, match="did not come back"),
         Kill("redis", ready=ready, ready_deadline_s=10.0).inject(context),
@@ -64,7 +64,7 @@ def test_killed_server_that_runs_but_never_gets_ready_raises_at_the_deadline() -
 
 def test_healing_a_kill_waits_until_the_server_is_ready() -> None:
     answers = iter([False, False, True])
-    context = stage()
+    context = make_context()
     with Kill("redis", ready=lambda: next(answers)).inject(context):
         pass
     assert next(answers, "all calls") == "all calls"

@@ -7,12 +7,12 @@ import pytest
 from sim.actions.faults.pause import Pause
 from sim.errors import RigError
 from sim.history import Outcome
-from tests.unit.staging import StubbornControl, stage
+from tests.unit.contexts import StubbornControl, make_context
 
 
 def test_pause_stops_the_container_until_healed_and_records_both() -> None:
     control = StubbornControl()
-    context = stage(control)
+    context = make_context(control)
     with Pause("redis").inject(context) as effective:
         assert effective
         assert control.state("redis").state == "paused"
@@ -25,13 +25,13 @@ def test_pause_stops_the_container_until_healed_and_records_both() -> None:
 
 def test_paused_server_is_resumed_after_an_exception() -> None:
     control = StubbornControl()
-    with pytest.raises(ZeroDivisionError), Pause("redis").inject(stage(control)):
+    with pytest.raises(ZeroDivisionError), Pause("redis").inject(make_context(control)):
         raise ZeroDivisionError
     assert control.state("redis").state == "running"
 
 
 def test_pause_that_the_engine_ignores_is_recorded_as_failed() -> None:
-    context = stage(StubbornControl(ignores=frozenset({"pause"})))
+    context = make_context(StubbornControl(ignores=frozenset({"pause"})))
     with Pause("redis").inject(context) as effective:
         assert not effective
     assert next(iter(context.history)).outcome is Outcome.FAILED
@@ -40,6 +40,6 @@ def test_pause_that_the_engine_ignores_is_recorded_as_failed() -> None:
 def test_server_that_cannot_be_unpaused_raises_rig_error() -> None:
     with (
         pytest.raises(RigError, match="did not come back"),
-        Pause("redis").inject(stage(StubbornControl(refuses=frozenset({"unpause"})))),
+        Pause("redis").inject(make_context(StubbornControl(refuses=frozenset({"unpause"})))),
     ):
         pass

@@ -17,7 +17,7 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.topology.cluster import DisruptionBudget
 from sim.topology.plan.zones import zones
-from tests.unit.staging import StubbornControl, phases, platform_stage, stage
+from tests.unit.contexts import StubbornControl, make_context, phases, platform_context
 
 _NODES = tuple(f"rabbitmq-cluster-server-{n}" for n in range(3))
 _OK = [("inject", Outcome.OK), ("heal", Outcome.OK)]
@@ -33,17 +33,17 @@ def _budget(least: int, policy: str | None = None) -> DisruptionBudget:
 
 
 def test_restart_is_effective_only_if_the_servers_start_time_changed() -> None:
-    context = stage(StubbornControl())
+    context = make_context(StubbornControl())
     with Restart("redis", lambda: True).inject(context) as effective:
         assert effective
     assert phases(context) == _OK
-    context = stage(StubbornControl(ignores=frozenset({"stop", "start"})))
+    context = make_context(StubbornControl(ignores=frozenset({"stop", "start"})))
     with Restart("redis", lambda: True).inject(context) as effective:
         assert not effective
 
 
 def test_crash_loop_kills_the_server_repeatedly_until_healed() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     deaths: list[str] = []
     platform.processes.died.append(deaths.append)
     with CrashLoop("redis", lambda: platform.processes.answers("redis")).inject(context) as effective:
@@ -56,7 +56,7 @@ def test_crash_loop_kills_the_server_repeatedly_until_healed() -> None:
 
 def test_crash_loop_with_limited_deaths_leaves_the_server_down_until_healed() -> None:
     """Like a pod in CrashLoopBackOff."""
-    context, platform = platform_stage()
+    context, platform = platform_context()
     with CrashLoop("redis", lambda: platform.processes.answers("redis"), deaths=4).inject(context) as effective:
         assert effective
         assert platform.control.state("redis").state == "exited"
@@ -66,14 +66,14 @@ def test_crash_loop_with_limited_deaths_leaves_the_server_down_until_healed() ->
 
 
 def test_crash_loop_that_cannot_kill_the_server_is_recorded_as_failed() -> None:
-    context = stage(StubbornControl(refuses=frozenset({"kill"})))
+    context = make_context(StubbornControl(refuses=frozenset({"kill"})))
     with CrashLoop("redis", lambda: True).inject(context) as effective:
         assert not effective
     assert phases(context)[0] == ("inject", Outcome.FAILED)
 
 
 def test_rolling_restart_stops_one_server_at_a_time_and_only_when_allowed() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     stopped: list[int] = []
     platform.processes.died.append(lambda _: stopped.append(sum(not platform.processes.answers(n) for n in _NODES)))
     permission_requests: list[str] = []
@@ -90,14 +90,14 @@ def test_rolling_restart_stops_one_server_at_a_time_and_only_when_allowed() -> N
 
 
 def test_rolling_restart_gives_up_at_its_deadline_if_no_server_may_be_stopped() -> None:
-    context, _ = platform_stage()
+    context, _ = platform_context()
     with Rolling(_NODES, _always_ready, lambda _: False, deadline_s=1.0).inject(context) as effective:
         assert not effective
     assert "may be stopped" in next(o for o in context.history if o.op == "fault").detail["evidence"]
 
 
 def test_rolling_image_change_is_reverted_to_the_plans_image() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     before = {node: platform.control.state(node).image_digest for node in _NODES}
     with Rolling(_NODES, platform.processes.answers, change_image=True).inject(context) as effective:
         assert effective
@@ -107,7 +107,7 @@ def test_rolling_image_change_is_reverted_to_the_plans_image() -> None:
 
 
 def test_drain_evicts_all_pods_but_those_protected_by_a_disruption_budget() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     pods = ("auth-service-0", "redis", "products-service-0")
     names = [s.name for s in context.plan.servers if s.app in {"auth-service", "redis", "products-service"}]
     assert names, pods
@@ -143,7 +143,7 @@ def test_disruption_budget_decides_like_the_kubernetes_eviction_api(
 
 
 def test_drain_evicts_an_unready_pod_but_none_of_the_ready_ones_the_budget_needs() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     broken, *others = _NODES
     budget, unready = {context.plan.server(broken).app: _budget(2)}, {broken}
     with Drain("node-1", _NODES, budget, lambda name: name not in unready).inject(context) as effective:
@@ -155,13 +155,13 @@ def test_drain_evicts_an_unready_pod_but_none_of_the_ready_ones_the_budget_needs
 
 
 def test_drain_of_a_node_without_pods_has_no_effect() -> None:
-    context, _ = platform_stage()
+    context, _ = platform_context()
     with Drain("node-1", (), {}, _always_ready).inject(context) as effective:
         assert not effective
 
 
 def test_zones_separate_broker_nodes_and_zone_loss_stops_all_pods_of_one_zone() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     found = zones(context.plan, context.topology.spread)
     where = {server: zone for zone, servers in found.items() for server in servers}
     assert sorted(where) == sorted(s.name for s in context.plan.servers)
@@ -175,19 +175,19 @@ def test_zones_separate_broker_nodes_and_zone_loss_stops_all_pods_of_one_zone() 
 
 
 def test_platform_that_is_not_spread_over_zones_has_a_single_zone() -> None:
-    context, _ = platform_stage()
+    context, _ = platform_context()
     spread = context.topology.spread.model_copy(update={"over_zones": False})
     assert [len(servers) for servers in zones(context.plan, spread).values()] == [len(context.plan.servers)]
 
 
 def test_combined_faults_have_an_effect_only_if_each_of_them_has() -> None:
     control = StubbornControl()
-    context = stage(control)
+    context = make_context(control)
     with Together((Pause("redis"), Pause("minio"))).inject(context) as effective:
         assert effective
         assert {control.state(name).state for name in ("redis", "minio")} == {"paused"}
     assert {control.state(name).state for name in ("redis", "minio")} == {"running"}
-    context = stage(StubbornControl(refuses=frozenset({"pause"})))
+    context = make_context(StubbornControl(refuses=frozenset({"pause"})))
     with Together((Pause("redis"), Pause("minio"))).inject(context) as effective:
         assert not effective
 
@@ -201,13 +201,16 @@ def test_error_while_healing_one_combined_fault_does_not_keep_others_in_force() 
             unpause(server)
 
     control.unpause = stubborn  # type: ignore[method-assign]
-    with pytest.raises(RigError, match="redis"), Together((Pause("redis"), Pause("minio"))).inject(stage(control)):
+    with (
+        pytest.raises(RigError, match="redis"),
+        Together((Pause("redis"), Pause("minio"))).inject(make_context(control)),
+    ):
         pass
     assert control.state("minio").state == "running"
 
 
 def test_scheduled_faults_are_injected_and_healed_at_their_times() -> None:
-    context = stage(StubbornControl(), SteppedClock())
+    context = make_context(StubbornControl(), SteppedClock())
     with run_schedule(
         context, [ScheduledFault(Pause("redis"), 1.0, 2.0), ScheduledFault(Pause("minio"), 2.0, 3.0)]
     ) as done:
@@ -221,7 +224,7 @@ def test_scheduled_faults_are_injected_and_healed_at_their_times() -> None:
 
 def test_leaving_a_schedule_early_heals_active_faults_and_skips_later_ones() -> None:
     control = StubbornControl()
-    context = stage(control)
+    context = make_context(control)
     timed = [ScheduledFault(Pause("redis"), 0.0, 1e6), ScheduledFault(Pause("minio"), 1e6, 1.0)]
 
     def cut_short() -> None:

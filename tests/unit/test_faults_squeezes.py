@@ -13,7 +13,7 @@ from sim.actions.faults.memory_squeeze import MemorySqueeze
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext, ServerState
-from tests.unit.staging import StubbornControl, phases, platform_stage, stage
+from tests.unit.contexts import StubbornControl, make_context, phases, platform_context
 
 _OK = [("inject", Outcome.OK), ("heal", Outcome.OK)]
 _LIMITED = ServerState("running", memory_limit_bytes=2**30, cpu_limit_cores=0.5)
@@ -21,7 +21,7 @@ _LIMITED = ServerState("running", memory_limit_bytes=2**30, cpu_limit_cores=0.5)
 
 def test_cpu_squeeze_counts_throttled_periods_and_restores_the_limit() -> None:
     control = StubbornControl(states={"redis": _LIMITED})
-    context = stage(control)
+    context = make_context(control)
     with CpuSqueeze("redis", 0.05).inject(context) as effective:
         assert effective
         assert control.state("redis").cpu_limit_cores == 0.05
@@ -33,7 +33,7 @@ def test_cpu_squeeze_counts_throttled_periods_and_restores_the_limit() -> None:
 
 def test_memory_squeeze_limits_relative_to_usage_and_restarts_an_oom_killed_server() -> None:
     control = StubbornControl(states={"redis": _LIMITED})
-    context = stage(control)
+    context = make_context(control)
     with MemorySqueeze("redis", lambda: True, share=1.5).inject(context) as effective:
         assert effective
         assert control.state("redis").memory_limit_bytes == round(1.5 * 2**26)
@@ -47,7 +47,7 @@ def test_memory_squeeze_limits_relative_to_usage_and_restarts_an_oom_killed_serv
 def test_memory_limit_that_is_ignored_or_refused_is_recorded_as_failed(refusal: dict[str, frozenset[str]]) -> None:
     """If restoring the limit is refused as well, healing raises an error."""
     control = StubbornControl(states={"redis": _LIMITED}, **refusal)
-    context = stage(control)
+    context = make_context(control)
     squeeze = MemorySqueeze("redis", lambda: True, ready_deadline_s=1.0)
     if "refuses" in refusal:
         with pytest.raises(RigError, match="did not come back"), squeeze.inject(context) as effective:
@@ -80,14 +80,14 @@ class _Disk(StubbornControl):
         return (0, "") if full else (1, "")
 
 
-def _disk_stage(control: StubbornControl) -> ScenarioContext:
-    context, _ = platform_stage()
+def _disk_context(control: StubbornControl) -> ScenarioContext:
+    context, _ = platform_context()
     return replace(context, control=control)
 
 
 def test_disk_full_fills_a_small_volume_and_empties_it_afterwards() -> None:
     control = _Disk()
-    context = _disk_stage(control)
+    context = _disk_context(control)
     with DiskFull("redis").inject(context) as effective:
         assert effective
         assert control.log["redis"] == "full"
@@ -99,14 +99,14 @@ def test_disk_full_writes_nothing_to_a_large_volume() -> None:
     """It may be the host's own disk."""
     control = _Disk()
     control.size_kib = LARGEST_BYTES // 1024 + 1
-    context = _disk_stage(control)
+    context = _disk_context(control)
     with DiskFull("redis").inject(context) as effective:
         assert not effective
         assert "redis" not in control.log
 
 
 def test_disk_full_on_rabbitmq_raises_its_disk_alarm_until_healed() -> None:
-    context, platform = platform_stage()
+    context, platform = platform_context()
     node = "rabbitmq-cluster-server-0"
     with DiskFull(node).inject(context) as effective:
         assert effective

@@ -8,7 +8,7 @@ from sim.actions.faults.terminate import Terminate
 from sim.errors import RigError, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from tests.unit.staging import StubbornControl, stage
+from tests.unit.contexts import StubbornControl, make_context
 
 
 def _phases(context: ScenarioContext) -> list[tuple[str, Outcome]]:
@@ -17,7 +17,7 @@ def _phases(context: ScenarioContext) -> list[tuple[str, Outcome]]:
 
 def test_terminate_stops_the_server_and_restarts_it_afterwards() -> None:
     control = StubbornControl()
-    context = stage(control)
+    context = make_context(control)
     with Terminate("redis", ready=lambda: True).inject(context) as effective:
         assert effective
         assert control.state("redis").state == "exited"
@@ -27,7 +27,7 @@ def test_terminate_stops_the_server_and_restarts_it_afterwards() -> None:
 
 def test_terminated_server_is_restarted_after_an_exception() -> None:
     control = StubbornControl()
-    with pytest.raises(KeyboardInterrupt), Terminate("redis", ready=lambda: True).inject(stage(control)):
+    with pytest.raises(KeyboardInterrupt), Terminate("redis", ready=lambda: True).inject(make_context(control)):
         raise KeyboardInterrupt
     assert control.state("redis").state == "running"
 
@@ -36,7 +36,7 @@ def test_terminated_server_that_never_gets_ready_raises_at_the_deadline() -> Non
     def ready() -> bool:
         raise Unreachable("redis gave no answer.")
 
-    context = stage()
+    context = make_context()
     with (
         pytest.raises(RigError, match="did not come back"),
         Terminate("redis", ready=ready, ready_deadline_s=5.0).inject(context),

@@ -12,13 +12,13 @@ from sim.clock import SteppedClock
 from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
-from tests.unit.staging import stage
+from tests.unit.contexts import make_context
 
 _NO_ANSWER = 0
 
 
 def _probe_for(seconds: float, question: Callable[[ScenarioContext], Question]) -> ScenarioContext:
-    context = stage(clock=SteppedClock())
+    context = make_context(clock=SteppedClock())
     with probing(context, {"orders": question(context)}):
         context.clock.sleep_s(seconds)
     return context

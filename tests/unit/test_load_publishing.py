@@ -11,7 +11,7 @@ from sim.clock import SteppedClock
 from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import OperationResult
-from tests.unit.staging import stage
+from tests.unit.contexts import make_context
 
 _PUBLISH_SPEC = PublishSpec("publish", "q", "m", rate_per_s=20.0, timeout_s=5.0)
 
@@ -24,7 +24,7 @@ class _Publisher:
     ) -> None:
         self.bodies: list[bytes] = []
         self.closed = False
-        self._stage = context
+        self._context = context
         self._stall_at, self._stall_s, self._raises_at = stall_at, stall_s, raises_at
         self._confirmed: list[OperationResult] = []
 
@@ -37,13 +37,13 @@ class _Publisher:
         if len(self.bodies) == self._raises_at:
             raise ZeroDivisionError("broken")
         if len(self.bodies) == self._stall_at:
-            self._stage.clock.sleep_s(self._stall_s)
+            self._context.clock.sleep_s(self._stall_s)
         self.bodies.append(body)
         self._confirmed.append(OperationResult(options["id"], Outcome.OK))
 
     def settled(self, wait_s: float) -> list[OperationResult]:
         if not self._confirmed:
-            self._stage.clock.sleep_s(wait_s)
+            self._context.clock.sleep_s(wait_s)
         confirmed, self._confirmed = self._confirmed, []
         return confirmed
 
@@ -53,7 +53,7 @@ class _Publisher:
 
 
 def _publish_for(seconds: float, **behaviour: Any) -> tuple[ScenarioContext, _Publisher]:
-    context = stage(clock=SteppedClock())
+    context = make_context(clock=SteppedClock())
     publisher = _Publisher(context, **behaviour)
     with pipelining(context, publisher, _PUBLISH_SPEC) as load:
         ends_s = load.began_s + seconds

@@ -59,12 +59,12 @@ def test_new_server_kind_runs_in_memory_and_is_unreachable_when_killed(platform:
 
 def test_drills_can_tell_whether_a_new_server_kind_serves(platform: FakePlatform) -> None:
     rng = random.Random(1)  # noqa: S311 - repeatable, not secret
-    stage = ScenarioContext(
+    context = ScenarioContext(
         "drill", _topology(), platform.plan, platform.servers, platform.control, SystemClock(), rng, History(), 0.0
     )
-    assert serves(stage, "shop-front")
+    assert serves(context, "shop-front")
     platform.control.kill("shop-front")
-    assert not serves(stage, "shop-front")
+    assert not serves(context, "shop-front")
 
 
 def test_server_kind_that_is_missing_in_kinds_is_refused() -> None:

@@ -12,23 +12,28 @@ from sim.actions.load.pacing import Progress
 from sim.checks.operations import ARRIVAL
 from sim.history import Observation, Outcome, only
 from sim.support.waiting import poll
+from tests.unit.contexts import platform_context
 from tests.unit.drill_histories import KILLED_S, evidence, failover, publish, seen
-from tests.unit.staging import platform_stage
 
 _PUBLISHER_WAITS_S = 10.0
 
 
 def test_new_connections_are_opened_only_while_the_publisher_gets_no_confirms() -> None:
-    stage, _ = platform_stage()
-    stage.servers.broker().declare_queue("q")
-    load = Progress(stage.clock.now_s())
-    load.confirmed_sent_s.append(stage.clock.now_s() + 60.0)  # counts as answered
-    with new_connections(stage, newcomers("q"), load):
-        stage.clock.sleep_s(2.0)
-        assert not only(stage.history, ARRIVAL)
-        load.confirmed_sent_s[:] = [stage.clock.now_s()]
-        poll(lambda: len(only(stage.history, ARRIVAL)), stage.clock, deadline_s=60.0, satisfied=lambda count: count > 5)
-    arrivals = only(stage.history, ARRIVAL)
+    context, _ = platform_context()
+    context.servers.broker().declare_queue("q")
+    load = Progress(context.clock.now_s())
+    load.confirmed_sent_s.append(context.clock.now_s() + 60.0)  # counts as answered
+    with new_connections(context, newcomers("q"), load):
+        context.clock.sleep_s(2.0)
+        assert not only(context.history, ARRIVAL)
+        load.confirmed_sent_s[:] = [context.clock.now_s()]
+        poll(
+            lambda: len(only(context.history, ARRIVAL)),
+            context.clock,
+            deadline_s=60.0,
+            satisfied=lambda count: count > 5,
+        )
+    arrivals = only(context.history, ARRIVAL)
     assert len(arrivals) > 5
     assert {o.outcome for o in arrivals} == {Outcome.OK}
     assert len({o.detail["id"] for o in arrivals}) == len(arrivals)

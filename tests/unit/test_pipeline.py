@@ -28,9 +28,9 @@ from tests.unit.plan_sample import packaged
 _CLOCK = ScaledClock(1000.0)
 
 
-def _pings(stage: ScenarioContext) -> None:
+def _pings(context: ScenarioContext) -> None:
     for number in range(3):
-        stage.record("ping", "redis", Outcome.OK, number=number)
+        context.record("ping", "redis", Outcome.OK, number=number)
 
 
 def _all_ok(evidence: Evidence) -> Verdict:
@@ -98,8 +98,8 @@ def _run_scenarios(*scenarios: Scenario, seed: int = 1) -> History:
 
 
 def _raise(error: BaseException) -> Callable[[ScenarioContext], None]:
-    def run(stage: ScenarioContext) -> None:
-        stage.record("ping", "redis", Outcome.OK)
+    def run(context: ScenarioContext) -> None:
+        context.record("ping", "redis", Outcome.OK)
         raise error
 
     return run
@@ -122,8 +122,8 @@ def test_scenario_whose_servers_are_missing_is_a_rig_fault_and_does_not_run() ->
 
 
 def test_random_choices_depend_only_on_the_seed_and_the_scenarios_name() -> None:
-    def draw(stage: ScenarioContext) -> None:
-        stage.record("draw", "redis", Outcome.OK, number=stage.rng.random())
+    def draw(context: ScenarioContext) -> None:
+        context.record("draw", "redis", Outcome.OK, number=context.rng.random())
 
     one, two = _scenario("one", draw), _scenario("two", draw)
 
@@ -165,8 +165,8 @@ def test_run_writes_all_its_files_and_updates_the_latest_link(tmp_path: Path) ->
 
 
 def test_one_failed_scenario_fails_the_run_after_all_have_run(tmp_path: Path) -> None:
-    def lose(stage: ScenarioContext) -> None:
-        stage.record("ping", "redis", Outcome.FAILED)
+    def lose(context: ScenarioContext) -> None:
+        context.record("ping", "redis", Outcome.FAILED)
 
     record = _run(tmp_path / "r", _scenario("loses", lose), _scenario("holds")).on(_stack(), {})
     assert [r.verdict for r in record.scenarios] == [Status.FAIL, Status.PASS]
@@ -217,8 +217,8 @@ def test_no_file_of_a_run_contains_a_secret(tmp_path: Path) -> None:
     """Not even if a scenario wrote one to the history by mistake."""
     stack = _stack()
 
-    def leak(stage: ScenarioContext) -> None:
-        stage.record("login", "redis", Outcome.OK, message=f"used {next(iter(stack.secrets.values()))}")
+    def leak(context: ScenarioContext) -> None:
+        context.record("login", "redis", Outcome.OK, message=f"used {next(iter(stack.secrets.values()))}")
 
     _run(tmp_path / "r", _scenario("leaks", leak)).on(stack, {})
     for path in (tmp_path / "r").rglob("*"):

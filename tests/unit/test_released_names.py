@@ -17,12 +17,12 @@ from tests.unit.plan_sample import packaged
 _REDIS: tuple[ServerKind, ...] = ("redis",)
 
 
-def _read_log_and_keys(stage: Stage) -> None:
-    lines = stage.control.written(stage.plan.of_kind("redis")[0].name, 0.0)
-    entries = stage.servers.cache().shelf("mine/")
+def _read_log_and_keys(context: Stage) -> None:
+    lines = context.control.written(context.plan.of_kind("redis")[0].name, 0.0)
+    entries = context.servers.cache().shelf("mine/")
     assert not entries.inventory()
-    assert stage.servers.cache_wall()
-    stage.record("look", "redis", Outcome.OK, lines=len(lines))
+    assert context.servers.cache_wall()
+    context.record("look", "redis", Outcome.OK, lines=len(lines))
 
 
 def _judge(evidence: Evidence) -> Verdict:

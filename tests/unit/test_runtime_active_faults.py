@@ -10,7 +10,7 @@ from sim.backends.containers import active_faults, state
 from sim.backends.undo import ActiveFault, UndoStep
 from sim.errors import RigError
 from sim.scenario import ServerState
-from tests.unit.staging import StubbornControl
+from tests.unit.contexts import StubbornControl
 
 _PAUSED = ActiveFault("pause", ("redis",), (UndoStep("unpause", "redis"),), "2026-01-01T00:00:00+00:00")
 _KILLED = ActiveFault("kill -9", ("minio",), (UndoStep("start", "minio"),), "2026-01-01T00:00:01+00:00", by_hand=True)

@@ -27,12 +27,12 @@ class Backlog:
     def target(self) -> str:
         return self.queue
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        broker = stage.servers.broker()
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        broker = context.servers.broker()
 
         def fill(_: Control) -> None:
             broker.declare_queue(self.queue, {"x-expires": _UNUSED_MS})
-            pipeline = broker.pipeline(stage.rng.getrandbits(32))
+            pipeline = broker.pipeline(context.rng.getrandbits(32))
             for number in range(self.messages):
                 pipeline.send("", self.queue, b"waits", id=f"{number}", persistent=True, timeout_s=_TIMEOUT_S)
                 if pipeline.in_flight >= _AT_ONCE:
@@ -48,7 +48,7 @@ class Backlog:
             return EffectCheck(found is None, "the queue is gone" if found is None else "the queue is still there")
 
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(fill, filled, _DEADLINE_S),

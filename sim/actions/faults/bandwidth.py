@@ -31,17 +31,17 @@ class Bandwidth:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         burst_bytes = max(_LEAST_BURST_BYTES, round(self.bytes_per_s * _BURST_SHARE))
         what = f"limit rate over {self.bytes_per_s} bytes/second burst {burst_bytes} bytes counter drop"
 
         def rules(server: str) -> tuple[Rule, ...]:
-            found = netfilter.addresses(stage, tuple(peer for peer in self.peers if peer != server))
+            found = netfilter.addresses(context, tuple(peer for peer in self.peers if peer != server))
             return Rule("input", found, what), Rule("output", found, what)
 
         enough = 2 + 2 * (burst_bytes + self.bytes_per_s) // 1000
         return dropping(
-            stage,
+            context,
             self.name,
             self.servers,
             rules,

@@ -21,8 +21,8 @@ class CpuSqueeze:
     cores: float = 0.05
     name: str = "CPU squeeze"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        before = stage.control.state(self.target).cpu_limit_cores
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        before = context.control.state(self.target).cpu_limit_cores
         throttled: list[int] = []
         undo_steps = (UndoStep("limit", self.target, cpu_cores=before),)
 
@@ -44,7 +44,7 @@ class CpuSqueeze:
             )
 
         return fault_handle(
-            stage, self.name, self.target, Step(squeeze, squeezed), heal_by(undo_steps, released), undo_steps
+            context, self.name, self.target, Step(squeeze, squeezed), heal_by(undo_steps, released), undo_steps
         )
 
 

@@ -44,13 +44,13 @@ class CrashLoop:
     ready_deadline_s: float = 90.0
     name: str = "crash loop"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         loop = _Loop()
         heal = started(self.target, self.ready, self.ready_deadline_s)
 
         def begin(control: Control) -> None:
             loop.thread = threading.Thread(
-                target=self._turn, args=(control, stage.clock, loop), name=f"crash {self.target}", daemon=True
+                target=self._turn, args=(control, context.clock, loop), name=f"crash {self.target}", daemon=True
             )
             loop.thread.start()
 
@@ -69,7 +69,7 @@ class CrashLoop:
             return EffectCheck(check.seen, f"{check.evidence} after {loop.crashes} deaths", {"crashes": loop.crashes})
 
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(begin, look, _EFFECT_DEADLINE_S),

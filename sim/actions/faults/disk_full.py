@@ -29,15 +29,15 @@ class DiskFull:
     target: str
     name: str = "disk full"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        spec = stage.plan.server(self.target)
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        spec = context.plan.server(self.target)
         if spec.kind == "rabbitmq":
-            return self._alarmed(stage)
-        return self._filled(stage, spec.data_path or "/")
+            return self._alarmed(context)
+        return self._filled(context, spec.data_path or "/")
 
-    def _alarmed(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def _alarmed(self, context: ScenarioContext) -> ActiveFaultHandle:
         # Restores the limit found before the fault, even when it differs from the documented one.
-        found = stage.servers.broker().thresholds().get(self.target, {}).get("disk_free_limit.relative", 1.0)
+        found = context.servers.broker().thresholds().get(self.target, {}).get("disk_free_limit.relative", 1.0)
         limit = ("rabbitmqctl", "set_disk_free_limit")
         undo_steps = (UndoStep("inside", self.target, (*limit, "mem_relative", str(found))),)
         sets: list[int] = []
@@ -59,10 +59,10 @@ class DiskFull:
             return EffectCheck(seen, f"its log {'says' if seen else 'does not say'}: {_ALARM_CLEARED}")
 
         return fault_handle(
-            stage, self.name, self.target, Step(alarm, alarmed, 30.0), heal_by(undo_steps, cleared, 60.0), undo_steps
+            context, self.name, self.target, Step(alarm, alarmed, 30.0), heal_by(undo_steps, cleared, 60.0), undo_steps
         )
 
-    def _filled(self, stage: ScenarioContext, path: str) -> ActiveFaultHandle:
+    def _filled(self, context: ScenarioContext, path: str) -> ActiveFaultHandle:
         filler = f"{path.rstrip('/')}/{_FILLER}"
         undo_steps = (UndoStep("inside", self.target, ("rm", "-f", filler)),)
 
@@ -86,7 +86,7 @@ class DiskFull:
             code, _ = control.execute(self.target, ("test", "-e", filler))
             return EffectCheck(code != 0, f"{free_kib} of {size_kib} KiB free under {path}")
 
-        return fault_handle(stage, self.name, self.target, Step(fill, full), heal_by(undo_steps, roomy), undo_steps)
+        return fault_handle(context, self.name, self.target, Step(fill, full), heal_by(undo_steps, roomy), undo_steps)
 
     def _room_kib(self, control: Control, path: str) -> tuple[int, int]:
         """(size, free space) of the file system under ``path``, in KiB."""

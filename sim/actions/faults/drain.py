@@ -38,29 +38,29 @@ class Drain:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         undo_steps = [UndoStep("start", server) for server in self.servers]
         return fault_handle(
-            stage,
+            context,
             f"{self.name} ({self.node})",
             self.target,
-            Step(lambda control: self._evict_all(stage, control), self._drained, deadline_s=15.0),
+            Step(lambda control: self._evict_all(context, control), self._drained, deadline_s=15.0),
             heal_by(undo_steps, self._back, self.ready_deadline_s),
             undo_steps,
         )
 
-    def _evict_all(self, stage: ScenarioContext, control: Control) -> None:
+    def _evict_all(self, context: ScenarioContext, control: Control) -> None:
         self._evicted.clear()
         for server in self.servers:
-            app = stage.plan.server(server).app
-            replicas = [spec.name for spec in stage.plan.servers if spec.app == app]
+            app = context.plan.server(server).app
+            replicas = [spec.name for spec in context.plan.servers if spec.app == app]
             available = {replica for replica in replicas if self._available(control, replica)}
             ready, budget = server in available, self.budgets.get(app)
             granted = budget is None or budget.allows_eviction(len(available), ready=ready)
             if granted:
                 control.stop(server)
                 self._evicted.append(server)
-            stage.record(
+            context.record(
                 EVICTION,
                 server,
                 Outcome.OK if granted else Outcome.FAILED,

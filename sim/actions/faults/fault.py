@@ -51,7 +51,7 @@ class Fault(Protocol):
     @property
     def target(self) -> str: ...
 
-    def inject(self, stage: ScenarioContext) -> Handle:
+    def inject(self, context: ScenarioContext) -> Handle:
         """Prepare the fault; it starts when the handle is entered.
 
         Records two observations of the operation ``fault``, for the injection and for the healing: OK when its effect
@@ -89,13 +89,13 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
 
     def __init__(
         self,
-        stage: ScenarioContext,
+        context: ScenarioContext,
         name: str,
         target: str,
         halves: tuple[Step, Step],
         undo_steps: Sequence[UndoStep],
     ) -> None:
-        self._stage = stage
+        self._context = context
         self._name = name
         self._target = target
         self._break_it, self._mend_it = halves
@@ -107,7 +107,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         )
 
     def __enter__(self) -> bool:
-        self._stage.control.record_fault(self._fault)
+        self._context.control.record_fault(self._fault)
         try:
             return self._take(self._break_it, INJECT).seen
         except BaseException:
@@ -123,7 +123,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         self._heal()
 
     def leave(self, options: str = "") -> None:
-        control = self._stage.control
+        control = self._context.control
         kept = self._fault
         control.clear_fault(kept)
         control.record_fault(
@@ -138,18 +138,18 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
                 evidence=mended.evidence,
                 next_step=f"sim logs {self._target.partition(',')[0]}",
             )
-        self._stage.control.clear_fault(self._fault)
+        self._context.control.clear_fault(self._fault)
 
     def _take(self, step: Step, phase: str) -> EffectCheck:
         """Run the action and wait for its effect; record both with the time of the action."""
-        stage = self._stage
-        began_s = stage.clock.now_s()
+        context = self._context
+        began_s = context.clock.now_s()
         try:
-            step.act(stage.control)
-            check = _wait(stage, step)
+            step.act(context.control)
+            check = _wait(context, step)
         except SimError as error:
             check = EffectCheck(seen=False, evidence=str(error))
-        stage.record_at(
+        context.record_at(
             began_s,
             FAULT,
             self._target,
@@ -160,17 +160,17 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
                 "name": self._name,
                 "phase": phase,
                 "evidence": check.evidence,
-                "effect_after_s": round(stage.clock.now_s() - began_s, 4),
+                "effect_after_s": round(context.clock.now_s() - began_s, 4),
             },
         )
         return check
 
 
 def fault_handle(  # noqa: PLR0917 - each argument is one part of a fault: context, name, target, injection, healing
-    stage: ScenarioContext, name: str, target: str, break_it: Step, mend_it: Step, undo_steps: Sequence[UndoStep] = ()
+    context: ScenarioContext, name: str, target: str, break_it: Step, mend_it: Step, undo_steps: Sequence[UndoStep] = ()
 ) -> ActiveFaultHandle:
     """The handle of one fault. ``target`` is a server name, or several separated by commas."""
-    return ActiveFaultHandle(stage, name, target, (break_it, mend_it), undo_steps)
+    return ActiveFaultHandle(context, name, target, (break_it, mend_it), undo_steps)
 
 
 def heal_by(undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectCheck], deadline_s: float = 10.0) -> Step:
@@ -178,10 +178,10 @@ def heal_by(undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectChe
     return Step(lambda control: apply_all(undo_steps, control), check, deadline_s)
 
 
-def _wait(stage: ScenarioContext, step: Step) -> EffectCheck:
+def _wait(context: ScenarioContext, step: Step) -> EffectCheck:
     return poll(
-        lambda: step.check(stage.control),
-        stage.clock,
+        lambda: step.check(context.control),
+        context.clock,
         deadline_s=step.deadline_s,
         satisfied=lambda check: check.seen,
         poll_s=_POLL_S,

@@ -25,9 +25,9 @@ class Kill:
     ready_deadline_s: float = 90.0
     name: str = "kill -9"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(

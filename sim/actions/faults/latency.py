@@ -60,38 +60,38 @@ class Latency:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        number = stage.rng.randrange(1, 65_535)
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        number = context.rng.randrange(1, 65_535)
         undo_steps = [
             UndoStep("network", server, ("python3", "-", "end", str(number)), _SOURCE) for server in self.servers
         ]
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(
-                lambda control: self._slow_down(stage, control, number),
-                lambda control: self._slow(stage, control, number),
+                lambda control: self._slow_down(context, control, number),
+                lambda control: self._slow(context, control, number),
                 _EFFECT_DEADLINE_S,
             ),
             heal_by(undo_steps, lambda control: self._gone(control, number)),
             undo_steps,
         )
 
-    def _slow_down(self, stage: ScenarioContext, control: Control, number: int) -> None:
+    def _slow_down(self, context: ScenarioContext, control: Control, number: int) -> None:
         for server in self.servers:
-            peers = netfilter.addresses(stage, tuple(peer for peer in self.peers if peer != server))
+            peers = netfilter.addresses(context, tuple(peer for peer in self.peers if peer != server))
             argv = ("python3", "-", "hold", str(number), str(self.delay_s), str(self.jitter_s), server, *peers)
             code, output = control.in_network(server, argv, _SOURCE)
             if code != 0 or "ready" not in output:
                 raise RigError(f"The kernel holds no packets of {server} back.", evidence=output[-300:])
 
-    def _slow(self, stage: ScenarioContext, control: Control, number: int) -> EffectCheck:
+    def _slow(self, context: ScenarioContext, control: Control, number: int) -> EffectCheck:
         """Check on every pod that a new connection from a peer takes at least the expected delay."""
         seen, told = True, []
         for server in self.servers:
-            spec = stage.plan.server(server)
-            peer = self._measured_from(stage.plan, spec)
+            spec = context.plan.server(server)
+            peer = self._measured_from(context.plan, spec)
             patience_s = str(self.delay_s * 4 + 1.0)
             ports = ",".join(str(port.number) for port in spec.ports)
             _, output = control.in_network(peer, ("python3", "-c", _CONNECT, spec.address, ports, patience_s))

@@ -28,8 +28,8 @@ class Limited:
     ready_deadline_s: float = 120.0
     name: str = "limits"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        before = stage.control.state(self.target)
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        before = context.control.state(self.target)
         undo_steps = (
             UndoStep("limit", self.target, memory_bytes=before.memory_limit_bytes, cpu_cores=before.cpu_limit_cores),
             UndoStep("start", self.target),
@@ -49,7 +49,7 @@ class Limited:
             )
 
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(limit, limited, _STOP_DEADLINE_S),

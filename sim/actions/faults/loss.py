@@ -29,14 +29,14 @@ class Loss:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         what = f"numgen random mod {_PARTS} < {round(self.percent / 100 * _PARTS)} counter drop"
 
         def rules(server: str) -> tuple[Rule, ...]:
             others = tuple(peer for peer in self.peers if peer != server)
-            found = netfilter.addresses(stage, others)
+            found = netfilter.addresses(context, others)
             return Rule("input", found, what), Rule("output", found, what)
 
         return dropping(
-            stage, self.name, self.servers, rules, peers=self.peers, detail={"percent": self.percent}, datagrams=200
+            context, self.name, self.servers, rules, peers=self.peers, detail={"percent": self.percent}, datagrams=200
         )

@@ -29,8 +29,8 @@ class MemorySqueeze:
     ready_deadline_s: float = 90.0
     name: str = "memory squeeze"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        before = stage.control.state(self.target).memory_limit_bytes
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        before = context.control.state(self.target).memory_limit_bytes
         wanted: list[int] = []
         undo_steps = (UndoStep("limit", self.target, memory_bytes=before), UndoStep("start", self.target))
 
@@ -60,7 +60,7 @@ class MemorySqueeze:
             )
 
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(squeeze, squeezed),

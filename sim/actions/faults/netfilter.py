@@ -50,8 +50,8 @@ class Rule:
         return f'{"iifname" if self.hook == "input" else "oifname"} != "lo" {self.what}'
 
 
-def table_name(stage: ScenarioContext) -> str:
-    return f"sim_fault_{stage.rng.getrandbits(48):012x}"
+def table_name(context: ScenarioContext) -> str:
+    return f"sim_fault_{context.rng.getrandbits(48):012x}"
 
 
 def creation_script(name: str, rules: Iterable[Rule]) -> str:
@@ -100,5 +100,5 @@ def send_datagrams(control: Control, server: str, address: str, *, datagrams: in
     control.in_network(server, ("python3", "-c", _DATAGRAMS, address, str(datagrams), str(size_bytes)))
 
 
-def addresses(stage: ScenarioContext, servers: Sequence[str]) -> tuple[str, ...]:
-    return tuple(stage.plan.server(server).address for server in servers)
+def addresses(context: ScenarioContext, servers: Sequence[str]) -> tuple[str, ...]:
+    return tuple(context.plan.server(server).address for server in servers)

@@ -15,7 +15,7 @@ _EFFECT_DEADLINE_S = 15.0
 
 
 def dropping(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     name: str,
     servers: Sequence[str],
     rules: Callable[[str], Sequence[Rule]],
@@ -26,10 +26,10 @@ def dropping(
     size_bytes: int = 8,
 ) -> ActiveFaultHandle:
     """Apply the rules to each of ``servers``. An idle pod sends ``datagrams`` so that its counters show an effect."""
-    table = netfilter.table_name(stage)
+    table = netfilter.table_name(context)
     undo_steps = [netfilter.undo_step(server, table) for server in servers]
     others = {
-        server: next((p for p in (*peers, *(s.name for s in stage.plan.pods)) if p != server), server)
+        server: next((p for p in (*peers, *(s.name for s in context.plan.pods)) if p != server), server)
         for server in servers
     }
 
@@ -39,7 +39,7 @@ def dropping(
 
     def look(control: Control) -> EffectCheck:
         for server in servers:
-            address = stage.plan.server(others[server]).address
+            address = context.plan.server(others[server]).address
             netfilter.send_datagrams(control, server, address, datagrams=datagrams, size_bytes=size_bytes)
         counts = {server: netfilter.dropped_packets(control, server, table) for server in servers}
         told = ", ".join(f"{server} {'no rules' if count is None else count}" for server, count in counts.items())
@@ -50,7 +50,7 @@ def dropping(
         return EffectCheck(not left, f"rules left on {', '.join(left)}" if left else "no rules left")
 
     return fault_handle(
-        stage,
+        context,
         name,
         ",".join(servers),
         Step(break_it, look, _EFFECT_DEADLINE_S),

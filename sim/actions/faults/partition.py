@@ -28,8 +28,8 @@ class Partition:
     def target(self) -> str:
         return ",".join((*self.side, *self.other))
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
-        return drop_packets(stage, self.name, self.target, blocked_peers(self.side, self.other, one_way=self.one_way))
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
+        return drop_packets(context, self.name, self.target, blocked_peers(self.side, self.other, one_way=self.one_way))
 
 
 def blocked_peers(
@@ -53,24 +53,24 @@ class BlockedPeers:
 
 
 def drop_packets(
-    stage: ScenarioContext, name: str, target: str, blocked: Mapping[str, BlockedPeers]
+    context: ScenarioContext, name: str, target: str, blocked: Mapping[str, BlockedPeers]
 ) -> ActiveFaultHandle:
     """The fault that drops packets between these pods, by rules in each pod's own network namespace."""
-    table = netfilter.table_name(stage)
+    table = netfilter.table_name(context)
     undo_steps = [netfilter.undo_step(server, table) for server in blocked]
 
     def block_traffic(control: Control) -> None:
         for server, peers in blocked.items():
             rules = []
             if peers.receive_from:
-                rules.append(Rule("input", netfilter.addresses(stage, peers.receive_from)))
+                rules.append(Rule("input", netfilter.addresses(context, peers.receive_from)))
             if peers.send_to:
-                rules.append(Rule("output", netfilter.addresses(stage, peers.send_to)))
+                rules.append(Rule("output", netfilter.addresses(context, peers.send_to)))
             netfilter.apply_script(control, server, netfilter.creation_script(table, rules))
         # The check counts dropped packets, so some are sent to every blocked peer.
         for server, peers in blocked.items():
             for peer in peers.send_to:
-                netfilter.send_datagrams(control, server, stage.plan.server(peer).address)
+                netfilter.send_datagrams(control, server, context.plan.server(peer).address)
 
     def traffic_is_blocked(control: Control) -> EffectCheck:
         """Check that packets were dropped on every pod that must not send."""
@@ -93,5 +93,5 @@ def drop_packets(
         )
 
     return fault_handle(
-        stage, name, target, Step(block_traffic, traffic_is_blocked), heal_by(undo_steps, is_healed), undo_steps
+        context, name, target, Step(block_traffic, traffic_is_blocked), heal_by(undo_steps, is_healed), undo_steps
     )

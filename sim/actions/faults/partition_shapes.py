@@ -58,7 +58,7 @@ class MajoritiesRing:
     def target(self) -> str:
         return ",".join(self.nodes)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         deaf = majorities_ring(self.nodes, random.Random(self.seed))  # noqa: S311 - repeatable, not secret
         blocked = {
             node: BlockedPeers(
@@ -66,4 +66,4 @@ class MajoritiesRing:
             )
             for node in self.nodes
         }
-        return drop_packets(stage, self.name, self.target, blocked)
+        return drop_packets(context, self.name, self.target, blocked)

@@ -17,10 +17,10 @@ class Pause:
     target: str
     name: str = "pause"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         undo_steps = (UndoStep("unpause", self.target),)
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(lambda control: control.pause(self.target), lambda control: self._is(control, "paused")),

@@ -22,9 +22,9 @@ class Restart:
     name: str = "restart"
     _began: list[str] = field(default_factory=list, compare=False)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(self._restart, self._anew),

@@ -38,26 +38,26 @@ class Rolling:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         verb = "image" if self.change_image else "start"
         undo_steps = [UndoStep(verb, server) for server in self.servers]  # type: ignore[arg-type]
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
-            Step(lambda control: self._roll(stage, control), self._rolled),
-            Step(lambda control: self._back(stage, control), self._restored, self.deadline_s),
+            Step(lambda control: self._roll(context, control), self._rolled),
+            Step(lambda control: self._back(context, control), self._restored, self.deadline_s),
             undo_steps,
         )
 
-    def _roll(self, stage: ScenarioContext, control: Control) -> None:
+    def _roll(self, context: ScenarioContext, control: Control) -> None:
         for server in self.servers:
             state = control.state(server)
             self._before[server] = (state.started_at, state.image_digest)
         for server in self.servers:
-            began_s = stage.clock.now_s()
-            self._until(stage, partial(self.may_stop, server), f"{server} may be stopped")
-            down_s = stage.clock.now_s()
+            began_s = context.clock.now_s()
+            self._until(context, partial(self.may_stop, server), f"{server} may be stopped")
+            down_s = context.clock.now_s()
             if self.change_image:
                 variant = control.retag_image(server)
                 control.stop(server)
@@ -65,25 +65,25 @@ class Rolling:
             else:
                 control.stop(server)
                 control.start(server)
-            self._until(stage, partial(self._serves, control, server), f"{server} serves again")
-            stage.record_at(
+            self._until(context, partial(self._serves, control, server), f"{server} serves again")
+            context.record_at(
                 down_s,
                 ROLLED,
                 server,
                 Outcome.OK,
                 actor="fault",
                 gate_s=round(down_s - began_s, 3),
-                down_s=round(stage.clock.now_s() - down_s, 3),
+                down_s=round(context.clock.now_s() - down_s, 3),
             )
 
-    def _until(self, stage: ScenarioContext, condition: Callable[[], bool], what: str) -> None:
+    def _until(self, context: ScenarioContext, condition: Callable[[], bool], what: str) -> None:
         def evidence() -> str | None:
             try:
                 return None if condition() else "not yet"
             except SimError as error:  # a starting server may not answer yet
                 return str(error)
 
-        wait_until(evidence, what, stage.clock, deadline_s=self.deadline_s)
+        wait_until(evidence, what, context.clock, deadline_s=self.deadline_s)
 
     def _rolled(self, control: Control) -> EffectCheck:
         fresh = [server for server in self.servers if self._is_new(control, server)]
@@ -96,13 +96,13 @@ class Rolling:
             return False
         return state.image_digest != before[1] if self.change_image else state.started_at != before[0]
 
-    def _back(self, stage: ScenarioContext, control: Control) -> None:
+    def _back(self, context: ScenarioContext, control: Control) -> None:
         for server in self.servers:
             if not self.change_image:
                 apply_all((UndoStep("start", server),), control)
             elif control.state(server).image_digest != self._before.get(server, ("", ""))[1]:
                 apply_all((UndoStep("image", server),), control)
-                self._until(stage, partial(self._serves, control, server), f"{server} serves again")
+                self._until(context, partial(self._serves, control, server), f"{server} serves again")
 
     def _restored(self, control: Control) -> EffectCheck:
         return all_serving(control, self.servers, self.ready)

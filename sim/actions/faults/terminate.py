@@ -20,9 +20,9 @@ class Terminate:
     ready_deadline_s: float = 90.0
     name: str = "SIGTERM"
 
-    def inject(self, stage: ScenarioContext) -> ActiveFaultHandle:
+    def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
         return fault_handle(
-            stage,
+            context,
             self.name,
             self.target,
             Step(lambda control: control.stop(self.target), lambda control: exited(control, self.target)),

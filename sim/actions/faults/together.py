@@ -30,8 +30,8 @@ class Together:
     def target(self) -> str:
         return ",".join(fault.target for fault in self.faults)
 
-    def inject(self, stage: ScenarioContext) -> CombinedFaultHandle:
-        return CombinedFaultHandle([fault.inject(stage) for fault in self.faults])
+    def inject(self, context: ScenarioContext) -> CombinedFaultHandle:
+        return CombinedFaultHandle([fault.inject(context) for fault in self.faults])
 
 
 class CombinedFaultHandle(AbstractContextManager[bool]):
@@ -95,26 +95,26 @@ class ScheduledFault:
 
 
 @contextmanager
-def run_schedule(stage: ScenarioContext, faults: Sequence[ScheduledFault]) -> Iterator[threading.Event]:
+def run_schedule(context: ScenarioContext, faults: Sequence[ScheduledFault]) -> Iterator[threading.Event]:
     """Inject each of ``faults`` at its time, each in its own thread.
 
     Yields an event that is set when all are healed. Leaving the block heals what is still active. Raises the first
     healing error.
     """
-    began_s, stop, done = stage.clock.now_s(), threading.Event(), threading.Event()
+    began_s, stop, done = context.clock.now_s(), threading.Event(), threading.Event()
     errors: list[SimError] = []
     left = [len(faults)]
     lock = threading.Lock()
 
     def wait(until_s: float) -> None:
-        while not stop.is_set() and (left_s := began_s + until_s - stage.clock.now_s()) > 0:
-            stage.clock.sleep_s(min(left_s, _NAP_S))
+        while not stop.is_set() and (left_s := began_s + until_s - context.clock.now_s()) > 0:
+            context.clock.sleep_s(min(left_s, _NAP_S))
 
     def play(timed: ScheduledFault) -> None:
         try:
             wait(timed.at_s)
             if not stop.is_set():
-                with timed.fault.inject(stage):
+                with timed.fault.inject(context):
                     wait(timed.until_s)
         except SimError as error:
             errors.append(error)

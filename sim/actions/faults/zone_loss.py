@@ -28,9 +28,9 @@ class ZoneLoss:
     def target(self) -> str:
         return ",".join(self.servers)
 
-    def inject(self, stage: ScenarioContext) -> CombinedFaultHandle:
+    def inject(self, context: ScenarioContext) -> CombinedFaultHandle:
         kills = tuple(
             Kill(server, partial(self.ready, server), self.ready_deadline_s, name=f"{self.name} ({self.zone})")
             for server in self.servers
         )
-        return Together(kills, self.name).inject(stage)
+        return Together(kills, self.name).inject(context)

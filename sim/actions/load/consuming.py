@@ -55,17 +55,17 @@ class ConsumerState:
 
 
 @contextmanager
-def consuming(stage: ScenarioContext, spec: ConsumerSpec) -> Iterator[ConsumerState]:
+def consuming(context: ScenarioContext, spec: ConsumerSpec) -> Iterator[ConsumerState]:
     """Runs one consumer thread for each mode until the block ends."""
     state = ConsumerState()
     with ExitStack() as farewell:
         for number, mode in enumerate(spec.modes):
-            consumer = stage.servers.broker().consumer(
-                spec.queue, mode, prefetch=spec.prefetch, seed=stage.rng.getrandbits(32)
+            consumer = context.servers.broker().consumer(
+                spec.queue, mode, prefetch=spec.prefetch, seed=context.rng.getrandbits(32)
             )
             actor = f"consumer-{number} ({mode})"
             thread = threading.Thread(
-                target=_consume, args=(stage, spec, consumer, actor, state), name=actor, daemon=True
+                target=_consume, args=(context, spec, consumer, actor, state), name=actor, daemon=True
             )
             thread.start()
             farewell.callback(_join, thread, spec.queue)
@@ -79,16 +79,18 @@ def _join(thread: threading.Thread, queue: str) -> None:
         raise RigError(f"A consumer of {queue} did not stop within {_STOP_TIMEOUT_S:g} s.")
 
 
-def _consume(stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState) -> None:
+def _consume(
+    context: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState
+) -> None:
     failure, processed = "", 0
     try:
-        processed = _until_stopped(stage, spec, consumer, actor, state)
+        processed = _until_stopped(context, spec, consumer, actor, state)
     except Exception as error:  # noqa: BLE001 - any error that ends a consumer must be in the history
         failure = f"{type(error).__name__}: {error}"
         state.failures.append(failure)
     finally:
         consumer.close()
-        stage.record(
+        context.record(
             CONSUMER,
             spec.queue,
             Outcome.FAILED if failure else Outcome.OK,
@@ -100,54 +102,54 @@ def _consume(stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, act
 
 
 def _until_stopped(
-    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState
+    context: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, state: ConsumerState
 ) -> int:
     """Processes messages at a steady rate. Those received but not yet processed are lost when the consumer dies."""
     beat_s = len(spec.modes) / spec.rate_per_s
     in_hand: deque[ReceivedMessage] = deque()
     deaths, processed = state.deaths, 0
-    next_s = stage.clock.now_s()
+    next_s = context.clock.now_s()
     while not state.stop.is_set():
         if len(in_hand) < spec.prefetch:
-            wait_s = max(0.0, next_s - stage.clock.now_s()) if in_hand else _WAIT_S
+            wait_s = max(0.0, next_s - context.clock.now_s()) if in_hand else _WAIT_S
             for taken in consumer.take(min(wait_s, _WAIT_S)):
                 if spec.acknowledges_first:
                     consumer.acknowledge(taken)
                 in_hand.append(taken)
         if in_hand and deaths != state.deaths:
             deaths = state.deaths
-            _die(stage, spec, consumer, actor, in_hand)
+            _die(context, spec, consumer, actor, in_hand)
             in_hand.clear()
-        stage.clock.sleep_s(min(next_s - stage.clock.now_s(), _WAIT_S))
-        if in_hand and stage.clock.now_s() >= next_s:
-            next_s = max(next_s, stage.clock.now_s() - beat_s) + beat_s
+        context.clock.sleep_s(min(next_s - context.clock.now_s(), _WAIT_S))
+        if in_hand and context.clock.now_s() >= next_s:
+            next_s = max(next_s, context.clock.now_s() - beat_s) + beat_s
             processed += 1
             state.processed += 1
-            _process(stage, spec, consumer, actor, in_hand.popleft())
+            _process(context, spec, consumer, actor, in_hand.popleft())
     while in_hand and spec.acknowledges_first:
         # It was not killed, so it processes what it already acknowledged. A correct consumer returns unprocessed
         # messages.
         processed += 1
-        _process(stage, spec, consumer, actor, in_hand.popleft())
+        _process(context, spec, consumer, actor, in_hand.popleft())
     return processed
 
 
 def _die(
-    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, in_hand: Sequence[ReceivedMessage]
+    context: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, in_hand: Sequence[ReceivedMessage]
 ) -> None:
     """Records the death as a fault of our own, with the ``held`` messages."""
     evidence = f"{len(in_hand)} messages in hand, connection cut without a word"
     fault = {"name": f"death ({spec.op})", "evidence": evidence}
     held = [id_of(taken.body) for taken in in_hand]
-    stage.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="inject", held=held, **fault)
+    context.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="inject", held=held, **fault)
     consumer.die()
-    stage.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="heal", **fault)
+    context.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="heal", **fault)
 
 
 def _process(
-    stage: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, taken: ReceivedMessage
+    context: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, taken: ReceivedMessage
 ) -> None:
-    stage.record(
+    context.record(
         spec.op,
         spec.queue,
         Outcome.OK,

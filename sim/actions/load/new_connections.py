@@ -26,16 +26,16 @@ _STOP_TIMEOUT_S = 5.0
 
 
 @contextmanager
-def new_connections(stage: ScenarioContext, spec: PublishSpec, load: Progress) -> Iterator[None]:
+def new_connections(context: ScenarioContext, spec: PublishSpec, load: Progress) -> Iterator[None]:
     """Sends ``spec`` over new connections, one message each, while nothing that ``load`` sends is confirmed.
 
     These messages count in the ledger like all others.
     """
     stop = threading.Event()
     # A separate generator: the number of connections depends on timing and must not affect the drill's other choices.
-    rng = random.Random(stage.rng.getrandbits(32))  # noqa: S311 - repeatable, not secret
+    rng = random.Random(context.rng.getrandbits(32))  # noqa: S311 - repeatable, not secret
     thread = threading.Thread(
-        target=_connect_while_unconfirmed, args=(stage, spec, load, rng, stop), name="newcomers", daemon=True
+        target=_connect_while_unconfirmed, args=(context, spec, load, rng, stop), name="newcomers", daemon=True
     )
     thread.start()
     try:
@@ -46,38 +46,38 @@ def new_connections(stage: ScenarioContext, spec: PublishSpec, load: Progress) -
 
 
 def _connect_while_unconfirmed(
-    stage: ScenarioContext, spec: PublishSpec, load: Progress, rng: random.Random, stop: threading.Event
+    context: ScenarioContext, spec: PublishSpec, load: Progress, rng: random.Random, stop: threading.Event
 ) -> None:
     under_way: list[threading.Thread] = []
     number = 0
     while not stop.is_set():
         under_way = [one for one in under_way if one.is_alive()]
         answered_s = load.confirmed_sent_s[-1] if load.confirmed_sent_s else load.began_s
-        if stage.clock.now_s() - answered_s >= _UNCONFIRMED_S and len(under_way) < _MOST_AT_ONCE:
+        if context.clock.now_s() - answered_s >= _UNCONFIRMED_S and len(under_way) < _MOST_AT_ONCE:
             number += 1
-            one = threading.Thread(target=_publish_once, args=(stage, spec, number, rng.getrandbits(32)), daemon=True)
+            one = threading.Thread(target=_publish_once, args=(context, spec, number, rng.getrandbits(32)), daemon=True)
             one.start()
             under_way.append(one)
-        stage.clock.sleep_s(_EVERY_S)
+        context.clock.sleep_s(_EVERY_S)
     for one in under_way:
         one.join(_STOP_TIMEOUT_S)
 
 
-def _publish_once(stage: ScenarioContext, spec: PublishSpec, number: int, seed: int) -> None:
-    due_s = stage.clock.now_s()
-    publisher = stage.servers.broker().publisher(seed)
+def _publish_once(context: ScenarioContext, spec: PublishSpec, number: int, seed: int) -> None:
+    due_s = context.clock.now_s()
+    publisher = context.servers.broker().publisher(seed)
     try:
-        publish_one(stage, publisher, spec, number, due_s)
+        publish_one(context, publisher, spec, number, due_s)
     except Exception as error:  # noqa: BLE001 - after any error the message may have been sent, so record it
-        took_s = round(stage.clock.now_s() - due_s, 6)
-        stage.record(
+        took_s = round(context.clock.now_s() - due_s, 6)
+        context.record(
             spec.op,
             spec.queue,
             Outcome.INDETERMINATE,
             actor=spec.actor,
             id=spec.id(number),
             latency_s=took_s,
-            intended_s=round(due_s - stage.origin_s, 6),
+            intended_s=round(due_s - context.origin_s, 6),
             message=f"{type(error).__name__}: {error}",
         )
     finally:

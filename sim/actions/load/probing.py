@@ -35,9 +35,9 @@ class Question:
 
 
 @contextmanager
-def probing(stage: ScenarioContext, questions: Mapping[str, Question]) -> Iterator[Mapping[str, Progress]]:
+def probing(context: ScenarioContext, questions: Mapping[str, Question]) -> Iterator[Mapping[str, Progress]]:
     """Sends every kind of request until the block ends. Yields the progress of each."""
-    probes = {kind: _Probe(stage, kind, question) for kind, question in questions.items()}
+    probes = {kind: _Probe(context, kind, question) for kind, question in questions.items()}
     threads = [thread for probe in probes.values() for thread in probe.start()]
     try:
         yield {kind: probe.progress for kind, probe in probes.items()}
@@ -55,12 +55,12 @@ def probing(stage: ScenarioContext, questions: Mapping[str, Question]) -> Iterat
 class _Probe:
     """One kind of request and its threads."""
 
-    def __init__(self, stage: ScenarioContext, kind: str, question: Question) -> None:
-        self.progress = Progress(stage.clock.now_s())
-        self._stage = stage
+    def __init__(self, context: ScenarioContext, kind: str, question: Question) -> None:
+        self.progress = Progress(context.clock.now_s())
+        self._context = context
         self._kind = kind
         self._question = question
-        self._beats = Pacer(stage.clock, question.rate_per_s, self.progress)
+        self._beats = Pacer(context.clock, question.rate_per_s, self.progress)
         self._lock = threading.Lock()
 
     def start(self) -> list[threading.Thread]:
@@ -74,7 +74,7 @@ class _Probe:
 
     def tell_end(self) -> None:
         progress = self.progress
-        self._stage.record(
+        self._context.record(
             LOAD,
             self._kind,
             Outcome.FAILED if progress.failure else Outcome.OK,
@@ -87,7 +87,7 @@ class _Probe:
         )
 
     def _ask(self) -> None:
-        clock = self._stage.clock
+        clock = self._context.clock
         try:
             while not self.progress.stop.is_set():
                 with self._lock:
@@ -103,11 +103,11 @@ class _Probe:
 
     def _ask_once(self, due_s: float) -> bool:
         """Sends one request. Returns whether the response was successful."""
-        stage = self._stage
-        sent_s = stage.clock.now_s()
+        context = self._context
+        sent_s = context.clock.now_s()
         reply = self._question.ask()
-        now_s = stage.clock.now_s()
-        stage.record_at(
+        now_s = context.clock.now_s()
+        context.record_at(
             now_s,
             CALL,
             self._kind,
@@ -115,7 +115,7 @@ class _Probe:
             actor="prober",
             status=reply.status,
             latency_s=round(now_s - sent_s, 6),
-            intended_s=round(due_s - stage.origin_s, 6),
+            intended_s=round(due_s - context.origin_s, 6),
             message=reply.message,
         )
         if reply.accepted:

@@ -52,37 +52,37 @@ def id_of(body: bytes) -> str:
 
 
 def publish_one(
-    stage: ScenarioContext, publisher: Publisher, spec: PublishSpec, number: int, due_s: float
+    context: ScenarioContext, publisher: Publisher, spec: PublishSpec, number: int, due_s: float
 ) -> float | None:
     """Publishes and records one message. Returns when it was sent if it was confirmed, else None."""
     message = spec.id(number)
-    sent_s = stage.clock.now_s()
+    sent_s = context.clock.now_s()
     confirm = publisher.publish(
         "", spec.queue, spec.body(message), persistent=spec.persistent, timeout_s=spec.timeout_s
     )
-    stage.record(
+    context.record(
         spec.op,
         spec.queue,
         confirm.outcome,
         actor=spec.actor,
         id=message,
         latency_s=round(confirm.latency_s, 6),
-        intended_s=round(due_s - stage.origin_s, 6),
+        intended_s=round(due_s - context.origin_s, 6),
         **({"message": confirm.message} if confirm.message else {}),
     )
     return sent_s if confirm.outcome is Outcome.OK else None
 
 
 @contextmanager
-def pipelining(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec) -> Iterator[Progress]:
+def pipelining(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec) -> Iterator[Progress]:
     """Publishes from its own thread until the block ends, with up to ``spec.window`` unconfirmed messages in flight.
 
     A publisher that is late by more than a second, as in an outage, skips the missed messages (``skipped``) and
     continues at the same rate. This load measures loss and recovery; a backlog would distort both.
     """
-    progress = Progress(stage.clock.now_s())
+    progress = Progress(context.clock.now_s())
     thread = threading.Thread(
-        target=_publish, args=(stage, pipeline, spec, progress), name=f"publisher {spec.queue}", daemon=True
+        target=_publish, args=(context, pipeline, spec, progress), name=f"publisher {spec.queue}", daemon=True
     )
     thread.start()
     try:
@@ -94,15 +94,15 @@ def pipelining(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec) ->
             raise RigError(f"The publisher to {spec.queue} did not stop within {_STOP_TIMEOUT_S:g} s.")
 
 
-def _publish(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, progress: Progress) -> None:
+def _publish(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, progress: Progress) -> None:
     began_cpu_s = time.thread_time()
     try:
-        _in_flight(stage, pipeline, spec, progress)
+        _in_flight(context, pipeline, spec, progress)
     except Exception as error:  # noqa: BLE001 - any error that ends a publisher must be in the history
         progress.failure = f"{type(error).__name__}: {error}"
     finally:
         progress.cpu_s = time.thread_time() - began_cpu_s
-        stage.record(
+        context.record(
             LOAD,
             spec.queue,
             Outcome.FAILED if progress.failure else Outcome.OK,
@@ -115,8 +115,8 @@ def _publish(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, prog
         )
 
 
-def _in_flight(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, progress: Progress) -> None:
-    pacer = Pacer(stage.clock, spec.rate_per_s, progress)
+def _in_flight(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, progress: Progress) -> None:
+    pacer = Pacer(context.clock, spec.rate_per_s, progress)
     sent: dict[str, tuple[float, float]] = {}
     settled: Sequence[OperationResult] = ()
     known_s = progress.began_s
@@ -129,7 +129,7 @@ def _in_flight(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, pr
                     break
                 progress.attempted += 1
                 message = spec.id(progress.attempted)
-                sent[message] = (due_s, stage.clock.now_s())
+                sent[message] = (due_s, context.clock.now_s())
                 pipeline.send(
                     "",
                     spec.queue,
@@ -141,19 +141,19 @@ def _in_flight(stage: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, pr
             progress.in_flight_max = max(progress.in_flight_max, pipeline.in_flight)
             # Record results while the broker processes the messages just sent, so that recording does not slow the
             # load.
-            _settle(stage, spec, progress, sent, settled, now_s=known_s)
+            _settle(context, spec, progress, sent, settled, now_s=known_s)
             settled = ()
             wait_s = _LONGEST_SLEEP_S if pipeline.in_flight >= spec.window else max(pacer.wait_s(), _CONFIRM_POLL_S)
             settled = pipeline.settled(min(wait_s, _LONGEST_SLEEP_S))
-            known_s = stage.clock.now_s()
+            known_s = context.clock.now_s()
     finally:
-        _settle(stage, spec, progress, sent, settled, now_s=known_s)
+        _settle(context, spec, progress, sent, settled, now_s=known_s)
         last = pipeline.finish(spec.timeout_s)
-        _settle(stage, spec, progress, sent, last, now_s=stage.clock.now_s())
+        _settle(context, spec, progress, sent, last, now_s=context.clock.now_s())
 
 
 def _settle(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     spec: PublishSpec,
     progress: Progress,
     sent: dict[str, tuple[float, float]],
@@ -163,7 +163,7 @@ def _settle(
 ) -> None:
     for result in settled:
         due_s, sent_s = sent.pop(result.id)
-        stage.record_at(
+        context.record_at(
             now_s,
             spec.op,
             spec.queue,
@@ -171,7 +171,7 @@ def _settle(
             actor=spec.actor,
             id=result.id,
             latency_s=round(now_s - sent_s, 6),
-            intended_s=round(due_s - stage.origin_s, 6),
+            intended_s=round(due_s - context.origin_s, 6),
             **({"message": result.message} if result.message else {}),
         )
         if result.outcome is Outcome.OK:

@@ -37,14 +37,14 @@ class Entries:
 
 
 @contextmanager
-def writing(stage: ScenarioContext, entries: Entries, ledger_store: Callable[[], LedgerStore]) -> Iterator[Progress]:
+def writing(context: ScenarioContext, entries: Entries, ledger_store: Callable[[], LedgerStore]) -> Iterator[Progress]:
     """Writes until the block ends; each thread completes its current entry."""
-    progress = Progress(stage.clock.now_s())
+    progress = Progress(context.clock.now_s())
     lock = threading.Lock()
     threads = [
         threading.Thread(
             target=_write,
-            args=(stage, entries, ledger_store, progress),
+            args=(context, entries, ledger_store, progress),
             kwargs={"lock": lock, "writer": number},
             name=f"writer {number}",
             daemon=True,
@@ -61,11 +61,11 @@ def writing(stage: ScenarioContext, entries: Entries, ledger_store: Callable[[],
             thread.join(_STOP_TIMEOUT_S)
         if any(thread.is_alive() for thread in threads):
             raise RigError(f"A writer to {entries.target} did not stop within {_STOP_TIMEOUT_S:g} s.")
-        _record_end(stage, entries, progress)
+        _record_end(context, entries, progress)
 
 
-def _record_end(stage: ScenarioContext, entries: Entries, progress: Progress) -> None:
-    stage.record(
+def _record_end(context: ScenarioContext, entries: Entries, progress: Progress) -> None:
+    context.record(
         LOAD,
         entries.target,
         Outcome.FAILED if progress.failure else Outcome.OK,
@@ -79,7 +79,7 @@ def _record_end(stage: ScenarioContext, entries: Entries, progress: Progress) ->
 
 
 def _write(
-    stage: ScenarioContext,
+    context: ScenarioContext,
     entries: Entries,
     ledger_store: Callable[[], LedgerStore],
     progress: Progress,
@@ -89,18 +89,18 @@ def _write(
 ) -> None:
     held: LedgerStore | None = None
     own = Progress(progress.began_s)
-    pacer = Pacer(stage.clock, entries.rate_per_s / entries.writers, own, writer / entries.rate_per_s)
+    pacer = Pacer(context.clock, entries.rate_per_s / entries.writers, own, writer / entries.rate_per_s)
     number = 0
     try:
         held = ledger_store()
         while not progress.stop.is_set():
             due_s = pacer.due()
             if due_s is None:
-                stage.clock.sleep_s(min(pacer.wait_s(), _LONGEST_SLEEP_S))
+                context.clock.sleep_s(min(pacer.wait_s(), _LONGEST_SLEEP_S))
                 continue
             number += 1
-            sent_s = stage.clock.now_s()
-            if put(stage, entries, held, entries.id(writer, number), due_s):
+            sent_s = context.clock.now_s()
+            if put(context, entries, held, entries.id(writer, number), due_s):
                 progress.confirmed_sent_s.append(sent_s)
             else:
                 pacer.retry()
@@ -115,12 +115,12 @@ def _write(
             progress.skipped += own.skipped
 
 
-def put(stage: ScenarioContext, entries: Entries, ledger_store: LedgerStore, entry: str, due_s: float) -> bool:
+def put(context: ScenarioContext, entries: Entries, ledger_store: LedgerStore, entry: str, due_s: float) -> bool:
     """Writes and records one entry. Returns whether it was acknowledged."""
-    sent_s = stage.clock.now_s()
+    sent_s = context.clock.now_s()
     settled = ledger_store.write(entry)
-    now_s = stage.clock.now_s()
-    stage.record_at(
+    now_s = context.clock.now_s()
+    context.record_at(
         now_s,
         entries.op,
         entries.target,
@@ -128,7 +128,7 @@ def put(stage: ScenarioContext, entries: Entries, ledger_store: LedgerStore, ent
         actor="writer",
         id=entry,
         latency_s=round(now_s - sent_s, 6),
-        intended_s=round(due_s - stage.origin_s, 6),
+        intended_s=round(due_s - context.origin_s, 6),
         **({"message": settled.message} if settled.message else {}),
     )
     return settled.outcome is Outcome.OK

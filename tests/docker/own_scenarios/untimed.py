@@ -21,10 +21,10 @@ _FOLLOWER = broker_drill(
 )
 
 
-def _run(stage: ScenarioContext) -> None:
+def _run(context: ScenarioContext) -> None:
     """A scenario begins with its first observation, and the drill's own may take seconds."""
-    stage.record("began", "", Outcome.OK)
-    _FOLLOWER.run(stage)
+    context.record("began", "", Outcome.OK)
+    _FOLLOWER.run(context)
 
 
 SCENARIOS = [replace(_FOLLOWER, name="untimed/broker-follower", run=_run)]

@@ -49,7 +49,7 @@ def _started_as(platform: LiveStack, server: str, control: str) -> Iterator[None
 
 def _drill(name: str) -> Scenario:
     """The shop's drill of one service's death, whichever service."""
-    victim = shop_drills._pod_of(lambda stage: stage.topology.services[name].name)
+    victim = shop_drills._pod_of(lambda context: context.topology.services[name].name)
     return shop_drills._scenario(
         f"{name}-control", "It is caught.", "3", victim, reach=BlastLimits(_BOUND_S), source="Negative control"
     )

@@ -40,7 +40,7 @@ def _sim(*words: str) -> str:
 
 
 @pytest.fixture
-def stage(platform: LiveStack) -> ScenarioContext:
+def context(platform: LiveStack) -> ScenarioContext:
     """A context for calling single steps of a scenario."""
     topology = parse_topology(platform.saved.topology, "the stack's topology")
     rng = Random(1)  # noqa: S311 - reproducible, not secret
@@ -56,14 +56,14 @@ def _cli(platform: LiveStack, token: str, *words: str, **variables: str) -> tupl
     return platform.engine.execute(vault.name, (vault.facts["program"], *words), variables)
 
 
-def test_the_stores_own_client_agrees_with_the_scenarios(platform: LiveStack, stage: ScenarioContext) -> None:
+def test_the_stores_own_client_agrees_with_the_scenarios(platform: LiveStack, context: ScenarioContext) -> None:
     """Logged in with a service's AppRole, it reads what the service's Secret has, and nothing else."""
     secret_id = platform.secrets[login_secret("orders-service")]
     code, token = _cli(
         platform, "", "write", "-field=token", "auth/approle/login", "role_id=orders-service", f"secret_id={secret_id}"
     )
     assert code == 0, token
-    sync = secret_sync(stage, "orders-service")
+    sync = secret_sync(context, "orders-service")
     sync.reconcile(0.0)
     assert _cli(platform, token, "kv", "get", "-field=password", _OWN) == (0, sync.variables()["DB_PASSWORD"])
     for forbidden in (("get", _FOREIGN), ("put", _OWN, "password=other"), ("list", "secret/database")):
@@ -73,16 +73,16 @@ def test_the_stores_own_client_agrees_with_the_scenarios(platform: LiveStack, st
     assert printed.strip() == platform.secrets["AUTH_SERVICE_MYSQL_PASSWORD"]
 
 
-def test_another_process_undoes_an_abandoned_rotation(platform: LiveStack, stage: ScenarioContext) -> None:
+def test_another_process_undoes_an_abandoned_rotation(platform: LiveStack, context: ScenarioContext) -> None:
     """It has only the stored undo steps, and knows none of the new passwords."""
-    rotation = Rotation.of(stage, "products", ALL_SERVERS)
+    rotation = Rotation.of(context, "products", ALL_SERVERS)
     fault = ActiveFault("credential rotation", tuple(rotation.pods), tuple(rotation.undo_steps()), "")
     platform.control.record_fault(fault)
 
     def accepted(*, old: bool, new: bool) -> bool:
         return poll(
             lambda: all(tuple(code == ACCEPTED for code in c.log_in()) == (old, new) for c in rotation.changes),
-            stage.clock,
+            context.clock,
             deadline_s=60.0,
         )
 
@@ -97,7 +97,7 @@ def test_another_process_undoes_an_abandoned_rotation(platform: LiveStack, stage
     assert accepted(old=True, new=False)
     assert not active_faults.load(platform.id)
     for change in rotation.changes:
-        assert as_operator(stage).read(change.path) == {"username": change.old.user, "password": change.old.password}
+        assert as_operator(context).read(change.path) == {"username": change.old.user, "password": change.old.password}
 
 
 def _patterns(platform: LiveStack) -> list[str]:

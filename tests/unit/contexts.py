@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
-from sim.actions.faults.stage import stage_on
+from sim.actions.faults.by_hand import context_on
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.undo import ActiveFault
@@ -104,7 +104,7 @@ class StubbornControl:
         raise NotImplementedError(f"{server} looks nothing up ({name})")
 
 
-def stage(control: StubbornControl | None = None, clock: Clock | None = None) -> ScenarioContext:
+def make_context(control: StubbornControl | None = None, clock: Clock | None = None) -> ScenarioContext:
     running_clock = clock or SteppedClock()
     unused = cast("Any", None)
     return ScenarioContext(
@@ -120,13 +120,13 @@ def stage(control: StubbornControl | None = None, clock: Clock | None = None) ->
     )
 
 
-def platform_stage() -> tuple[ScenarioContext, FakePlatform]:
+def platform_context() -> tuple[ScenarioContext, FakePlatform]:
     """A ScenarioContext on the in-memory platform, for faults that act on pod networks or on several servers."""
     running_clock = SteppedClock()
     document = topology()
     plan = build_plan(document, "development", fake_images(document), "192.0.2.0/24")
     platform = FakePlatform(document, plan, running_clock, 1)
-    return stage_on(platform, document, running_clock), platform
+    return context_on(platform, document, running_clock), platform
 
 
 def phases(context: ScenarioContext) -> list[tuple[str, Outcome]]:

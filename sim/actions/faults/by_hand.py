@@ -11,7 +11,7 @@ from sim.scenario import ScenarioContext
 from sim.topology.model import Topology
 
 
-def stage_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> ScenarioContext:
+def context_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> ScenarioContext:
     return ScenarioContext(
         scenario="by-hand",
         topology=topology,
