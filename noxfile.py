@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import shutil
+from functools import partial
+from pathlib import Path
 
 import nox
 
@@ -14,6 +16,7 @@ nox.options.reuse_existing_virtualenvs = True
 
 # Two at a time on any machine: each may have a whole platform's servers to itself.
 _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
+_ON_SERVERS = Path("tests/docker")
 
 
 def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> None:
@@ -54,7 +57,10 @@ def verify(session: nox.Session) -> None:
 
 @nox.session
 def tests(session: nox.Session) -> None:
-    """Lint, types, layers, then the tests: pure, on the fake, on real servers. ``-- ARGS`` go to pytest alone."""
+    """Lint, types, layers, the pure and in-memory tests, and a smoke test of each capability on one real stack.
+
+    ``-- ARGS`` go to pytest alone.
+    """
     _install(session)
     if session.posargs:
         session.run("pytest", *session.posargs)
@@ -62,11 +68,42 @@ def tests(session: nox.Session) -> None:
     _check_style(session)
     session.run("mypy")
     session.run("lint-imports")
-    session.run("pytest", *_SIDE_BY_SIDE, "tests/unit", "tests/fake")
+    session.run("pytest", *_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
+    _provision(session)
+    session.run("pytest", _junit("smoke"), "tests/docker/smoke")
+
+
+@nox.session
+def integration(session: nox.Session) -> None:
+    """The long tests on real servers. ``-- GROUP…`` runs some: ``platform``, ``backup``, ``cluster``, …."""
+    groups = [argument for argument in session.posargs if not argument.startswith("-")]
+    options = [argument for argument in session.posargs if argument.startswith("-")]
+    paths = [path for group in groups for path in _paths_of(session, group)] or [str(_ON_SERVERS)]
+    _install(session)
     _provision(session)
     _install_browser(session)
-    session.run("pytest", *_SIDE_BY_SIDE, "-m", "not alone", "tests/docker")
-    session.run("pytest", "-m", "alone", "tests/docker")
+    # Exit code 5: these groups have no test of that kind.
+    run = partial(session.run, "pytest", *options, *paths, success_codes=(0, 5))
+    run(*_SIDE_BY_SIDE, "-m", "not alone", _junit("integration"))
+    run("-m", "alone", _junit("integration-alone"))
+
+
+def _paths_of(session: nox.Session, group: str) -> list[str]:
+    """A group is a folder of tests/docker, or the files there whose names begin alike."""
+    places = {
+        path.name.removeprefix("test_").removesuffix(".py"): str(path)
+        for path in sorted(_ON_SERVERS.iterdir())
+        if path.match("test_*.py") or any(path.glob("test_*.py"))
+    }
+    found = [path for name, path in places.items() if name == group or name.startswith(f"{group}_")]
+    if not found:
+        known = dict.fromkeys(name.partition("_")[0] for name in places)
+        session.error(f"There is no group {group!r}. The groups: {', '.join(known)}.")
+    return found
+
+
+def _junit(name: str) -> str:
+    return f"--junitxml=reports/tests/{name}.xml"
 
 
 @nox.session
@@ -111,4 +148,4 @@ def docs(session: nox.Session) -> None:
     _install(session)
     session.run("sim", "render", "compose", "compose")
     session.run("sim", "render", "contract", "compose")
-    session.run("sim", "render", "scenarios", "scenarios")
+    session.run("sim", "render", "scenarios", "docs/reference/scenarios")

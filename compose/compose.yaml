@@ -3794,7 +3794,7 @@ configs:
             severity: info
           annotations:
             summary: More than 80 % of memory is in use
-            runbook_url: scenarios/alerts/README.md#highmemoryusage
+            runbook_url: docs/runbooks/alerts.md#highmemoryusage
         - alert: CrashLoop
           expr: increase(kube_pod_container_status_restarts_total[15m]) >= 3 or changes(process_start_time_seconds[15m]) > 2 or
             resets(rabbitmq_erlang_uptime_seconds[15m]) > 2 or resets(mysql_global_status_uptime[15m]) > 2
@@ -3803,7 +3803,7 @@ configs:
             severity: critical
           annotations:
             summary: A server started again more than twice in 15 minutes
-            runbook_url: scenarios/alerts/README.md#crashloop
+            runbook_url: docs/runbooks/alerts.md#crashloop
         - alert: DatabaseConnectionFailure
           expr: mysql_up == 0 or up{job="mysql"} == 0
           for: 1m
@@ -3811,7 +3811,7 @@ configs:
             severity: critical
           annotations:
             summary: MySQL does not accept connections
-            runbook_url: scenarios/alerts/README.md#databaseconnectionfailure
+            runbook_url: docs/runbooks/alerts.md#databaseconnectionfailure
         - alert: RabbitMQBacklog
           expr: sum(rabbitmq_queue_messages_ready) > 1000
           for: 5m
@@ -3819,7 +3819,7 @@ configs:
             severity: warning
           annotations:
             summary: More than 1000 messages wait for a consumer
-            runbook_url: scenarios/alerts/README.md#rabbitmqbacklog
+            runbook_url: docs/runbooks/alerts.md#rabbitmqbacklog
         - alert: SlowApiResponse
           expr: histogram_quantile(0.95, sum by (le) (rate(gateway_http_request_duration_seconds_bucket[5m]))) > 1
           for: 5m
@@ -3827,7 +3827,7 @@ configs:
             severity: warning
           annotations:
             summary: One API response in twenty takes longer than 1 s
-            runbook_url: scenarios/alerts/README.md#slowapiresponse
+            runbook_url: docs/runbooks/alerts.md#slowapiresponse
         - alert: CertificateExpired
           expr: max by (sans) (traefik_tls_certs_not_after) < time()
           for: 0s
@@ -3835,7 +3835,7 @@ configs:
             severity: critical
           annotations:
             summary: A certificate has run out, and clients refuse it
-            runbook_url: scenarios/alerts/README.md#certificateexpired
+            runbook_url: docs/runbooks/alerts.md#certificateexpired
         - alert: CertificateRevoked
           expr: certificate_renewal_window_end_timestamp_seconds < time()
           for: 0s
@@ -3843,7 +3843,7 @@ configs:
             severity: critical
           annotations:
             summary: A certificate in use was revoked, or its authority wants it replaced at once
-            runbook_url: scenarios/alerts/README.md#certificaterevoked
+            runbook_url: docs/runbooks/alerts.md#certificaterevoked
   prometheus-1-0:
     content: |
       global:
@@ -3998,7 +3998,7 @@ configs:
             severity: info
           annotations:
             summary: More than 80 % of memory is in use
-            runbook_url: scenarios/alerts/README.md#highmemoryusage
+            runbook_url: docs/runbooks/alerts.md#highmemoryusage
         - alert: CrashLoop
           expr: increase(kube_pod_container_status_restarts_total[15m]) >= 3 or changes(process_start_time_seconds[15m]) > 2 or
             resets(rabbitmq_erlang_uptime_seconds[15m]) > 2 or resets(mysql_global_status_uptime[15m]) > 2
@@ -4007,7 +4007,7 @@ configs:
             severity: critical
           annotations:
             summary: A server started again more than twice in 15 minutes
-            runbook_url: scenarios/alerts/README.md#crashloop
+            runbook_url: docs/runbooks/alerts.md#crashloop
         - alert: DatabaseConnectionFailure
           expr: mysql_up == 0 or up{job="mysql"} == 0
           for: 1m
@@ -4015,7 +4015,7 @@ configs:
             severity: critical
           annotations:
             summary: MySQL does not accept connections
-            runbook_url: scenarios/alerts/README.md#databaseconnectionfailure
+            runbook_url: docs/runbooks/alerts.md#databaseconnectionfailure
         - alert: RabbitMQBacklog
           expr: sum(rabbitmq_queue_messages_ready) > 1000
           for: 5m
@@ -4023,7 +4023,7 @@ configs:
             severity: warning
           annotations:
             summary: More than 1000 messages wait for a consumer
-            runbook_url: scenarios/alerts/README.md#rabbitmqbacklog
+            runbook_url: docs/runbooks/alerts.md#rabbitmqbacklog
         - alert: SlowApiResponse
           expr: histogram_quantile(0.95, sum by (le) (rate(gateway_http_request_duration_seconds_bucket[5m]))) > 1
           for: 5m
@@ -4031,7 +4031,7 @@ configs:
             severity: warning
           annotations:
             summary: One API response in twenty takes longer than 1 s
-            runbook_url: scenarios/alerts/README.md#slowapiresponse
+            runbook_url: docs/runbooks/alerts.md#slowapiresponse
         - alert: CertificateExpired
           expr: max by (sans) (traefik_tls_certs_not_after) < time()
           for: 0s
@@ -4039,7 +4039,7 @@ configs:
             severity: critical
           annotations:
             summary: A certificate has run out, and clients refuse it
-            runbook_url: scenarios/alerts/README.md#certificateexpired
+            runbook_url: docs/runbooks/alerts.md#certificateexpired
         - alert: CertificateRevoked
           expr: certificate_renewal_window_end_timestamp_seconds < time()
           for: 0s
@@ -4047,7 +4047,7 @@ configs:
             severity: critical
           annotations:
             summary: A certificate in use was revoked, or its authority wants it replaced at once
-            runbook_url: scenarios/alerts/README.md#certificaterevoked
+            runbook_url: docs/runbooks/alerts.md#certificaterevoked
   fail2ban-0:
     content: |
       [Definition]

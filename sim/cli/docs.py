@@ -9,51 +9,48 @@ import click
 
 from sim.errors import RigError
 
-PAGES = {
+_NAMED = {
     "readme": "README.md",
-    "shop": "sim/services/README.md",
-    "testing": "sim/testing/README.md",
+    "code": "docs/architecture.md",
+    "scenarios": "docs/reference/scenarios/README.md",
     "contract": "compose/CONTRACT.md",
-    "topology": "sim/topology/README.md",
-    "scenarios": "scenarios/README.md",
-    "own-scenarios": "scenarios/OWN.md",
-    "alerts": "scenarios/alerts/README.md",
-    "secrets": "scenarios/secrets/README.md",
-    "reports": "reports/README.md",
-    "faults": "sim/actions/faults/README.md",
-    "backup": "sim/actions/backup/README.md",
-    "clusters": "scenarios/recovery/README.md",
     "compose": "compose/README.md",
-    "kustomize": "sim/manifests/render/kustomize/README.md",
-    "kubernetes": "sim/backends/kubernetes/README.md",
-    "kubernetes-scenarios": "scenarios/kubernetes/README.md",
-    "code": "sim/README.md",
     "contributing": "CONTRIBUTING.md",
     "changelog": "CHANGELOG.md",
 }
-"""Name → path in the repository. A wheel installs the same paths below ``share/doc/sim`` (pyproject.toml)."""
+"""The pages that are not named after their file. A wheel installs the same paths below ``share/doc/sim``."""
 
 _INSTALLED_README = "share/doc/sim/README.md"
 
 
 @click.command()
-@click.argument("page", required=False, metavar="[PAGE]", type=click.Choice(tuple(PAGES)))
+@click.argument("page", required=False, metavar="[PAGE]")
 def docs(*, page: str | None) -> None:
     """Print a page of the manual, such as the services' contract. Without PAGE: list the pages."""
     folder = _folder()
-    if page is not None:
-        click.echo((folder / PAGES[page]).read_text(encoding="utf-8"), nl=False)
-        return
-    width = max(map(len, PAGES))
-    for name, path in PAGES.items():
-        click.echo(f"{name:<{width}}  {path}")
-    click.echo(f"\nsim docs PAGE prints one. The files are in {folder}")
+    known = pages(folder)
+    if page is None:
+        width = max(map(len, known))
+        for name, path in known.items():
+            click.echo(f"{name:<{width}}  {path}")
+        click.echo(f"\nsim docs PAGE prints one. The files are in {folder}")
+    elif page in known:
+        click.echo((folder / known[page]).read_text(encoding="utf-8"), nl=False)
+    else:
+        raise click.BadParameter(f"{page!r} is not one of {', '.join(known)}.", param_hint="'[PAGE]'")
+
+
+def pages(folder: Path) -> dict[str, str]:
+    """Name → path below ``folder``, of every page."""
+    files = sorted((folder / "docs").glob("*.md")) + sorted((folder / "docs").glob("*/*.md"))
+    by_file = {file.stem: file.relative_to(folder).as_posix() for file in files}
+    return {"readme": _NAMED["readme"], **by_file, **_NAMED}
 
 
 def _folder() -> Path:
     """The repository when sim runs from one, else the folder that the wheel installed."""
     repository = Path(__file__).parents[2]
-    if (repository / PAGES["contract"]).is_file():
+    if (repository / _NAMED["contract"]).is_file():
         return repository
     for distribution in metadata.distributions(name="sim"):
         for file in distribution.files or ():

@@ -65,7 +65,7 @@ class Service:
 
     def _has(self, variable: str, what: str) -> None:
         if variable not in self.environment:
-            raise BadInput(f"{self.name} has no {what} in the document.", next_step="sim/topology/README.md")
+            raise BadInput(f"{self.name} has no {what} in the document.", next_step="sim docs topology")
 
 
 class Platform:

@@ -495,7 +495,7 @@ monitoring:
           or 100 * (container_memory_working_set_bytes{container!=""} / (container_spec_memory_limit_bytes > 0)) > 80
         for: 5m
         summary: More than 80 % of memory is in use
-        runbook: scenarios/alerts/README.md#highmemoryusage
+        runbook: docs/runbooks/alerts.md#highmemoryusage
         section: "9"
       - name: CrashLoop
         severity: critical
@@ -509,21 +509,21 @@ monitoring:
           or resets(mysql_global_status_uptime[15m]) > 2
         for: 0s
         summary: A server started again more than twice in 15 minutes
-        runbook: scenarios/alerts/README.md#crashloop
+        runbook: docs/runbooks/alerts.md#crashloop
         section: "9"
       - name: DatabaseConnectionFailure
         severity: critical
         expr: mysql_up == 0 or up{job="mysql"} == 0
         for: 1m
         summary: MySQL does not accept connections
-        runbook: scenarios/alerts/README.md#databaseconnectionfailure
+        runbook: docs/runbooks/alerts.md#databaseconnectionfailure
         section: "9"
       - name: RabbitMQBacklog
         severity: warning
         expr: sum(rabbitmq_queue_messages_ready) > 1000
         for: 5m
         summary: More than 1000 messages wait for a consumer
-        runbook: scenarios/alerts/README.md#rabbitmqbacklog
+        runbook: docs/runbooks/alerts.md#rabbitmqbacklog
         section: "9"
       - name: SlowApiResponse
         severity: warning
@@ -531,7 +531,7 @@ monitoring:
         expr: histogram_quantile(0.95, sum by (le) (rate(gateway_http_request_duration_seconds_bucket[5m]))) > 1
         for: 5m
         summary: One API response in twenty takes longer than 1 s
-        runbook: scenarios/alerts/README.md#slowapiresponse
+        runbook: docs/runbooks/alerts.md#slowapiresponse
         section: "9"
       - name: CertificateExpired  # not among the document's examples, which promises automatic renewal
         severity: critical
@@ -539,7 +539,7 @@ monitoring:
         expr: max by (sans) (traefik_tls_certs_not_after) < time()
         for: 0s
         summary: A certificate has run out, and clients refuse it
-        runbook: scenarios/alerts/README.md#certificateexpired
+        runbook: docs/runbooks/alerts.md#certificateexpired
         section: "3"
       - name: CertificateRevoked  # not among them either
         severity: critical
@@ -547,7 +547,7 @@ monitoring:
         expr: certificate_renewal_window_end_timestamp_seconds < time()
         for: 0s
         summary: A certificate in use was revoked, or its authority wants it replaced at once
-        runbook: scenarios/alerts/README.md#certificaterevoked
+        runbook: docs/runbooks/alerts.md#certificaterevoked
         section: "3"
     section: "9"
   alertmanager:

@@ -19,7 +19,7 @@ from tests.docker.shared_cluster import skip_without_cluster
 
 pytestmark = pytest.mark.alone  # its start and its drain each take both cores for a minute
 
-_MANUAL = Path(__file__).parents[2] / "sim" / "backends" / "kubernetes" / "README.md"
+_MANUAL = Path(__file__).parents[2] / "docs" / "guides" / "kubernetes.md"
 _SECTION = "From a blank machine to a drained node"
 _TIMEOUT_S = 900
 _NEXT_BLOCK = "--- next block, at second"

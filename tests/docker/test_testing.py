@@ -10,10 +10,9 @@ from pathlib import Path
 
 import pytest
 
-import sim.testing
 from sim.backends.containers import state
 
-MANUAL = Path(sim.testing.__file__).with_name("README.md")
+MANUAL = Path(__file__).parents[2] / "docs" / "guides" / "testing.md"
 
 
 def test_every_example_of_the_manual_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -16,9 +16,10 @@ from typing import Any
 import pytest
 
 from sim.backends.containers.engine import find_engine
-from sim.cli.docs import PAGES
+from sim.cli.docs import pages
 
 _REPOSITORY = Path(__file__).parents[2]
+PAGES = pages(_REPOSITORY)
 _PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 _NOBODY = 65534
 _TIMEOUT_S = 600

@@ -12,13 +12,13 @@ from click.testing import CliRunner, Result
 from sim.cli.app import cli
 from sim.cli.known_scenarios import FOLDERS_VARIABLE
 
-_PAGE = Path(__file__).parents[2] / "scenarios" / "OWN.md"
+_PAGE = Path(__file__).parents[2] / "docs" / "guides" / "own-scenarios.md"
 _EXAMPLE = re.findall(r"```python\n(.*?)```", _PAGE.read_text(encoding="utf-8"), re.DOTALL)[0]
 
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder with the example from ``scenarios/OWN.md``.
+    """A folder with the example from ``docs/guides/own-scenarios.md``.
 
     The variable is set here so that pytest restores it after the test: ``--scenarios`` changes it.
     """

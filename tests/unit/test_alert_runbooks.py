@@ -18,7 +18,7 @@ from tests.unit.plan_sample import packaged
 
 _ROOT = Path(__file__).parents[2]
 _RULES = packaged().monitoring.prometheus.rules
-_PAGE = _ROOT / "scenarios" / "alerts" / "README.md"
+_PAGE = _ROOT / "docs" / "runbooks" / "alerts.md"
 
 
 @pytest.mark.parametrize("rule", _RULES, ids=lambda rule: rule.name)

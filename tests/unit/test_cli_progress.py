@@ -15,13 +15,14 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.app import cli, main
-from sim.cli.docs import PAGES
+from sim.cli.docs import pages
 from sim.cli.fitting import fitted
 from sim.cli.spinner import say, spinner
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 
 _REPOSITORY = Path(__file__).parents[2]
+PAGES = pages(_REPOSITORY)
 _ERASE = "\r\x1b[K"
 
 
@@ -69,8 +70,8 @@ def test_command_imports_no_driver_and_no_locust(words: tuple[str, ...], tmp_pat
 
 def test_docs_has_every_page_of_the_repository() -> None:
     folders = ("sim", "scenarios", "compose")
-    pages = {path for folder in folders for path in (_REPOSITORY / folder).rglob("*.md")}
-    assert pages <= {_REPOSITORY / path for path in PAGES.values()}, "add it to PAGES, and to pyproject.toml"
+    written = {path for folder in folders for path in (_REPOSITORY / folder).rglob("*.md")}
+    assert written <= {_REPOSITORY / path for path in PAGES.values()}, "move it to docs/"
     for name, path in PAGES.items():
         assert CliRunner().invoke(cli, ["docs", name]).output == (_REPOSITORY / path).read_text(encoding="utf-8")
 
@@ -109,6 +110,6 @@ def _commands(command: click.Command, *words: str) -> Iterator[tuple[str, ...]]:
 
 
 def test_every_help_fits_80_columns() -> None:
-    pages = [CliRunner().invoke(cli, [*words, "--help"], terminal_width=80) for words in _commands(cli)]
+    written = [CliRunner().invoke(cli, [*words, "--help"], terminal_width=80) for words in _commands(cli)]
     assert {page.exit_code for page in pages} == {0}
     assert [line for page in pages for line in page.output.splitlines() if len(line) > 80] == []

@@ -45,4 +45,4 @@ def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> 
 
 
 def test_committed_scenario_table_is_up_to_date() -> None:
-    assert (ROOT / "scenarios" / "README.md").read_text() == render_scenarios(SCENARIOS)
+    assert (ROOT / "docs/reference/scenarios/README.md").read_text() == render_scenarios(SCENARIOS)
