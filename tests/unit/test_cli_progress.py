@@ -69,8 +69,7 @@ def test_command_imports_no_driver_and_no_locust(words: tuple[str, ...], tmp_pat
 
 
 def test_docs_has_every_page_of_the_repository() -> None:
-    folders = ("sim", "scenarios", "compose")
-    written = {path for folder in folders for path in (_REPOSITORY / folder).rglob("*.md")}
+    written = {path for folder in ("sim", "docs", "compose") for path in (_REPOSITORY / folder).rglob("*.md")}
     assert written <= {_REPOSITORY / path for path in PAGES.values()}, "move it to docs/"
     for name, path in PAGES.items():
         assert CliRunner().invoke(cli, ["docs", name]).output == (_REPOSITORY / path).read_text(encoding="utf-8")
@@ -110,6 +109,6 @@ def _commands(command: click.Command, *words: str) -> Iterator[tuple[str, ...]]:
 
 
 def test_every_help_fits_80_columns() -> None:
-    written = [CliRunner().invoke(cli, [*words, "--help"], terminal_width=80) for words in _commands(cli)]
+    pages = [CliRunner().invoke(cli, [*words, "--help"], terminal_width=80) for words in _commands(cli)]
     assert {page.exit_code for page in pages} == {0}
     assert [line for page in pages for line in page.output.splitlines() if len(line) > 80] == []
