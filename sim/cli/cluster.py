@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shlex
 from dataclasses import asdict
@@ -82,6 +83,23 @@ def kubeconfig(*, stack: str | None) -> None:
     from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
 
     click.echo(load_cluster(resolve_cluster_id(stack)).kubeconfig)
+
+
+@cluster.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
+@_cluster_option
+@click.option("--path", "print_path", is_flag=True, help="Only print where kubectl is, to put its folder in PATH.")
+@click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
+def kubectl(*, stack: str | None, print_path: bool, arguments: tuple[str, ...]) -> None:
+    """Run kubectl against the cluster: the one in PATH, else one that is fetched from conda-forge once."""
+    from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
+    from sim.support.programs import program_path  # noqa: PLC0415
+
+    program = program_path("kubectl")
+    if print_path:
+        click.echo(program)
+        return
+    environment = {**os.environ, "KUBECONFIG": str(load_cluster(resolve_cluster_id(stack)).kubeconfig)}
+    os.execve(program, [str(program), *arguments], environment)  # noqa: S606 - the terminal and signals are kubectl's
 
 
 @cluster.command()

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.cluster import Cluster
 from sim.errors import RigError
-from sim.topology.policy.kustomize import PACKAGE, find_kubectl
+from sim.support.programs import program_path
 
 _KUBECTL_TIMEOUT_S = 300.0
 
@@ -46,9 +46,7 @@ class RunningCluster:
 
     def kubectl_command(self, *arguments: str) -> list[str]:
         """For a process of the caller's own, with ``kubectl_environment``."""
-        program = find_kubectl()
-        if program is None:
-            raise RigError("kubectl is not installed.", next_step=f"pip install {PACKAGE}")
+        program = str(program_path("kubectl"))
         return [program, "--kubeconfig", str(self.cluster.kubeconfig), *arguments]
 
     def kubectl_environment(self) -> dict[str, str]:

@@ -1,0 +1,66 @@
+"""Downloads locked packages of conda-forge with rattler, the conda project's library: no index is read."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import platform
+import sys
+from pathlib import Path
+
+from sim.errors import RigError
+
+CHANNEL = "conda-forge"
+MIRROR_VARIABLE = "CONDA_CHANNEL_ALIAS"
+"""As for conda: the address below which a mirror has the channel."""
+DEADLINE_S = 600
+_ARM = ("arm64", "aarch64")
+
+
+def cache_folder() -> Path:
+    """The user's cache folder for sim; it may not exist yet."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sim"
+
+
+def sha256_of(path: Path) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+def this_platform() -> str:
+    """This machine as conda names it, such as ``linux-64``."""
+    arm = platform.machine().lower() in _ARM
+    if sys.platform == "darwin":
+        return "osx-arm64" if arm else "osx-64"
+    return "linux-aarch64" if arm else "linux-64"
+
+
+def download(file: str, sha256: str, folder: Path) -> Path:
+    """Save a package such as ``linux-64/x-1.0-0.conda`` in the folder. Raises RigError, also for another checksum."""
+    import asyncio  # noqa: PLC0415 - most runs download nothing
+
+    from rattler import Channel, Client  # noqa: PLC0415
+    from rattler.package_streaming import download_to_path  # noqa: PLC0415
+
+    mirror = os.environ.get(MIRROR_VARIABLE, "").rstrip("/")
+    channel = f"{mirror}/{CHANNEL}" if mirror else Channel(CHANNEL).base_url.rstrip("/")
+    target = folder / Path(file).name
+    try:
+        asyncio.run(asyncio.wait_for(download_to_path(Client(), f"{channel}/{file}", target), DEADLINE_S))
+    except Exception as error:  # rattler's errors have no common base
+        raise RigError(
+            f"{file} could not be downloaded from {CHANNEL}.",
+            evidence=str(error) or f"not done after {DEADLINE_S} s",
+            next_step=f"check the network, or name a mirror in {MIRROR_VARIABLE}",
+        ) from error
+    found = sha256_of(target)
+    if found != sha256:
+        target.unlink()
+        raise RigError(f"{file} from {CHANNEL} is not the locked file.", evidence=f"sha256 {found}, locked {sha256}")
+    return target
+
+
+def unpack(package: Path, folder: Path) -> None:
+    from rattler.package_streaming import extract  # noqa: PLC0415 - as above
+
+    extract(package, folder)
