@@ -1,0 +1,1 @@
+"""The results of ``sim verify``, and the pure checks that give them."""

@@ -1,0 +1,159 @@
+"""A container as the kubelet would set it up: its variables, command and mounted files, as far as manifests tell."""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Iterator, Mapping
+from posixpath import join
+
+from sim.manifests.discover.model import Container, FieldPath, Mount, Value
+from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.values import amount, entries, mapping, texts
+from sim.topology.marked_yaml import Plain
+
+_REFERENCE = re.compile(r"\$\$|\$\(([\w.-]+)\)")
+
+
+def at(value: Plain | Mapping[str, Plain], *keys: str) -> Plain:
+    """The value below nested mappings, or None."""
+    for key in keys:
+        value = value.get(key) if isinstance(value, Mapping) else None
+    return dict(value) if isinstance(value, Mapping) and not isinstance(value, dict) else value
+
+
+def requested_bytes(claim: Plain) -> int | None:
+    size = amount(at(claim, "spec", "resources", "requests", "storage"))
+    return None if size is None else int(size)
+
+
+def content_of(kind: str, data: Mapping[str, Plain]) -> dict[str, str]:
+    """The keys of a Secret or a ConfigMap with their text."""
+    found = {key: _text(value) for key, value in mapping(data.get("data")).items()}
+    if kind == "Secret":
+        found = {key: _decoded(text) for key, text in found.items()}
+        found |= {key: _text(value) for key, value in mapping(data.get("stringData")).items()}
+    return found
+
+
+class Sources:
+    """The Secrets, ConfigMaps and claims that pods refer to."""
+
+    def __init__(self, objects: Objects) -> None:
+        self._contents: dict[tuple[str, str, str], dict[str, Value]] = {}
+        self._sizes: dict[tuple[str, str], int | None] = {}
+        for known, data in objects.items():
+            if known.kind in {"Secret", "ConfigMap"}:
+                content = {key: Value(text, known, key) for key, text in content_of(known.kind, data).items()}
+                self._contents[known.created_in, known.kind, known.name] = content
+            elif known.kind == "PersistentVolumeClaim":
+                self._sizes[known.created_in, known.name] = requested_bytes(data)
+            elif known.kind == "ExternalSecret":
+                made = ObjectId(known.namespace, "Secret", str(at(data, "spec", "target", "name") or known.name))
+                keys = [str(at(each, "secretKey")) for each in entries(at(data, "spec", "data"))]
+                keys += mapping(at(data, "spec", "target", "template", "data"))
+                promised = {key: Value(None, made, key) for key in keys}
+                self._contents.setdefault((known.created_in, "Secret", made.name), promised)
+
+    def content(self, namespace: str, kind: str, name: Plain) -> Mapping[str, Value]:
+        return self._contents.get((namespace, kind, str(name)), {})
+
+    def value(self, namespace: str, kind: str, name: Plain, key: Plain) -> Value:
+        absent = Value(None, ObjectId(namespace, kind, str(name)), str(key))
+        return self.content(namespace, kind, name).get(str(key), absent)
+
+    def claim_bytes(self, namespace: str, name: str) -> int | None:
+        return self._sizes.get((namespace, name))
+
+
+def read_containers(
+    namespace: str, pod: Mapping[str, Plain], pod_path: FieldPath, claim_templates: Plain, sources: Sources
+) -> Iterator[Container]:
+    """The containers of a pod, then its init containers."""
+    volumes = {str(at(each, "name")): mapping(each) for each in entries(pod.get("volumes"))}
+    templates = {str(at(each, "metadata", "name")): requested_bytes(each) for each in entries(claim_templates)}
+    for key in ("containers", "initContainers"):
+        for index, spec in enumerate(map(mapping, entries(pod.get(key)))):
+            variables = _variables(namespace, spec, sources)
+            mounts, files = [], {}
+            for mount in map(mapping, entries(spec.get("volumeMounts"))):
+                name, path = str(mount.get("name")), str(mount.get("mountPath"))
+                volume = volumes.get(name, {})
+                if name in templates:
+                    mounts.append(Mount(path, name, "persistentVolumeClaim", name, templates[name]))
+                    continue
+                claim = _text(at(volume, "persistentVolumeClaim", "claimName"))
+                kind = next((each for each in volume if each != "name"), "emptyDir" if volume else "")
+                mounts.append(Mount(path, name, kind, claim, sources.claim_bytes(namespace, claim)))
+                for file, value in _files(namespace, volume, sources).items():
+                    if mount.get("subPath") in (None, "", file):
+                        files[path if mount.get("subPath") else join(path, file)] = value
+            ports = ((at(each, "containerPort"), _text(at(each, "name"))) for each in entries(spec.get("ports")))
+            yield Container(
+                _text(spec.get("name")),
+                _text(spec.get("image")),
+                {number: name for number, name in ports if isinstance(number, int)},
+                variables,
+                tuple(_expanded(word, variables) for word in (*texts(spec.get("command")), *texts(spec.get("args")))),
+                files,
+                tuple(mounts),
+                spec,
+                (*pod_path, key, index),
+                init=key == "initContainers" and spec.get("restartPolicy") != "Always",
+            )
+
+
+def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:
+    found: dict[str, Value] = {}
+    for each in map(mapping, entries(spec.get("envFrom"))):
+        for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
+            content = sources.content(namespace, kind, at(each, field, "name"))
+            found |= {_text(each.get("prefix")) + key: value for key, value in content.items()}
+    for each in map(mapping, entries(spec.get("env"))):
+        value = Value(None) if each.get("valueFrom") else _expanded(_text(each.get("value")), found)
+        for field, kind in (("configMapKeyRef", "ConfigMap"), ("secretKeyRef", "Secret")):
+            if reference := mapping(at(each, "valueFrom", field)):
+                value = sources.value(namespace, kind, reference.get("name"), reference.get("key"))
+        found[_text(each.get("name"))] = value
+    return found
+
+
+def _expanded(text: str, variables: Mapping[str, Value]) -> Value:
+    """A text that contains a Secret's value counts as coming from that Secret."""
+    used = [variables[name] for name in _REFERENCE.findall(text) if name in variables]
+    if not used:
+        return Value(text)
+    origin = next((each for each in used if each.from_secret), used[0])
+    if any(each.text is None for each in used):
+        return Value(None, origin.source, origin.key)
+
+    def replaced(found: re.Match[str]) -> str:
+        return "$" if found[0] == "$$" else variables.get(found[1], Value(found[0])).text or ""
+
+    return Value(_REFERENCE.sub(replaced, text)[:_LONGEST_VALUE], origin.source, origin.key)
+
+
+_LONGEST_VALUE = 128 * 1024
+"""Linux starts no program with a longer one. Without a limit, variables that repeat each other grow exponentially."""
+
+
+def _files(namespace: str, volume: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:
+    found: dict[str, Value] = {}
+    for part in (volume, *map(mapping, entries(at(volume, "projected", "sources")))):
+        for field, kind in (("configMap", "ConfigMap"), ("secret", "Secret")):
+            source = mapping(part.get(field))
+            content = sources.content(namespace, kind, source.get("secretName") or source.get("name"))
+            paths = {str(at(each, "key")): str(at(each, "path")) for each in entries(source.get("items"))}
+            found |= {paths.get(key, key): value for key, value in content.items() if key in paths or not paths}
+    return found
+
+
+def _text(value: Plain) -> str:
+    return "" if value is None else str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _decoded(text: str) -> str:
+    try:
+        return base64.b64decode("".join(text.split()), validate=True).decode("utf-8", "replace")
+    except ValueError:
+        return text

@@ -1,0 +1,65 @@
+"""Everything that discovery finds in one deployment's manifests."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.hosts import host_references
+from sim.manifests.discover.model import NOWHERE, FieldPath, HostReference, Place, Server, Service, Workload
+from sim.manifests.discover.secrets import secret_values
+from sim.manifests.discover.servers import servers_of
+from sim.manifests.discover.workloads import read_services, read_workloads
+from sim.manifests.read.objects import ObjectId, Objects
+from sim.topology.marked_yaml import Plain
+
+Locator = Callable[[ObjectId, FieldPath], Place]
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """``secrets`` are the values that no report may contain."""
+
+    objects: Objects = field(repr=False)
+    workloads: tuple[Workload, ...]
+    services: tuple[Service, ...]
+    servers: tuple[Server, ...]
+    hosts: tuple[HostReference, ...]
+    secrets: frozenset[str] = field(repr=False)
+    locator: Locator
+
+    def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Mapping[str, Plain]]]:
+        return ((known, data) for known, data in self.objects.items() if known.kind in kinds)
+
+    def locate(self, known: ObjectId, *path: str | int) -> Place:
+        """Where an object is written; with ``path``, where that field is, or the nearest above it."""
+        return self.locator(known, path)
+
+    def with_objects(self, more: Iterable[dict[str, Plain]]) -> Inventory:
+        """Discovered again with core objects that a cluster has made, such as the Secrets of operators."""
+        added = {
+            ObjectId(
+                str(at(each, "metadata", "namespace") or ""),
+                str(each.get("kind") or "Secret"),  # the items of an API server's list have no kind
+                str(at(each, "metadata", "name")),
+            ): each
+            for each in more
+        }
+        return discover(self.objects | added, self.locator)
+
+
+def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE) -> Inventory:
+    workloads = tuple(read_workloads(objects))
+    services = tuple(read_services(objects, workloads))
+    selecting: dict[ObjectId, list[Service]] = defaultdict(list)
+    for service in services:
+        for workload in service.workloads:
+            selecting[workload.id].append(service)
+    servers = tuple(server for each in workloads for server in servers_of(each, selecting[each.id]))
+    named = {(service.id.created_in, service.id.name): service for service in services}
+    namespaces = frozenset(known.name if known.kind == "Namespace" else known.created_in for known in objects)
+    hosts = tuple(host for each in workloads for host in host_references(each, named, namespaces))
+    secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
+    return Inventory(objects, workloads, services, servers, hosts, secrets, locator)

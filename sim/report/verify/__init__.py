@@ -1,0 +1,1 @@
+"""The report of ``sim verify``, in each of its formats."""

@@ -1,0 +1,62 @@
+"""What the steps of one verification share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TypeVar, cast
+
+from sim.checks.verify.result import Replacement, Step
+from sim.errors import SimError
+from sim.manifests.discover.inventory import Inventory
+from sim.topology.model import EnvironmentName, Topology
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class LiveOptions:
+    """The options of the steps that run on a cluster. ``images`` maps a workload or an image to the image to run."""
+
+    seed: int = 0
+    url: str = ""
+    locustfile: Path | None = None
+    keep: bool = False
+    images: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass
+class Verification:
+    """``topology`` is None for a platform without one. ``folder`` is the report's.
+
+    Steps add to ``secrets`` what they generate or read, and to ``replacements`` what ran in place of something else.
+    """
+
+    inventory: Inventory
+    topology: Topology | None
+    environment: EnvironmentName
+    steps: tuple[Step, ...]
+    folder: Path
+    say: Callable[[str], None]
+    options: LiveOptions = field(default_factory=LiveOptions)
+    secrets: set[str] = field(default_factory=set)
+    replacements: list[Replacement] = field(default_factory=list)
+    resources: ExitStack = field(default_factory=ExitStack)
+    _opened: dict[object, object] = field(default_factory=dict)
+
+    def once(self, opener: Callable[[Verification], AbstractContextManager[T]]) -> T:
+        """What ``opener`` yields. It is entered at the first call and left after the last step.
+
+        Raises the opener's SimError, at every call: a cluster that did not start is not tried again.
+        """
+        if opener not in self._opened:
+            try:
+                self._opened[opener] = self.resources.enter_context(opener(self))
+            except SimError as error:
+                self._opened[opener] = error
+        opened = self._opened[opener]
+        if isinstance(opened, SimError):
+            raise opened
+        return cast("T", opened)
