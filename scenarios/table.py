@@ -20,11 +20,12 @@ from .platform import table as platform
 from .recovery import table as recovery
 from .requirements import fitted, with_requirements
 from .secrets import table as secrets
+from .subjects import with_subject
 from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: scenario
+    scenario.name: with_subject(scenario)
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,

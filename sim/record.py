@@ -20,7 +20,7 @@ from sim.errors import BadInput
 from sim.topology.model import Contradiction
 from sim.topology.plan.model import Departure
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Fidelity, Status
+from sim.verdict import Fidelity, Status, Subject
 
 SCHEMA = 1
 RECORD_FILE = "record.json"
@@ -139,7 +139,8 @@ class ScenarioResult:
 
     ``began_s`` and ``ended_s`` are the times of the first and last observation since the run began. ``stack`` is set
     only when a run had several. ``contradiction`` names the known contradiction in the documentation that fully
-    explains a FAIL.
+    explains a FAIL. ``about`` is None in records of earlier releases. ``cause`` is what kept the scenario from its
+    claim, if something did: a server that is not running (FAIL), or a fault of the rig (UNKNOWN).
     """
 
     name: str
@@ -159,6 +160,8 @@ class ScenarioResult:
     began_s: float = 0.0
     ended_s: float = 0.0
     stack: str = ""
+    about: Subject | None = None
+    cause: str = ""
 
     @property
     def group(self) -> str:

@@ -22,7 +22,7 @@ from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.requirements import Requirement
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Verdict
+from sim.verdict import Subject, Verdict
 
 if TYPE_CHECKING:
     from sim.backends.kubernetes.protocol import ClusterUnderTest
@@ -138,6 +138,8 @@ class Scenario:
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
 
     ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
+
+    ``about``: what its claim is about; ``STAND_IN`` for a claim about the services, whoever's images they run.
     """
 
     name: str
@@ -161,6 +163,7 @@ class Scenario:
     cluster: Literal["", "bare", "platform"] = ""
     stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
     long_form: LongForm | None = None
+    about: Subject | None = None
 
     @property
     def rests_on(self) -> tuple[str, ...]:

@@ -27,6 +27,21 @@ class Fidelity(StrEnum):
 _DISTANCE = {Fidelity.DOCUMENTED: 0, Fidelity.SAME_SOFTWARE: 1, Fidelity.STAND_IN: 2}
 
 
+class Subject(StrEnum):
+    """What a result is about, from the user's own platform down to sim's machinery."""
+
+    YOURS = "yours"
+    """The user's manifests or images."""
+    DOCUMENT = "document"
+    """Real software with a setting that the topology gives."""
+    SIM_SETTING = "sim-setting"
+    """Real software with a setting or a manifest that sim chose, because the topology gives none."""
+    STAND_IN = "stand-in"
+    """Other software in place of a service or a server."""
+    SIM_ITSELF = "sim-itself"
+    """sim's packet filter, backups, log agent, operators or models."""
+
+
 @dataclass(frozen=True, slots=True)
 class Verdict:
     """One verdict. ``evidence`` are sentences that a reader can check; ``numbers`` have their unit in the name.

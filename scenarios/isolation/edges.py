@@ -97,11 +97,16 @@ def extra_pods(context: ScenarioContext) -> tuple[Pod, ...]:
     return tuple(pod for pod in outside_pods(context) if pod.full_name not in there)
 
 
+def has_own_policies(context: ScenarioContext) -> bool:
+    """Whether the policies come from the user's manifests: those of the topology cite a section, not a file."""
+    return any(policy.source and not policy.source.startswith("section ") for policy in context.plan.policies)
+
+
 def run(claim: Claim, context: ScenarioContext) -> None:
     """Probe under the policies as found in force. Only the control afterwards changes policies."""
     with context.control.network(extra_pods(context)) as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        context.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, own_policies=has_own_policies(context), **found)
         if not network.enforced:
             return
         if claim.only_direction is not None:

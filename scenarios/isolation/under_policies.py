@@ -26,7 +26,7 @@ from .checks.under_policies import (
     without_dns,
 )
 from .edge_probes import ask, write
-from .edges import EVERYONE, FirstBytes, extra_pods, run_control
+from .edges import EVERYONE, FirstBytes, extra_pods, has_own_policies, run_control
 
 _TIMEOUT_S = 1.0
 _NAME_TIMEOUT_S = 0.3
@@ -36,7 +36,7 @@ def observe_names(context: ScenarioContext) -> None:
     """Resolve names under the policies in force; then, as the control, without the rule that allows DNS."""
     with context.control.network() as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        context.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, own_policies=has_own_policies(context), **found)
         if not network.enforced:
             return
         _ask_names(context, network, DOCUMENTED)
@@ -70,7 +70,7 @@ def observe_restart(context: ScenarioContext) -> None:
 
     with context.control.network(extra_pods(context)) as network:
         found = pods_detail(network.cluster, network.counters(), enforced=network.enforced)
-        context.record(ops.PODS, "", Outcome.OK, **found)
+        context.record(ops.PODS, "", Outcome.OK, own_policies=has_own_policies(context), **found)
         if not network.enforced:
             return
         _probe_phase(context, network, victim, BEFORE)

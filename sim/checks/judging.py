@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.checks.operations import RIG_FAULT
+from sim.checks.subjects import subject_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.history import Observation, read_history
 from sim.record import (
@@ -42,6 +43,7 @@ INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 _SERVICE_KINDS = frozenset({"gateway", "service"})
 _STAND_INS = "service"
 
+_WORDING = ("claim", "source", "reason", "evidence", "about", "cause")
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
 
@@ -67,6 +69,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         observations=len(evidence.observations),
         began_s=round(min(times_s, default=0.0), 6),
         ended_s=round(max(times_s, default=0.0), 6),
+        about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
     )
 
 
@@ -170,9 +173,7 @@ def judge_run(
 
 def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
     """Whether two results agree in everything but wording, which changes from release to release."""
-    return recorded == replace(
-        again, claim=recorded.claim, source=recorded.source, reason=recorded.reason, evidence=recorded.evidence
-    )
+    return recorded == replace(again, **{name: getattr(recorded, name) for name in _WORDING})
 
 
 def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> Verdict:

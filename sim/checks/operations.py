@@ -170,7 +170,7 @@ LOGIN = "login"
 PODS = "pods"
 """All pods; ``policed`` lists those in which network policies were in force.
 
-``enforced``: whether policies should be in force. Older histories lack it.
+``enforced``: whether policies should be in force; ``own_policies``: they are the user's. Older histories lack both.
 """
 EDGES = "edges"
 """``actor`` is the source, ``target`` the target; ``found``: outcome → list of ports, such as ``TCP 3306``."""
