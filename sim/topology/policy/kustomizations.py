@@ -9,7 +9,7 @@ read, to find those that cannot be built without network access.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -32,10 +32,20 @@ _LISTED_FILES = 10
 
 
 @dataclass(frozen=True, slots=True)
+class BuildInputs:
+    """The kustomizations of one build, its own first, the files that they list, and what is wrong with the lists."""
+
+    kustomizations: tuple[Path, ...]
+    files: tuple[Path, ...]
+    problems: tuple[tuple[Path, Problem], ...]
+    next_step: str
+
+
+@dataclass(frozen=True, slots=True)
 class Sources:
     """``builds`` are folders to build with kustomize, from ``used`` files; ``files`` are manifests to read directly."""
 
-    builds: tuple[Path, ...]
+    builds: Mapping[Path, BuildInputs]
     files: tuple[Path, ...]
     notes: tuple[str, ...] = ()
     used: tuple[Path, ...] = ()
@@ -60,7 +70,7 @@ def kustomization_in(folder: Path) -> Path | None:
 def sources_of(root: Path, errors: ManifestErrors) -> Sources:
     """What to build and read under ``root``. Reports what cannot be built in ``errors``. Raises BadInput."""
     if root.is_file():
-        return Sources((), (root,)) if root.name not in NAMES else sources_of(root.parent, errors)
+        return Sources({}, (root,)) if root.name not in NAMES else sources_of(root.parent, errors)
     own = kustomization_in(root) if root.is_dir() else None
     files = found_files(root, bounded=own is None)
     reader = _Reader()
@@ -79,10 +89,11 @@ def sources_of(root: Path, errors: ManifestErrors) -> Sources:
         if (kustomization.remote or kustomization.charts) and not kustomization.wide:
             charts = any(reader.known[each].charts for each in reader.reached(builds))
             errors.next_step = build_yourself(builds[0], " --enable-helm" if charts else "")
-    governed = [file for file in files if _is_governed(file, root, reader.known)]
-    plain = () if own is not None else tuple(file for file in files if file not in set(governed))
+    governed = dict.fromkeys(file for file in files if _is_governed(file, root, reader.known))
+    plain = () if own is not None else tuple(file for file in files if file not in governed)
     used = {file for folder in reader.reached(builds) for file in reader.known[folder].files}
-    return Sources(tuple(builds), plain, tuple(_unlisted(governed, reader, errors)), tuple(sorted(used)))
+    inputs = {folder: reader.inputs(folder) for folder in builds}
+    return Sources(inputs, plain, tuple(_unlisted(list(governed), reader, errors)), tuple(sorted(used)))
 
 
 def _is_governed(file: Path, root: Path, known: Iterable[Path]) -> bool:
@@ -130,6 +141,16 @@ class _Reader:
                 builds.append(folder)
                 reached.update(self.reached([folder]))
         return builds
+
+    def inputs(self, folder: Path) -> BuildInputs:
+        reached = [self.known[each] for each in self.reached([folder])]
+        charts, remote = any(each.charts for each in reached), any(each.remote for each in reached)
+        return BuildInputs(
+            tuple(each.file for each in reached),
+            tuple(file for each in reached for file in sorted(each.files)),
+            tuple((each.file, problem) for each in reached for problem in each.problems),
+            build_yourself(folder, " --enable-helm" if charts else "") if charts or remote else "",
+        )
 
     def reached(self, folders: Iterable[Path]) -> list[Path]:
         """``folders`` and all kustomizations they refer to, directly or indirectly."""

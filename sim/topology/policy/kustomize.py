@@ -6,10 +6,13 @@ finds no git, and its proxy setting points to a port on which nothing can listen
 
 from __future__ import annotations
 
+import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -18,6 +21,8 @@ from pathlib import Path
 from sim.support.programs import program_path
 
 TIMEOUT_S = 600  # quadratic in the number of objects: seconds for a thousand, minutes for ten thousand
+ORIGIN = "config.kubernetes.io/origin"
+_ORIGIN_FILE = re.compile(r"^(?:path|configuredIn): ['\"]?(.*?)['\"]?$", re.MULTILINE)
 _TOO_LONG = f"not done after {TIMEOUT_S} s"
 _PARALLEL = 4
 _SHOWN_ERROR = 700
@@ -53,18 +58,40 @@ def build_yourself(folder: Path, flags: str = "") -> str:
     return f"kubectl kustomize{flags} {shlex.quote(str(folder))} > built.yaml, then name that file"
 
 
-def build_all(folders: Sequence[Path]) -> list[Build]:
-    """Build the folders in parallel; results are in order. Raises RigError when kubectl cannot be had."""
+def build_all(folders: Sequence[Path], *, origins: bool = False) -> list[Build]:
+    """Build the folders in parallel; results are in order. Raises RigError when kubectl cannot be had.
+
+    With ``origins`` each object has the annotation ``ORIGIN``; see ``origin_file``.
+    """
     if not folders:
         return []
     command = _command()
     with ThreadPoolExecutor(_PARALLEL, thread_name_prefix="kustomize") as pool:
-        return list(pool.map(lambda folder: _build(command, folder), folders))
+        return list(pool.map(lambda folder: (_build_with_origins if origins else _build)(command, folder), folders))
+
+
+def origin_file(annotation: str) -> Path | None:
+    """The file that an object was read from, or the kustomization that generates it."""
+    found = _ORIGIN_FILE.search(annotation)
+    return Path(os.path.normpath(f"/{found[1]}")) if found else None  # the path climbs to the root first
 
 
 def _command() -> tuple[str, ...]:
     kustomize = None if shutil.which("kubectl") else shutil.which("kustomize")
     return (str(Path(kustomize).absolute()), "build") if kustomize else (str(program_path("kubectl")), "kustomize")
+
+
+def _build_with_origins(command: Sequence[str], folder: Path) -> Build:
+    """Only a kustomization can ask for origins, and the user's is not ours to change: another one includes it."""
+    with tempfile.TemporaryDirectory(prefix="sim-kustomize-") as name:
+        outer = Path(name).resolve()
+        included = "../" * (len(outer.parts) - 1) + str(folder.relative_to(folder.anchor))
+        kustomization = {"resources": [included], "buildMetadata": ["originAnnotations"]}
+        (outer / "kustomization.yaml").write_text(json.dumps(kustomization, ensure_ascii=False), encoding="utf-8")
+        built = _build(command, outer)
+    if built.error and built.error != _TOO_LONG:
+        return _build(command, folder)  # for a message that does not speak of the outer kustomization
+    return Build(folder, built.text, built.error)
 
 
 def _build(command: Sequence[str], folder: Path) -> Build:

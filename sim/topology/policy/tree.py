@@ -56,7 +56,7 @@ def read_tree(root: Path) -> ManifestTree:
     errors = ManifestErrors(root)
     sources = sources_of(root, errors)
     errors.raise_any()
-    builds = tuple(build_all(sources.builds))
+    builds = tuple(build_all(list(sources.builds)))
     for build in builds:
         if build.error:
             errors.add_build(_kustomization(build), f"not built by kustomize: {build.error}")

@@ -1,0 +1,199 @@
+"""Builds kustomizations, and traces each field of the output back to the file or the patch that sets it."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property, partial
+from pathlib import Path
+
+from sim.manifests.read.documents import Parsed, ParsedText, parse_objects
+from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.values import mapping
+from sim.topology.marked_yaml import Plain
+from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
+from sim.topology.policy.kustomizations import BuildInputs
+from sim.topology.policy.kustomize import ORIGIN, Build, build_all, origin_file
+
+_NAMESPACE = re.compile(r"^  namespace:[ \t]*[\"']?([a-z0-9-]+)", re.MULTILINE)
+_NAMESPACE_OBJECT = re.compile(r"^kind:[ \t]*[\"']?Namespace\b", re.MULTILINE)
+_MERGE_KEYS = ("name", "containerPort", "port", "mountPath")  # by which patches find the entries of a list
+_WORD = re.compile(r"[\w./-]{3,}")
+_YAML_ERROR = re.compile(r"yaml|MalformedYAML|missing (?:metadata|kind|Resource)|invalid", re.IGNORECASE)
+_WRAPPING = re.compile(r"accumulating resources: accumulation err='.*?': (?=recursed|accumulating|couldn't)")
+_MISSING = re.compile(r"lstat (/[^:]+): no such file")
+_HASH = re.compile(r"-[a-z0-9]{10}\Z")
+
+
+def read_builds(builds: Mapping[Path, BuildInputs]) -> Iterator[ManifestSet]:
+    """One set for each folder. One that refers to something missing or remote is not given to kustomize."""
+    folders = [folder for folder, inputs in builds.items() if not inputs.problems]
+    built = {each.folder: each for each in build_all(folders, origins=True)}
+    files = _Files()
+    for folder, inputs in builds.items():
+        if inputs.problems:
+            failures = [
+                Unread(Cause.NOT_BUILT, Location(file, problem.mark.line), problem.message, inputs.next_step)
+                for file, problem in inputs.problems
+            ]
+            yield ManifestSet([folder], (), failures)
+        elif built[folder].error:
+            yield ManifestSet([folder], (), [_failure(built[folder], inputs, files)])
+        else:
+            yield _read(built[folder], inputs, files)
+
+
+class _Files:
+    """Source files, parsed only when something in them has to be located."""
+
+    def __init__(self) -> None:
+        self._parsed: dict[Path, ParsedText] = {}
+
+    def text(self, file: Path) -> str:
+        return read_text(file, ManifestErrors(file)) or ""
+
+    def parsed(self, file: Path) -> ParsedText:
+        if file not in self._parsed:
+            self._parsed[file] = parse_objects(self.text(file))
+        return self._parsed[file]
+
+
+def _read(build: Build, inputs: BuildInputs, files: _Files) -> ManifestSet:
+    parsed = parse_objects(build.text)
+    origins = [_pop_origin(each) for each in parsed.objects]
+    tracer = _Tracer(inputs, files, frozenset(filter(None, origins)))
+    manifests = [
+        Manifest(each.id, each.data, build.folder, each.top, partial(tracer.locate, each, origin))
+        for each, origin in zip(parsed.objects, origins, strict=True)
+    ]
+    own = Location(inputs.kustomizations[0])
+    failures = [Unread(Cause.INVALID, own, f"in what kustomize builds: {each.message}") for each in parsed.errors]
+    namespaces: set[str] = set()
+    for file in inputs.files:
+        text = files.text(file)
+        namespaces.update(_NAMESPACE.findall(text))
+        if _NAMESPACE_OBJECT.search(text):
+            namespaces.update(each.id.name for each in files.parsed(file).objects if each.id.kind == "Namespace")
+    return ManifestSet([build.folder], manifests, failures, written_namespaces=frozenset(namespaces))
+
+
+def _pop_origin(built: Parsed) -> Path | None:
+    metadata = built.data["metadata"]
+    annotations = mapping(metadata).get("annotations")
+    if not isinstance(metadata, dict) or not isinstance(annotations, dict):
+        return None
+    origin = annotations.pop(ORIGIN, "")
+    if not annotations:
+        del metadata["annotations"]
+    return origin_file(str(origin))
+
+
+def _failure(build: Build, inputs: BuildInputs, files: _Files) -> Unread:
+    """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
+    missing = _MISSING.search(build.error)
+    reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", build.error)
+    message = f"kustomize: {reason}".replace(f"{build.folder}/", "")
+    if _YAML_ERROR.search(build.error):
+        for file in (*inputs.files, *inputs.kustomizations):
+            if file.suffix in SUFFIXES and (file.name in build.error or file in inputs.kustomizations):
+                errors = [each for each in files.parsed(file).errors if not each.message.endswith(": required")]
+                if errors:
+                    return Unread(Cause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
+    named = {word.rpartition("/")[2] for word in _WORD.findall(reason)}
+    named |= {part for word in named for part in word.split(".")}
+    culprits = {
+        file.name
+        for file in inputs.files
+        if file.name in build.error
+        or ("patch" in build.error.lower() and any(each.id.name in named for each in files.parsed(file).objects))
+    }
+    file_names = {word for word in named if word.endswith((*SUFFIXES, ".env"))}
+    for words in (
+        file_names,
+        culprits,
+        named - {"kind", "name", "patch", "path", "resources", "target", "Kustomization"},
+    ):
+        for file in inputs.kustomizations:
+            for number, line in enumerate(files.text(file).split("\n"), 1):
+                written = {word.rpartition("/")[2] for word in _WORD.findall(line.partition("#")[0])}
+                if written & words and not line.startswith("apiVersion"):
+                    return Unread(Cause.NOT_BUILT, Location(file, number), message, build.next_step)
+    return Unread(Cause.NOT_BUILT, Location(inputs.kustomizations[0]), message, build.next_step)
+
+
+class _Tracer:
+    """``resources`` are the files that objects come from; the build's other files are patches."""
+
+    def __init__(self, inputs: BuildInputs, files: _Files, resources: frozenset[Path]) -> None:
+        self._inputs, self._files, self._resources = inputs, files, resources
+        self._named: dict[Path, dict[tuple[str, str], list[Parsed]]] = {}
+
+    def locate(self, built: Parsed, origin: Path | None, path: FieldPath) -> Location:
+        origin = origin or self._inputs.kustomizations[0]
+        written = self._written(built, origin)
+        if written is None:
+            return self._generator(built, origin)
+        best, (written_path, same) = (origin, written), _follow(built.data, written.data, path)
+        if path and path[0] != "metadata":
+            for file, patch in self._patches.get((built.id.kind, written.id.name), ()):
+                if patch.id.namespace in {"", built.id.namespace, written.id.namespace}:
+                    patched, equal = _follow(built.data, patch.data, path)
+                    if (len(patched), equal) > (len(written_path), same):
+                        best, written_path, same = (file, patch), patched, equal
+        return Location(best[0], best[1].line(written_path))
+
+    def _written(self, built: Parsed, file: Path) -> Parsed | None:
+        """The object in its file. Kustomize may have changed its namespace, and added to both ends of its name."""
+        if file not in self._named:
+            self._named[file] = defaultdict(list)
+            for each in self._files.parsed(file).objects:
+                self._named[file][each.id.kind, each.id.name].append(each)
+        named, kind, name = self._named[file], built.id.kind, built.id.name
+        parts = (
+            name[start : start + size] for size in range(len(name), 0, -1) for start in range(len(name) - size + 1)
+        )
+        alike = next((named[kind, part] for part in parts if (kind, part) in named), None)
+        alike = alike or [each for each in self._files.parsed(file).objects if each.id.kind == kind]
+        return next((each for each in alike if each.id.namespace == built.id.namespace), alike[0] if alike else None)
+
+    def _generator(self, built: Parsed, file: Path) -> Location:
+        name = _HASH.sub("", built.id.name)
+        lines = enumerate(self._files.text(file).split("\n"), 1)
+        named = [(line.partition("name:")[2].strip(" '\"\r"), number) for number, line in lines]
+        found = max(((len(text), -number) for text, number in named if text and text in name), default=(0, -1))
+        return Location(file, -found[1])
+
+    @cached_property
+    def _patches(self) -> Mapping[tuple[str, str], Sequence[tuple[Path, Parsed]]]:
+        found = defaultdict(list)
+        for file in self._inputs.files:
+            if file not in self._resources and file.suffix in SUFFIXES:
+                for each in self._files.parsed(file).objects:
+                    found[each.id.kind, each.id.name].append((file, each))
+        return found
+
+
+def _follow(built: Plain, written: Plain, path: FieldPath) -> tuple[FieldPath, bool]:
+    """As much of ``path`` as is written, with the list indexes of ``written``; and whether the values are equal."""
+    found: list[str | int] = []
+    for part in path:
+        if isinstance(part, str) and isinstance(written, dict) and part in written:
+            built, written = mapping(built).get(part), written[part]
+            found.append(part)
+        elif isinstance(part, int) and isinstance(built, list) and isinstance(written, list) and part < len(built):
+            index = _entry(built[part], written, part)
+            if index is None:
+                return tuple(found), False
+            built, written = built[part], written[index]
+            found.append(index)
+        else:
+            return tuple(found), False
+    return tuple(found), built == written
+
+
+def _entry(built: Plain, written: Sequence[Plain], index: int) -> int | None:
+    key = next((key for key in _MERGE_KEYS if key in mapping(built)), None)
+    if key is None:
+        return index if index < len(written) else None
+    return next((at for at, each in enumerate(written) if mapping(each).get(key) == mapping(built)[key]), None)

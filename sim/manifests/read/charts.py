@@ -1,0 +1,160 @@
+"""Renders a Helm chart with ``helm template``, and traces each field of the output back to its template."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import tempfile
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.manifests.read.documents import Parsed, parse_objects
+from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.support.programs import program_path
+from sim.topology.policy.files import ManifestErrors, read_text
+
+CHART_FILE = "Chart.yaml"
+TIMEOUT_S = 120
+_SHOWN_ERROR = 700
+_SOURCE = re.compile(r"^# Source: [^/\n]+/(.+?)\r?$", re.MULTILINE)
+_LIBRARY = re.compile(r"^type:\s*[\"']?library", re.MULTILINE)
+_TEMPLATE_PLACE = re.compile(r"[\w.-]+/((?:charts|templates)/[^\s:\"')]+)(?::(\d+))?")
+_YAML_LINE = re.compile(r"\bline (\d+)")
+_ADVICE = re.compile(r"\s*Use --debug flag.*")
+
+
+@dataclass(frozen=True, slots=True)
+class ChartOptions:
+    """``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart."""
+
+    values: Sequence[Path] = ()
+    release: str = "release-name"
+    helm: Callable[[], str | Path] = partial(program_path, "helm")  # noqa: RUF009 - a function, no value
+
+
+def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
+    own = Location(folder / CHART_FILE)
+    if _LIBRARY.search(_text(own.file)):
+        return ManifestSet([folder], (), notes=[f"left out, for it is a library chart: {folder.name}"])
+    try:
+        rendered = _run(folder, options, namespace)
+    except BadInput as error:
+        message = f"a Helm chart, which must be rendered first: {error.what}"
+        return ManifestSet([folder], (), [Unread(Cause.NOT_BUILT, own, message, error.next_step)])
+    if rendered.returncode:
+        return ManifestSet([folder], (), [_failure(folder, options, rendered.stderr)])
+    parsed = parse_objects(rendered.stdout)
+    templates = _Templates(folder, rendered.stdout)
+    manifests = [
+        Manifest(each.id, each.data, folder, each.top, partial(templates.locate, each)) for each in parsed.objects
+    ]
+    failures = [
+        Unread(Cause.INVALID, Location(templates.file(each.offset)), f"in what helm renders: {each.message}")
+        for each in parsed.errors
+        if not each.repeated_key  # helm takes the later value, and many charts depend on that
+    ]
+    given = ", ".join(each.name for each in options.values) or "its default values"
+    return ManifestSet([folder], manifests, failures, [f"Helm chart {folder.name}: templates rendered with {given}"])
+
+
+def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
+    """Without the user's cluster, plug-ins and repositories: the result depends on the files alone."""
+    command = [
+        str(options.helm()),
+        "template",
+        "--include-crds",
+        "--skip-tests",
+        f"--namespace={namespace or 'default'}",
+    ]
+    # helm reads the names as one line of CSV.
+    command += ['--values="{}"'.format(str(each.resolve()).replace('"', '""')) for each in options.values]
+    with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:
+        try:
+            return subprocess.run(
+                [*command, "--", options.release, str(folder)],
+                env={"HOME": home, "KUBECONFIG": os.devnull, "PATH": os.defpath},
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                encoding="utf-8",
+                errors="replace",
+                timeout=TIMEOUT_S,
+                check=False,
+            )
+        except subprocess.TimeoutExpired as error:
+            raise BadInput(f"helm was not done after {TIMEOUT_S} s.") from error
+        except OSError as error:
+            raise BadInput(f"{command[0]} cannot be run: {error.strerror}.") from error
+
+
+def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
+    reason = _ADVICE.sub("", " ".join(stderr.split()).partition("Error: ")[2] or " ".join(stderr.split()))
+    location, next_step = Location(folder / CHART_FILE), ""
+    places = [each for each in _TEMPLATE_PLACE.finditer(reason) if (folder / each[1]).is_file()]
+    places = [each for each in places if each[2]] or places
+    line = _YAML_LINE.search(reason)
+    if places:  # the last is the innermost; a YAML error counts the lines of the output, which is as near as we get
+        file = folder / places[-1][1]
+        number = int(places[-1][2] or (line[1] if line else 1))
+        location = Location(file, max(1, min(number, len(_text(file).splitlines()))))
+    elif "dependenc" in reason or "missing in charts" in reason:
+        next_step = f"helm dependency build {folder}"
+        lines = enumerate(_text(location.file).split("\n"), 1)
+        location = Location(location.file, next((at for at, text in lines if text.startswith("dependencies")), 1))
+    else:
+        files = (*(each.resolve() for each in options.values), folder / "values.yaml", folder / CHART_FILE)
+        named = next((file for file in files if file.name in reason and file.is_file()), location.file)
+        location = Location(named, int(line[1]) if line else 1)
+    return Unread(Cause.NOT_BUILT, location, f"helm: {reason[:_SHOWN_ERROR] or 'no reason given'}", next_step)
+
+
+class _Templates:
+    """Helm names the template of each document. The line is found by looking for the field's parents in turn."""
+
+    def __init__(self, folder: Path, rendered: str) -> None:
+        self._folder = folder
+        self._lines: dict[Path, list[str]] = {}
+        self._sources: list[str] = []  # for each line of the output
+        source = CHART_FILE
+        for line in rendered.split("\n"):
+            found = _SOURCE.match(line)
+            if found:
+                source = found[1]
+                self._sources[-1:] = [source] * len(self._sources[-1:])  # the separator before it
+            self._sources.append(source)
+
+    def file(self, offset: int) -> Path:
+        """The chart's own file for a template of a packed subchart."""
+        file = self._folder / self._sources[min(offset, len(self._sources) - 1)]
+        return file if file.is_file() else self._folder / CHART_FILE
+
+    def locate(self, rendered: Parsed, path: FieldPath) -> Location:
+        file = self.file(rendered.offset)
+        if file not in self._lines:
+            self._lines[file] = [line.strip() for line in _text(file).split("\n")]
+        template, output = self._lines[file], rendered.text.split("\n")
+
+        def written(field: FieldPath) -> str:
+            return output[rendered.line(field) - rendered.offset - 1].strip()
+
+        kinds = [at for at, line in enumerate(template) if _renders(line, written(()))] or [0]
+        name = written(("metadata", "name"))
+        at = next((at for at in kinds if name in template[at : at + 6]), kinds[0])
+        end = next((end for end in range(at + 1, len(template)) if template[end].startswith("---")), len(template))
+        for length in range(1, len(path) + 1):
+            wanted = written(path[:length])
+            following = [each for each in range(at, end) if _renders(template[each], wanted)]
+            at = next((each for each in following if template[each] == wanted), following[0] if following else at)
+        return Location(file, at + 1)
+
+
+def _renders(template: str, output: str) -> bool:
+    start, action, _ = template.partition("{{")
+    return bool(start.strip("- ")) and output.startswith(start.rstrip("\"' ")) if action else template == output
+
+
+def _text(file: Path) -> str:
+    return read_text(file, ManifestErrors(file)) or ""

@@ -1,0 +1,139 @@
+"""Parses a text into Kubernetes objects. Each document is parsed alone, so that a broken one hides no other."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.topology.policy.fields import Field
+from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, document_texts
+from sim.topology.policy.merging import KEY, merge_keys
+from sim.topology.policy.scalars import unquoted
+from sim.topology.problems import Problem, spell_path
+
+_LIKE_AN_OBJECT = frozenset({"apiVersion", "kind"})
+_DUPLICATE_KEY = re.compile(r"duplicate key: already given at line (\d+).*")
+_MAYBE_NO_TEXT = frozenset("+-.0123456789yYnN")
+_TOO_MANY = "once aliases are expanded"
+
+
+@dataclass(frozen=True, slots=True)
+class Parsed:
+    """One object of a text. ``offset`` is the number of lines before its document, whose own text is ``text``."""
+
+    id: ObjectId
+    data: dict[str, Plain]
+    top: Field
+    offset: int
+    text: str
+
+    def line(self, path: FieldPath = ()) -> int:
+        """The line of the field, or of its nearest parent that is written; for the object, that of its kind."""
+        positions = self.top.document.positions
+        while path and (*self.top.path, *path) not in positions:
+            path = path[:-1]
+        return self.offset + self.top.document.position((*self.top.path, *(path or ("kind",)))).key.line
+
+
+@dataclass(frozen=True, slots=True)
+class ParseError:
+    """``text`` is the document's. With ``repeated_key`` the object was read all the same, with the later value."""
+
+    line: int
+    message: str
+    offset: int
+    text: str
+    repeated_key: bool = False
+
+
+@dataclass(slots=True)
+class ParsedText:
+    """``others`` counts documents that are valid YAML but no Kubernetes objects, such as a chart's values."""
+
+    objects: list[Parsed] = field(default_factory=list)
+    errors: list[ParseError] = field(default_factory=list)
+    others: int = 0
+
+
+def parse_objects(text: str) -> ParsedText:
+    """Never raises. The limit on values holds for the whole text, so that aliases cannot multiply the work."""
+    found = ParsedText()
+    offset, limit = 0, max(MAX_VALUES, len(text) // 2)
+    left = limit
+    for part in document_texts(text):
+        for marked in read_marked_documents(part, max_values=left, max_depth=MAX_DEPTH, extended=True):
+            left -= len(marked.positions) // 2  # the limit counts keys, too, so this never takes too much
+            if all(_DUPLICATE_KEY.match(each.message) for each in marked.problems):
+                _take_objects(marked, part, offset, found)
+            found.errors += (_error(each, offset, part, limit) for each in marked.problems)
+            if any(_TOO_MANY in each.message for each in marked.problems):
+                return found
+            marked.problems.clear()
+        offset += part.count("\n")
+    return found
+
+
+def _take_objects(marked: MarkedDocument, text: str, offset: int, found: ParsedText) -> None:
+    _convert_words(marked, marked.data, ())
+    if f"{KEY}:" in text:
+        merge_keys(marked)
+    for item in _items(Field(marked, (), marked.data)):
+        if isinstance(item.data, dict) and (item.data.keys() & _LIKE_AN_OBJECT or {"metadata", "spec"} <= {*item.data}):
+            known = _identify(item)
+            if known is not None:
+                found.objects.append(Parsed(known, item.data, item, offset, text))
+        elif item.given:
+            found.others += 1
+
+
+def _error(problem: Problem, offset: int, text: str, limit: int) -> ParseError:
+    message = problem.message
+    repeated = _DUPLICATE_KEY.match(message)
+    if repeated:
+        message = f"duplicate key: already given at line {int(repeated[1]) + offset}"
+    elif _TOO_MANY in message:
+        message = f"more than {limit} values {_TOO_MANY}: the rest of the file is not read"
+    path = f"{spell_path(problem.path)}: " if problem.path else ""
+    return ParseError(offset + problem.mark.line, f"{path}{message}", offset, text, repeated is not None)
+
+
+def _convert_words(marked: MarkedDocument, data: Plain, path: FieldPath) -> None:
+    """Read unquoted words as kubectl does: ``0644`` is 420. The parser has limited the depth."""
+    members = data.items() if isinstance(data, dict) else enumerate(data) if isinstance(data, list) else ()
+    for key, value in members:
+        if isinstance(value, dict | list):
+            _convert_words(marked, value, (*path, key))
+        elif isinstance(value, str) and value[:1] in _MAYBE_NO_TEXT and not marked.position((*path, key)).quoted:
+            converted = unquoted(value)
+            if not isinstance(converted, float) or math.isfinite(converted):
+                data[key] = converted  # type: ignore[index]  # the key is one of its own
+
+
+def _items(top: Field) -> Iterator[Field]:
+    """The object itself, or the members of a List."""
+    kind = top.child("kind").data
+    if isinstance(kind, str) and kind.endswith("List") and isinstance(top.data, dict) and "items" in top.data:
+        for item in top.child("items").items():
+            yield from _items(item)
+    else:
+        yield top
+
+
+def _identify(item: Field) -> ObjectId | None:
+    """None, with a problem in the document, for an object without API version, kind or name."""
+    metadata = item.child("metadata")
+    name = metadata.child("name").unless_empty()
+    if not name.given and metadata.child("generateName").given:
+        name = metadata.child("generateName")
+    needed = item.child("apiVersion").unless_empty(), item.child("kind").unless_empty(), name
+    for each in needed:
+        if not each.given:
+            each.refuse("required")
+    version, kind, text = (each.text() for each in needed)
+    namespace = metadata.child("namespace").text() or ""
+    return ObjectId(namespace, kind, text, version.rpartition("/")[0]) if version and kind and text else None
