@@ -17,6 +17,7 @@ from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.history import History, Observation, Outcome
 from sim.released_names import also_called
+from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
@@ -176,8 +177,9 @@ class Scenario:
         return self.long_form.kinds if self.long_form and self.long_form.applies(self.parameters) else ()
 
     def on_a_cluster(self) -> Scenario:
-        """A cluster has Traefik's pod without Fail2Ban, which has no name or address of its own."""
-        return replace(self, needs=tuple(dict.fromkeys("traefik" if k == "fail2ban" else k for k in self.needs)))
+        """A cluster's pods have no sidecars. Those have no address of their own, so their pod stands for them."""
+        pods = {kind.name: kind.sidecar_of for kind in KINDS.values() if kind.sidecar_of}
+        return replace(self, needs=tuple(dict.fromkeys(pods.get(kind, kind) for kind in self.needs)))
 
     def without_optional(self, kinds: Container[ServerKind]) -> Scenario:
         if self.long_form is None:

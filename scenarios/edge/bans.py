@@ -20,7 +20,7 @@ from sim.backends.undo import ActiveFault, UndoStep
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.ban_protocol import BanServer
+from sim.servers.fail2ban.protocol import BanServer
 from sim.servers.http_protocol import HttpReply
 from sim.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
 from sim.topology.cluster import Ban

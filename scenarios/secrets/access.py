@@ -11,9 +11,9 @@ from sim.checks import operations as ops
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.secrets_protocol import SecretsSession
 from sim.servers.vault.client import ENTRIES, LOGIN
 from sim.servers.vault.entries import Entry, all_entries, entries
+from sim.servers.vault.protocol import SecretsSession
 from sim.support.waiting import poll
 from sim.topology.names import deployment_names
 

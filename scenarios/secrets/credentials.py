@@ -12,7 +12,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.credentials import Credential, Rotator
-from sim.servers.restoring import ROTATORS
+from sim.servers.restoring import rotator_of
 from sim.servers.vault.entries import entries
 from sim.servers.vault.sync import external_secret
 from sim.support.waiting import poll
@@ -56,7 +56,7 @@ class _Change:
         server = context.plan.of_kind(kind)[0].name
         if kind == "mysql":
             server = context.topology.databases[str(service.database)].deployment
-        rotator = ROTATORS[kind](context.servers, server, scope)
+        rotator = rotator_of(kind)(context.servers, server, scope)
         old = Credential(entry.properties["username"], context.servers.secret(secret))
         return cls(kind, server, scope, path, secret, rotator, old, rotator.successor(old, secrets.token_hex(16)))
 

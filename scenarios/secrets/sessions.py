@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.scenario import ScenarioContext
 from sim.servers.restoring import operator_session
-from sim.servers.secrets_protocol import SecretsSession, SecretsStore
 from sim.servers.vault.entries import login_secret
+from sim.servers.vault.protocol import SecretsSession, SecretsStore
 from sim.servers.vault.sync import SecretSync, external_secret
 from sim.topology.plan.model import ServerSpec
 from sim.topology.plan.replicas import pods_of

@@ -52,6 +52,7 @@ def logs(
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.servers.kinds import trace_stores  # noqa: PLC0415
 
     if trace is not None and not trace.strip():
         raise BadInput("--trace was given an empty id.", next_step="sim trace, which lists the newest traces")
@@ -72,7 +73,7 @@ def logs(
     _print(filter(wanted, earlier), servers)
     if follow:
         _print(filter(wanted, later), servers)
-    elif trace and found.plan.of_kind("jaeger"):
+    elif trace and trace_stores(found.plan):
         click.echo(f"How long each part took: sim trace {trace}", err=True)
 
 

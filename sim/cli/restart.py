@@ -37,7 +37,7 @@ def restart(*, names: tuple[str, ...], stack: str | None) -> None:
         for server in reversed(servers):
             with spinner(f"restarting {server.name}"):
                 done = restart_server(server, found.engine, found.clock)
-                if KINDS[server.kind].wait_for_cluster:
+                if KINDS[server.kind].cluster_name:
                     found.wait_for_cluster()
             ended = f"killed after its grace period of {server.stop_grace_s:g} s" if done.killed else "ended"
             line = (

@@ -37,12 +37,13 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.servers.kinds import trace_stores  # noqa: PLC0415
     from sim.servers.trace_protocol import orphans  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
 
     wanted = None if trace_id is None else _checked(trace_id)
     found = open_stack(connect(), resolve_stack_id(stack))
-    stores = found.plan.of_kind("jaeger")
+    stores = trace_stores(found.plan)
     if not stores:
         raise BadInput(
             f"The stack {found.id} collects no traces.",

@@ -17,6 +17,7 @@ from sim.cli.status import print_status, status_document
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.run.policy_options import check_policies, given_policies
+from sim.servers.kinds import KINDS
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.support.waiting import poll
 from sim.topology.model import EnvironmentName
@@ -48,8 +49,7 @@ _READY_AGAIN_S = 10.0
     "also",
     multiple=True,
     metavar="NAME,…",
-    help="Also servers on request: vault, acme-server, certificate-monitor, kube-state-metrics, redis-cluster, "
-    "mysql-cluster, object-store-cluster.",
+    help=f"Also servers on request: {', '.join(name for name, kind in KINDS.items() if kind.on_request)}.",
 )
 @options.new_stack_option
 @options.port_option

@@ -10,10 +10,10 @@ from dataclasses import replace
 from sim.errors import BadInput
 from sim.record import LeftOut
 from sim.scenario import Scenario
+from sim.servers.kinds import TRACE_STORES
 from sim.topology.model import REPLACED_KINDS, EnvironmentName, Topology
 from sim.topology.plan.model import ServerKind
 
-_TRACES: frozenset[ServerKind] = frozenset({"jaeger"})
 _MONITORING: frozenset[ServerKind] = frozenset({"prometheus", "mysql-exporter"})
 _MINUTES = "minutes"
 """The parameter of scenarios with an adjustable duration."""
@@ -71,7 +71,7 @@ def needed_kinds(scenarios: Sequence[Scenario], *, watched: bool) -> frozenset[S
     needed = frozenset(kind for scenario in scenarios for kind in (*scenario.needs, *scenario.optional_kinds))
     if "gateway" not in needed or any(scenario.exclusive for scenario in scenarios):
         return needed
-    return needed | _TRACES | (_MONITORING if watched else frozenset())
+    return needed | TRACE_STORES | (_MONITORING if watched else frozenset())
 
 
 def applicable(

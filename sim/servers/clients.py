@@ -58,11 +58,11 @@ class LiveServers:
     def client(self, name: str) -> Any:
         """The client that the server's kind has in :data:`sim.servers.kinds.KINDS`."""
         server = self._plan.server(name)
-        kind = KINDS[server.kind]
+        live = KINDS[server.kind].live
         if name in self._kept:
             return self._kept[name]
-        client = kind.client.load()(self.connector, server)
-        if kind.keeps_client:
+        client = live.client(self.connector, server)
+        if live.keeps_client:
             self._kept[name] = client
         return client
 
@@ -98,8 +98,8 @@ class LiveServers:
     def settings(self, name: str) -> ServerSettings | None:
         """The settings of a server, or of the cluster it belongs to; None for a kind without changeable settings."""
         server = self._plan.server(name)
-        part = KINDS[server.kind].settings
-        return cast("ServerSettings", part.load()(self.connector, server)) if part else None
+        settings = KINDS[server.kind].live.settings
+        return settings(self.connector, server) if settings else None
 
     def prometheus(self, name: str) -> PrometheusServer:
         return cast("PrometheusServer", self.client(self._named(name, "prometheus").name))
@@ -140,10 +140,10 @@ class LiveServers:
 
     def _access(self, server: ServerSpec) -> Any:
         """The client that tries what any credentials may do; raises KeyError for a kind without one."""
-        part = KINDS[server.kind].access
-        if part is None:
+        access = KINDS[server.kind].live.access
+        if access is None:
             raise KeyError(f"{server.name} is a {server.kind}, which has no access checks")
-        return part.load()(self.connector, server)
+        return access(self.connector, server)
 
     def _named(self, name: str, kind: ServerKind) -> ServerSpec:
         server = self._plan.server(name)

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
 
 from sim.errors import RigError
-from sim.servers.kinds import KINDS, components
+from sim.servers.kinds import components, kinds_in
 from sim.servers.mysql.contents import Tables
 from sim.servers.object_store.contents import Objects
 from sim.servers.rabbitmq.contents import Definitions
@@ -84,8 +84,8 @@ def parts_of(servers: LiveServers, fresh: RecordedContents, set_up: Callable[[Se
     restored.
     """
     return tuple(
-        row.data.load()(name, server, servers.client(server.name), fresh, partial(set_up, server))
-        for kind, row in KINDS.items()
-        if row.data
-        for name, server in components(servers.connector.plan, kind).items()
+        data(name, server, servers.client(server.name), fresh, partial(set_up, server))
+        for kind in kinds_in(servers.connector.plan)
+        if (data := kind.live.data)
+        for name, server in components(servers.connector.plan, kind.name).items()
     )

@@ -1,4 +1,8 @@
-"""What describes one kind of server: the fields of a row in :data:`sim.servers.kinds.KINDS`."""
+"""A kind of server. Its folder exports one typed object for each of three uses, which import different things.
+
+``kind.py`` exports the :class:`Kind`, which is all that planning and judging load. ``connect.py`` exports ``LIVE``,
+which needs the server's driver, and ``fake.py`` exports ``MODEL``; both are imported when a stack first needs them.
+"""
 
 from __future__ import annotations
 
@@ -6,23 +10,18 @@ import re
 from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from importlib import import_module
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.draft import Draft
-from sim.topology.plan.model import ServerSpec
+from sim.topology.plan.model import ServerKind, ServerSpec
 from sim.topology.policy.objects import NetworkPolicy
 
+if TYPE_CHECKING:
+    from sim.servers.fake.model import Model
+    from sim.servers.live import Live
 
-class Part(NamedTuple):
-    """A function, ``module:function``, that is imported when first used."""
-
-    name: str
-
-    def load(self) -> Callable[..., Any]:
-        module, _, function = self.name.partition(":")
-        found: Callable[..., Any] = getattr(import_module(module), function)
-        return found
+MIB = 2**20
 
 
 class HttpReadiness(NamedTuple):
@@ -40,67 +39,61 @@ class ExecReadiness(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Kind:
-    """One row of ``KINDS``.
-
-    ``image`` is its component in ``sim/backends/images/lock.yaml``. ``memory_bytes`` is the resident memory measured on
-    an idle server, used instead of the pod's memory request, which may be higher or missing. ``readiness`` makes a
-    :data:`sim.servers.readiness.Probe`.
-
-    The other parts take a :class:`sim.servers.connector.Connector` and a server: ``client`` makes its client, which is
-    kept for the whole stack with ``keeps_client`` because it caches answers or holds connections open; ``access`` makes
-    the client for permission tests; ``settings`` makes the :class:`sim.servers.settings.ServerSettings` that a
-    reset compares and restores. ``fake`` takes a server and the modelled processes and makes its client in memory;
-    kinds whose models act on each other have none, and are connected in ``sim/backends/memory/platform.py``.
-
-    ``set_up`` also takes the topology, and runs as soon as the server is ready. ``wait_for_cluster`` takes the first
-    server's client, all servers of the kind and a clock, and returns when they have formed a cluster. ``hung_start``
-    matches the log of a start that will never finish: that server is restarted once, as its startup probe would.
-
-    ``variables`` are what ``sim env`` prints: (server, published ports, secrets) → name → value. ``terminal`` is what
-    ``sim shell`` opens: (server, secrets, as administrator) → command line and environment. ``console`` is the name of
-    its web console and the port that serves it. ``on_request``: it runs only when a scenario needs it or the user
-    names it.
-    """
-
+    name: ServerKind
+    package: str
+    """Its folder: ``__package__``."""
     plan: Callable[[Draft], tuple[ServerSpec, ...]]
     image: str
+    """Its component in the image lock."""
     memory_bytes: int
-    readiness: Part | HttpReadiness | ExecReadiness
-    client: Part
-    keeps_client: bool = False
-    access: Part | None = None
-    settings: Part | None = None
-    fake: Part | None = None
-    set_up: Part | None = None
-    wait_for_cluster: Part | None = None
+    """The resident memory measured on an idle server; the pod's request may be higher, or missing."""
+    readiness: HttpReadiness | ExecReadiness | None = None
+    """None where the probe needs the driver: it is ``LIVE.probe`` then."""
     hung_start: re.Pattern[str] | None = None
-    variables: Callable[[ServerSpec, Mapping[str, int], Mapping[str, str]], Mapping[str, str]] | None = None
-    terminal: Callable[[ServerSpec, Mapping[str, str], bool], tuple[tuple[str, ...], dict[str, str]]] | None = None
-    console: tuple[str, str] | None = None
+    """Matches the log of a start that will never finish. That server is restarted once, as its startup probe would."""
     on_request: bool = False
+    """It runs only when a scenario needs it or the user names it."""
     optional_image: bool = False
     """Not every machine can get its image. A run then leaves out the scenarios that need it, instead of failing."""
-    data: Part | None = None
-    """The :class:`sim.servers.data_parts.DataPart` that a reset restores."""
-    cluster_name: str = ""
-    """What a reset calls its servers where they share their data and settings."""
-    cluster_variables: Callable[[ServerSpec, Callable[[str, int], int], Mapping[str, str]], dict[str, str]] | None = (
-        None
-    )
-    """Replaces ``variables`` where a client needs every node: its second argument gives any server's published port."""
-    rotator: Part | None = None
-    """The :class:`sim.servers.credentials.Rotator` that changes its credentials."""
-    fake_metrics: Part | None = None
-    """Takes a :class:`sim.servers.fake.scrape.Scrape` and returns its metrics page in memory."""
-    policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
-    """The network policies that it needs beyond the documented ones, on a stack with these pods."""
     own_software: str = ""
     """The software in its image, where sim chooses the image and not the topology."""
+    cluster_name: str = ""
+    """What its servers are called together, where they form a cluster that shares data and settings."""
+    sidecar_of: ServerKind = ""
+    """The kind in whose pod it runs."""
+    policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
+    """The network policies that it needs beyond the documented ones, on a stack with these pods."""
+
+    on_kubernetes: Literal["", "overlay", "beside"] = ""
+    """Whether the rendered overlay has it, or sim deploys it beside the overlay. Otherwise a cluster lacks it."""
     workload: str = "Deployment"
     """The kind of Kubernetes object that owns its pods."""
     runs_as: tuple[int, int] = (1000, 1000)
     """(user, group) in the rendered manifests of a store: those of its official image."""
+
+    variables: Callable[[ServerSpec, Mapping[str, int], Mapping[str, str]], Mapping[str, str]] | None = None
+    """What ``sim env`` prints: (server, published ports, secrets) → name → value."""
+    cluster_variables: Callable[[ServerSpec, Callable[[str, int], int], Mapping[str, str]], dict[str, str]] | None = (
+        None
+    )
+    """Replaces ``variables`` where a client needs every node: its second argument gives any server's published port."""
+    terminal: Callable[[ServerSpec, Mapping[str, str], bool], tuple[tuple[str, ...], dict[str, str]]] | None = None
+    """What ``sim shell`` opens: (server, secrets, as administrator) → command line and environment."""
+    console: tuple[str, str] | None = None
+    """The name of its web console, and the port that serves it."""
     web_page: tuple[str, str] | None = None
     """Port and path of a page that the dashboard links to, where it has no ``console``."""
     logs_requests: bool = False
     """Its log lines name the request that they are about."""
+    stores_traces: bool = False
+    """Its client is a :class:`sim.servers.trace_protocol.TraceServer`."""
+
+    @property
+    def live(self) -> Live:
+        found: Live = import_module(f"{self.package}.connect").LIVE
+        return found
+
+    @property
+    def model(self) -> Model:
+        found: Model = import_module(f"{self.package}.fake").MODEL
+        return found

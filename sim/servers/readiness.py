@@ -10,7 +10,7 @@ from __future__ import annotations
 import socket
 from collections.abc import Callable, Mapping
 
-from sim.errors import Refused, Unreachable
+from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import Answer
 from sim.servers.endpoint import Endpoint, Exec
 from sim.servers.kind import ExecReadiness, HttpReadiness
@@ -44,8 +44,10 @@ def ready_probe(
         return _http_probe(readiness, endpoint)
     if isinstance(readiness, ExecReadiness):
         return _exec_probe(server.name, readiness, execute)
-    probe: Probe = readiness.load()(server, endpoint, secrets)
-    return probe
+    probe = KINDS[server.kind].live.probe
+    if probe is None:
+        raise RigError(f"The kind {server.kind} has no readiness probe.", next_step="CONTRIBUTING.md, Adding a server")
+    return probe(server, endpoint, secrets)
 
 
 def _http_probe(readiness: HttpReadiness, endpoint: PortLookup) -> Probe:

@@ -5,26 +5,29 @@ The arguments come from a stored undo step (:mod:`sim.backends.undo`), so they n
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
 
 from sim.errors import RigError
 from sim.servers.credentials import Credential, Rotator
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
-from sim.servers.secrets_protocol import SecretsSession, SecretsStore
-from sim.topology.plan.model import ServerSpec
+from sim.servers.vault.protocol import SecretsSession, SecretsStore
+from sim.topology.plan.model import ServerKind, ServerSpec
 
-ROTATORS: Final[Mapping[str, Callable[[Servers, str, str], Rotator]]] = {
-    kind: row.rotator.load() for kind, row in KINDS.items() if row.rotator
-}
+
+def rotator_of(kind: ServerKind) -> Callable[[Servers, str, str], Rotator]:
+    """Raises RigError for a kind whose credentials sim cannot change."""
+    found = KINDS[kind].live.rotator
+    if found is None:
+        raise RigError(f"The credentials of a {kind} cannot be rotated.")
+    return found
 
 
 def restore_access(servers: Servers, server: ServerSpec, arguments: Sequence[str]) -> None:
     """``credential USER SECRET SCOPE``, ``entry PATH USER SECRET`` or ``policy SERVICE PATH…``."""
     match arguments:
         case ("credential", user, secret, scope):
-            ROTATORS[server.kind](servers, server.name, scope).restore(Credential(user, servers.secret(secret)))
+            rotator_of(server.kind)(servers, server.name, scope).restore(Credential(user, servers.secret(secret)))
         case ("entry", path, user, secret):
             operator_session(servers, server).write(path, {"username": user, "password": servers.secret(secret)})
         case ("policy", service, *paths):
@@ -33,7 +36,7 @@ def restore_access(servers: Servers, server: ServerSpec, arguments: Sequence[str
             raise RigError(f"{server.name}: unknown undo step {' '.join(arguments)!r}.", next_step="sim down, sim up")
 
 
-def operator_session(servers: Servers, vault: ServerSpec) -> SecretsSession:
+def operator_session(servers: Servers, server: ServerSpec) -> SecretsSession:
     """A session of the secrets store that may do everything."""
-    store: SecretsStore = servers.client(vault.name)
-    return store.session(servers.secret(vault.facts["token_secret"]))
+    store: SecretsStore = servers.client(server.name)
+    return store.session(servers.secret(server.facts["token_secret"]))

@@ -17,7 +17,7 @@ from sim.backends.undo import apply_all
 from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Observation, Outcome
-from sim.servers.restoring import ROTATORS
+from sim.servers.restoring import rotator_of
 from sim.servers.vault.fake import FakeVault
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
@@ -181,7 +181,7 @@ def test_the_stored_steps_undo_an_aborted_rotation(step: str, monkeypatch: pytes
     def die(*_: object) -> None:
         raise RigError("killed")
 
-    monkeypatch.setattr(ROTATORS["redis"], step, die)
+    monkeypatch.setattr(rotator_of("redis"), step, die)
     monkeypatch.setattr("scenarios.secrets.sessions.apply_all", die)
     drill = run(_BY_NAME["secrets/rotation-shared"])
     assert drill.result.verdict is Status.UNKNOWN
@@ -195,7 +195,7 @@ def test_the_stored_steps_undo_an_aborted_rotation(step: str, monkeypatch: pytes
 @pytest.mark.parametrize("kind", ["rabbitmq", "redis", "object-store"])
 def test_a_rotation_without_a_grace_period_fails(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """On each server by itself. Only the cache can be lost without a customer noticing."""
-    rotator: Any = ROTATORS[kind]
+    rotator: Any = rotator_of(kind)
     add, revoke = rotator.add, rotator.revoke
 
     def add_and_revoke(self: Any, old: Any, new: Any) -> None:

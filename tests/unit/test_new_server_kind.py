@@ -1,8 +1,12 @@
-"""Adding a server kind takes its folder (here ``static_web``), a row in ``KINDS`` and an entry in the topology."""
+"""Adding a server kind takes its folder (here ``static_web``), a line in ``KINDS`` and an entry in the topology."""
 
 from __future__ import annotations
 
 import random
+import threading
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
+from pathlib import Path
 
 import pytest
 import yaml
@@ -15,20 +19,16 @@ from sim.errors import BadInput, Unreachable
 from sim.history import History
 from sim.manifests.render.compose import render_compose
 from sim.scenario import ScenarioContext
-from sim.servers.kind import HttpReadiness, Kind, Part
+from sim.servers.clients import LiveServers
+from sim.servers.endpoint import Endpoint
 from sim.servers.kinds import KINDS
+from sim.servers.readiness import ready_probe
+from sim.support.waiting import wait_until
 from sim.topology.model import Topology
-from tests.unit.static_web.plan import KIND, plan_static_web
+from tests.unit.static_web.kind import STATIC_WEB
 from tests.unit.topology_variants import variant
 
-_ROW = Kind(
-    plan=plan_static_web,
-    image=KIND,
-    memory_bytes=8 * 2**20,
-    readiness=HttpReadiness("http", "/"),
-    client=Part("sim.servers.service.connect:client"),
-    fake=Part("tests.unit.static_web.fake:FakeStaticWeb"),
-)
+KIND = STATIC_WEB.name
 
 
 def _topology() -> Topology:
@@ -38,7 +38,7 @@ def _topology() -> Topology:
 
 @pytest.fixture
 def platform(monkeypatch: pytest.MonkeyPatch) -> FakePlatform:
-    monkeypatch.setitem(KINDS, KIND, _ROW)  # type: ignore[arg-type]
+    monkeypatch.setitem(KINDS, KIND, STATIC_WEB)  # type: ignore[arg-type]
     return fake_stack(_topology(), StackOptions(), SystemClock(), 1)
 
 
@@ -65,6 +65,21 @@ def test_drills_can_tell_whether_a_new_server_kind_serves(platform: FakePlatform
     assert serves(context, "shop-front")
     platform.control.kill("shop-front")
     assert not serves(context, "shop-front")
+
+
+def test_new_server_kind_has_a_client_and_a_probe_on_a_real_server(platform: FakePlatform, tmp_path: Path) -> None:
+    """Python's own web server takes the container's place, on loopback."""
+    (tmp_path / "index.html").write_text("<h1>Shop</h1>")
+    with HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        endpoint = Endpoint("127.0.0.1", server.server_port)
+        servers = LiveServers(platform.plan, lambda *_: endpoint, {}, lambda *_: (0, ""), lambda *_: iter(()))
+        probe = ready_probe(platform.plan.server("shop-front"), lambda _: endpoint, {})
+        try:
+            wait_until(probe, "the web server is ready", SystemClock(), deadline_s=30.0)
+            assert servers.client("shop-front").get("/index.html") == "<h1>Shop</h1>"
+        finally:
+            server.shutdown()
 
 
 def test_server_kind_that_is_missing_in_kinds_is_refused() -> None:

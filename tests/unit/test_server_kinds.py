@@ -1,4 +1,4 @@
-"""The table of server kinds: every part that it names exists, and scenarios need only kinds that it has."""
+"""The table of server kinds: each folder exports its objects, and scenarios need only kinds that it has."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from sim.errors import RigError
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import RecordedContents, parts_of
 from sim.servers.endpoint import Endpoint
-from sim.servers.kind import Kind, Part
+from sim.servers.fake.model import Model
+from sim.servers.kind import Kind
 from sim.servers.kinds import KINDS
+from sim.servers.live import Live
 from sim.topology.plan.model import ServerSpec
 from tests.unit.plan_sample import plan
 
@@ -23,10 +25,11 @@ _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_every_part_that_a_server_kind_names_can_be_imported(kind: Kind) -> None:
-    """A part is named by a string, which no type checker verifies."""
-    parts = [part for name in Kind.__slots__ if isinstance(part := getattr(kind, name), Part)]  # type: ignore[attr-defined]
-    assert all(callable(part.load()) for part in parts)
+def test_every_kind_has_its_objects_in_its_folder_and_one_readiness_probe(kind: Kind) -> None:
+    assert isinstance(kind.live, Live)
+    assert isinstance(kind.model, Model)
+    assert (kind.readiness is None) is (kind.live.probe is not None)
+    assert bool(kind.cluster_name) is (kind.live.wait_for_cluster is not None)
 
 
 def test_scenarios_need_only_kinds_in_the_table() -> None:
@@ -40,8 +43,8 @@ def test_every_planned_server_has_the_clients_that_its_kind_names() -> None:
     secrets = dict.fromkeys(planned.secret_names, "secret")
     servers = LiveServers(planned, _no_address, secrets, lambda *_: (0, ""), lambda *_: iter(()))
     for server in planned.servers:
-        assert (servers.client(server.name) is servers.client(server.name)) is KINDS[server.kind].keeps_client
-        assert (servers.settings(server.name) is None) is (KINDS[server.kind].settings is None)
+        assert (servers.client(server.name) is servers.client(server.name)) is KINDS[server.kind].live.keeps_client
+        assert (servers.settings(server.name) is None) is (KINDS[server.kind].live.settings is None)
     assert servers.broker() is servers.broker()
     assert servers.gateway() is servers.gateway()
     assert [

@@ -17,7 +17,7 @@ from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import History
 from sim.servers.exposition import samples
-from sim.servers.kinds import TRACED_KINDS
+from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.trace_protocol import Trace, TraceServer
 from sim.services.contract.signals import ERRORS_LABEL, GATEWAY_SIGNALS, TRAFFIC
 from sim.support.redaction import redact_value
@@ -115,7 +115,7 @@ class FailureRecorder:
 
     def _traces(self, newest: FailedAnswer) -> tuple[Mapping[str, Trace], str]:
         """The newest failed traces by id, and the reason why others are missing."""
-        stores = self.stack.plan.of_kind("jaeger")
+        stores = trace_stores(self.stack.plan)
         if not stores:
             return {}, _NO_STORE
         store: TraceServer = self.stack.servers.client(stores[0].name)

@@ -22,7 +22,7 @@ from sim.clock import Clock, SystemClock
 from sim.errors import RigError
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, kinds_in
 from sim.servers.readiness import Probe, ready_probe
 from sim.support.waiting import wait_until
 from sim.topology.load import parse_topology
@@ -120,14 +120,15 @@ class LiveStack:
 
     def set_up(self, server: ServerSpec) -> None:
         """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""
-        if part := KINDS[server.kind].set_up:
-            part.load()(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
+        if set_up := KINDS[server.kind].live.set_up:
+            set_up(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
 
     def wait_for_cluster(self) -> None:
         """Wait until the servers of each clustered kind have formed their cluster."""
-        for kind, row in KINDS.items():
-            if row.wait_for_cluster and (nodes := self.plan.of_kind(kind)):
-                row.wait_for_cluster.load()(self.servers.client(nodes[0].name), nodes, self.clock)
+        for kind in kinds_in(self.plan):
+            if wait := kind.live.wait_for_cluster:
+                nodes = self.plan.of_kind(kind.name)
+                wait(self.servers.client(nodes[0].name), nodes, self.clock)
 
 
 def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:

@@ -47,7 +47,6 @@ from sim.servers.service.fake.shop import FakeShop
 from sim.servers.service.fake.storage import Storage
 from sim.servers.traefik.fake import NOT_AFTER, FakeIngress, FakeRequest
 from sim.servers.traefik.fake_acme import acme_sites
-from sim.servers.vault.setup import set_up as set_up_vault
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
 from sim.topology.plan.model import Plan, ServerKind
@@ -115,8 +114,10 @@ class FakePlatform(FakeReportData):
             for s in plan.of_kind("traefik")
             if topology.ingress
         }
-        for vault in plan.of_kind("vault"):
-            set_up_vault(self.servers.client(vault.name), topology, self.secrets, clock)
+        for server in plan.servers:
+            if set_up := KINDS[server.kind].model.set_up:
+                set_up(self.servers.client(server.name), topology, self.secrets, clock)
+        self._filters = [server.name for server in plan.servers if KINDS[server.kind].model.filters_packets]
         for ingress in self.ingresses.values():
             ingress.sites |= acme_sites(plan, ingress, self.processes, self.servers.client)
             self.rules.holds[NOT_AFTER] = ingress.has_expired
@@ -149,8 +150,7 @@ class FakePlatform(FakeReportData):
 
     def _answer(self, request: FakeRequest) -> HttpReply:
         """The answer to a client on the pod network, which reaches the ingress from its own address."""
-        bans = [self.servers.client(server.name) for server in self.plan.of_kind("fail2ban")]
-        if any(one.refuses(request.address) for one in bans):
+        if any(self.servers.client(name).refuses(request.address) for name in self._filters):
             return HttpReply(SILENCE, 0.0, message="ConnectionRefusedError: [Errno 111] Connection refused")
         return next(iter(self.ingresses.values())).answer(request)
 
@@ -168,9 +168,9 @@ class FakePlatform(FakeReportData):
 
     def page(self, server: str, path: str, parameter: str) -> str | None:
         """One server's current metrics page, None when it has none."""
-        part = KINDS[self.plan.server(server).kind].fake_metrics
+        metrics = KINDS[self.plan.server(server).kind].model.metrics
         models = (self.plan, self.processes, self.servers, self.host, self.databases, self.ingresses)
-        return part.load()(Scrape(server, path, parameter, *models)) if part else None
+        return metrics(Scrape(server, path, parameter, *models)) if metrics else None
 
 
 @also_called(SERVERS)
@@ -186,11 +186,11 @@ class FakeServers:
     def client(self, name: str) -> Any:
         """Cached, because the client holds the model's state."""
         server = self._platform.plan.server(name)
-        part = KINDS[server.kind].fake
-        if part is None:
+        create = KINDS[server.kind].model.client
+        if create is None:
             raise KeyError(f"a {server.kind} has a method of its own")
         if name not in self._clients:
-            self._clients[name] = part.load()(server, self._platform.processes)
+            self._clients[name] = create(server, self._platform.processes)
         return self._clients[name]
 
     def _sole(self, kind: ServerKind) -> str:

@@ -20,7 +20,7 @@ from sim.record import ServerRow
 from sim.report.failed_requests import traced_view
 from sim.report.printable import tail
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
-from sim.servers.kinds import KINDS, TRACED_KINDS
+from sim.servers.kinds import KINDS, TRACED_KINDS, trace_stores
 from sim.servers.trace_protocol import TraceServer
 from sim.topology.boards.grafana import board_documents
 from sim.topology.model import Topology
@@ -89,7 +89,7 @@ def trace_text(view: View, trace_id: str) -> str:
 
 
 def _trace_store(view: View) -> TraceServer | None:
-    stores = view.stack.plan.of_kind("jaeger")
+    stores = trace_stores(view.stack.plan)
     return view.stack.servers.client(stores[0].name) if stores else None
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.topology.plan.model import ServerSpec
 
@@ -26,3 +27,6 @@ class FakeAcmeServer:
         del key  # the model has none
         self._processes.require(self.name)
         self.revoked.add(certificate)
+
+
+MODEL = Model(client=FakeAcmeServer)

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from sim.servers.alert_sink.client import SinkServer
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> SinkServer:
     return SinkServer(server.name, stack.port(server, "http"))
+
+
+LIVE = Live(client=client)

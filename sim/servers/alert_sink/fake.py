@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.scrape import Scrape
 from sim.services.alert_sink.memory import LIMIT, USED
 from sim.services.alert_sink.restarts import METRIC
@@ -19,3 +20,6 @@ def page(scrape: Scrape) -> str:
         for s in scrape.plan.servers
         for name, value in ((USED, processes[s.name].used_bytes), (LIMIT, processes[s.name].memory_limit_bytes))
     )
+
+
+MODEL = Model(metrics=page)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.servers.fake.documents import read_yaml
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Delivery
@@ -127,3 +128,6 @@ class FakeAlertSink:
 
 def page(scrape: Scrape) -> str:
     return process_page(scrape) + 'alertmanager_notifications_failed_total{integration="email"} 0\n'
+
+
+MODEL = Model(metrics=page)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 
@@ -70,3 +71,10 @@ def mysql_page(scrape: Scrape) -> str:
 
 def node_page(scrape: Scrape) -> str:
     return scrape.host.node_metrics()
+
+
+def page(scrape: Scrape) -> str:
+    return mysql_page(scrape) if scrape.plan.server(scrape.server).kind == "mysql-exporter" else node_page(scrape)
+
+
+MODEL = Model(metrics=page)

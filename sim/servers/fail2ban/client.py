@@ -11,7 +11,7 @@ _RESTART = ("reload", "--restart", "--unban", "--all")
 
 
 class Fail2BanServer:
-    """Implements :class:`sim.servers.ban_protocol.BanServer`. ``run`` runs a command there: (exit code, output)."""
+    """Implements :class:`.protocol.BanServer`. ``run`` runs a command there: (exit code, output)."""
 
     def __init__(self, name: str, run: Callable[[tuple[str, ...]], tuple[int, str]]) -> None:
         self.name = name

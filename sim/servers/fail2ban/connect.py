@@ -5,6 +5,7 @@ from __future__ import annotations
 from sim.servers.connector import Connector
 from sim.servers.fail2ban.client import Fail2BanServer
 from sim.servers.fail2ban.settings import Bans
+from sim.servers.live import Live
 from sim.topology.plan.model import ServerSpec
 
 
@@ -14,3 +15,6 @@ def client(stack: Connector, server: ServerSpec) -> Fail2BanServer:
 
 def settings(stack: Connector, server: ServerSpec) -> Bans:
     return Bans(client(stack, server))
+
+
+LIVE = Live(client=client, settings=settings)

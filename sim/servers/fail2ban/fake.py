@@ -10,6 +10,7 @@ from configparser import ConfigParser
 from dataclasses import dataclass, field, replace
 
 from sim.servers.fail2ban.plan import JAILS
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.topology.plan.model import ServerSpec
 
@@ -46,7 +47,7 @@ class _Ban:
 
 
 class FakeFail2Ban:
-    """Implements :class:`sim.servers.ban_protocol.BanServer`; ``refuses`` is its packet filter."""
+    """Implements :class:`sim.servers.fail2ban.protocol.BanServer`; ``refuses`` is its packet filter."""
 
     def __init__(self, spec: ServerSpec, processes: FakeProcesses) -> None:
         self.name = spec.name
@@ -139,3 +140,6 @@ def _jails(text: str) -> Iterator[tuple[str, _Jail]]:
                     float(section["bantime"]),
                 ),
             )
+
+
+MODEL = Model(client=FakeFail2Ban, filters_packets=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from sim.servers.ban_protocol import BanServer
+from sim.servers.fail2ban.protocol import BanServer
 from sim.servers.settings import Settings
 
 

@@ -5,9 +5,14 @@ from __future__ import annotations
 from sim.servers.connector import Connector
 from sim.servers.endpoint import Endpoint
 from sim.servers.gateway.client import GatewayClient
+from sim.servers.live import Live
+from sim.servers.service.readiness import health_probe
 from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> GatewayClient:
     pod = Endpoint(server.address, server.port("http").number)
     return GatewayClient(server.name, stack.port(server, "http"), stack.published, pod)
+
+
+LIVE = Live(probe=health_probe, client=client, keeps_client=True)

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from sim.servers.connector import Connector
 from sim.servers.jaeger.client import JaegerServer
+from sim.servers.live import Live
 from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> JaegerServer:
     return JaegerServer(server.name, stack.port(server, "http"))
+
+
+LIVE = Live(client=client)

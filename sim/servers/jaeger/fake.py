@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.trace_protocol import Trace, TraceSpan
 from sim.topology.plan.model import ServerSpec
@@ -78,3 +79,6 @@ def _spans(lines: list[_Line]) -> Iterator[TraceSpan]:
         yield TraceSpan(span_id, line.parent_id or request, line.app, line.message, line.at_s, _SPAN_S, failure)
         if not line.is_service or not request:
             request = span_id
+
+
+MODEL = Model(client=FakeJaeger)

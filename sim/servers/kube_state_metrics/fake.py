@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.scrape import Scrape
 from sim.servers.planning.workloads import owned_pods
 from sim.services.alert_sink.kubernetes_objects import kubernetes_objects
@@ -29,3 +30,6 @@ def page(scrape: Scrape) -> str:
         for process in processes
     )
     return metrics_page(kubernetes_objects(containers))
+
+
+MODEL = Model(metrics=page)

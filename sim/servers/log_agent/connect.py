@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.log_agent.client import CollectedLogs
 from sim.servers.log_agent.configuration import STREAM
 from sim.servers.redis.client import RedisServer
@@ -15,3 +16,6 @@ def client(stack: Connector, server: ServerSpec) -> CollectedLogs:
     streams = RedisServer(cache.name, stack.port(cache, "redis"), password=password).streams(STREAM)
     apps = dict.fromkeys(one.app for one in stack.plan.servers if one.name != server.name)
     return CollectedLogs(server.name, streams, tuple(apps), int(server.facts["most_bytes"]), stack.stream)
+
+
+LIVE = Live(client=client)

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcess, FakeProcesses
 from sim.servers.log_protocol import LogEntry, StreamSize, in_order, level_of, trace_of
 from sim.topology.plan.model import ServerSpec
@@ -83,3 +84,6 @@ def _size_bytes(kept: Sequence[LogEntry]) -> int:
 
 def _stamp(at_s: float) -> str:
     return f"{datetime.fromtimestamp(at_s, UTC):%Y-%m-%dT%H:%M:%S.%f}000Z"
+
+
+MODEL = Model(client=FakeLogAgent)

@@ -5,10 +5,14 @@ from __future__ import annotations
 from functools import partial
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.mysql.access import MySqlAccess
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.client import MySqlServer
+from sim.servers.mysql.data import DatabasePart
 from sim.servers.mysql.driver import SocketAdmin
+from sim.servers.mysql.readiness import login_probe
+from sim.servers.mysql.rotation import MySqlRotator
 from sim.servers.mysql.settings import MySqlSettings
 from sim.topology.plan.model import ServerSpec
 
@@ -33,3 +37,6 @@ def settings(stack: Connector, server: ServerSpec) -> MySqlSettings:
     password = stack.secret(server, "root_password_secret")
     program = LocalAdmin(server.name, password, stack.execute)
     return MySqlSettings(SocketAdmin(server.name, password, partial(stack.files, server.name), program))
+
+
+LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)

@@ -10,6 +10,7 @@ from typing import Any
 from sim.errors import Refused, RigError
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocol import Account, Answer
@@ -292,3 +293,6 @@ class FakeSqlSession:
 def _table_of(sql: str) -> str:
     found = re.search(r"(?:TABLE(?: IF EXISTS)?|INTO|FROM|UPDATE) `?(\w+)`?", sql)
     return found[1] if found else ""
+
+
+MODEL = Model()

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.mysql.admin import LocalAdmin
+from sim.servers.mysql.connect import client as node_client
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.configuration import MEMBER, REPLICA
 from sim.servers.mysql_cluster.dumping import ClusterDumpClient
 from sim.servers.mysql_cluster.forming import form
 from sim.servers.mysql_cluster.node import Node
 from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER
+from sim.servers.mysql_cluster.readiness import node_probe
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
 
@@ -43,3 +46,6 @@ def _nodes(stack: Connector, role: str) -> list[Node]:
         for server in stack.plan.of_kind(NODE_KIND)
         if server.facts["role"] == role
     ]
+
+
+LIVE = Live(probe=node_probe, client=node_client, set_up=set_up)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from sim.errors import Unreachable
 from sim.history import Outcome
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
@@ -145,3 +146,6 @@ class _Ledger:
 
     def close(self) -> None:
         """No connection to close."""
+
+
+MODEL = Model()

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.object_store.access import S3Access
 from sim.servers.object_store.access_keys import MinioKeys, SeaweedKeys
 from sim.servers.object_store.client import S3Server
+from sim.servers.object_store.data import ObjectsPart
+from sim.servers.object_store.readiness import login_probe
+from sim.servers.object_store.rotation import S3Rotator
 from sim.servers.object_store.setup import set_up_buckets, set_up_users
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
@@ -35,3 +39,6 @@ def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
     set_up_buckets(store, topology.object_store)
     if server.image.software == "minio":  # the stand-in reads its users from its configuration file
         set_up_users(store, bucket_users(topology), stack.secrets.__getitem__)
+
+
+LIVE = Live(probe=login_probe, client=client, access=access, set_up=set_up, data=ObjectsPart, rotator=S3Rotator)

@@ -9,7 +9,9 @@ from typing import Any
 from sim.errors import Refused, Unreachable
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
+from sim.servers.fake.scrape import process_page
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.object_store.policies import EXPIRY_RULE, allowing, public_read
 from sim.servers.protocol import ObjectAnswer
@@ -204,3 +206,6 @@ class FakeObjectStore:
         if status is None:
             raise Unreachable(f"{self.name} has no console.", evidence="connection refused")
         return ObjectAnswer(status, body=b"<!doctype html>")
+
+
+MODEL = Model(metrics=process_page)

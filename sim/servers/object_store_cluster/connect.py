@@ -7,8 +7,11 @@ from collections.abc import Sequence
 from sim.clock import Clock
 from sim.errors import Refused, Unreachable
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.object_store import connect as single_store
+from sim.servers.object_store.readiness import login_probe
 from sim.servers.object_store_cluster.client import MinioNode
+from sim.servers.object_store_cluster.data import StoreClusterPart
 from sim.servers.object_store_cluster.plan import KIND
 from sim.servers.object_store_cluster.protocol import StoreNode
 from sim.servers.readiness import reason_of
@@ -42,3 +45,6 @@ def wait_for_cluster(node: StoreNode, nodes: Sequence[ServerSpec], clock: Clock)
 
     what = f"the drives of all {len(nodes)} nodes of the object store are online"
     wait_until(missing, what, clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.25)
+
+
+LIVE = Live(probe=login_probe, client=client, set_up=set_up, wait_for_cluster=wait_for_cluster, data=StoreClusterPart)

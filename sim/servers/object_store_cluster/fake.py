@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from sim.errors import Unreachable
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcess, FakeProcesses
 from sim.servers.object_store_cluster.plan import KIND, NO_PARITY
 from sim.servers.protocol import ObjectAnswer
@@ -105,3 +106,6 @@ class FakeStoreNode:
 
     def _reached(self) -> list[FakeProcess]:
         return [node for node in self._nodes if self._processes.talk(self.name, node.spec.name)]
+
+
+MODEL = Model(client=FakeStoreNode)

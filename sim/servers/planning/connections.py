@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from urllib.parse import quote, urlsplit
 
 from sim.errors import BadInput
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, trace_stores
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
 
 PublishedPort = Callable[[str, int], int]
@@ -23,7 +23,7 @@ def service_variables(
 ) -> dict[str, str]:
     """The environment of the service's container, with addresses reachable from this machine, and connection URLs."""
     found = {name: with_secrets(value, secrets) for name, value in service.environment.items()}
-    if not plan.of_kind("jaeger"):  # traces are optional, so a stack without Jaeger works too
+    if not trace_stores(plan):  # traces are optional, so a stack without their store works too
         found = {name: value for name, value in found.items() if not name.startswith("OTEL_")}
     for host_name, port_name in _HOST_AND_PORT:
         if host_name in found:

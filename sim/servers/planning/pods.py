@@ -136,7 +136,7 @@ def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) ->
     if any(server.kind == "service" for server in found) and COORDINATOR in topology.services:
         found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
     # A single node would wait for the others until it times out.
-    clustered = {server.kind for server in found if KINDS[server.kind].wait_for_cluster}
+    clustered = {server.kind for server in found if KINDS[server.kind].cluster_name}
     found += [server for server in servers if server.kind in clustered]
     return tuple(server.name for server in found)
 

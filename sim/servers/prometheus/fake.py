@@ -9,6 +9,7 @@ from typing import Any
 
 from sim.servers.exposition import samples
 from sim.servers.fake.documents import read_yaml
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.monitoring_protocol import Courses, ScrapeTarget
@@ -194,3 +195,6 @@ class FakeMetricsServer:
 
 def page(scrape: Scrape) -> str:
     return process_page(scrape) + "prometheus_tsdb_head_series 20000\n"
+
+
+MODEL = Model(metrics=page)

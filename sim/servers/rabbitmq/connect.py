@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.rabbitmq.access import RabbitAccess
 from sim.servers.rabbitmq.amqp import AmqpLogin
 from sim.servers.rabbitmq.client import RabbitCluster
+from sim.servers.rabbitmq.data import BrokerPart
+from sim.servers.rabbitmq.readiness import login_probe, wait_for_cluster
+from sim.servers.rabbitmq.rotation import RabbitRotator
 from sim.servers.rabbitmq.settings import RabbitSettings
 from sim.topology.plan.model import ServerSpec
 
@@ -36,3 +40,15 @@ def _nodes(stack: Connector) -> tuple[str, ...]:
 
 def _administrator(stack: Connector, server: ServerSpec) -> tuple[str, str]:
     return server.facts["admin_user"], stack.secret(server, "admin_password_secret")
+
+
+LIVE = Live(
+    probe=login_probe,
+    client=client,
+    keeps_client=True,
+    access=access,
+    settings=settings,
+    wait_for_cluster=wait_for_cluster,
+    data=BrokerPart,
+    rotator=RabbitRotator,
+)

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.redis.access import RedisAccess
 from sim.servers.redis.client import RedisServer
+from sim.servers.redis.data import CachePart
+from sim.servers.redis.readiness import login_probe
+from sim.servers.redis.rotation import RedisRotator
 from sim.servers.redis.settings import RedisSettings
 from sim.topology.plan.model import ServerSpec
 
@@ -19,3 +23,6 @@ def access(stack: Connector, server: ServerSpec) -> RedisAccess:
 
 def settings(stack: Connector, server: ServerSpec) -> RedisSettings:
     return RedisSettings(access(stack, server).administer)
+
+
+LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=CachePart, rotator=RedisRotator)

@@ -10,6 +10,7 @@ from typing import Self
 from sim.errors import Refused
 from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocol import Answer
@@ -215,3 +216,6 @@ class FakeCacheSession:
 
     def close(self) -> None:
         """No connection to close."""
+
+
+MODEL = Model()

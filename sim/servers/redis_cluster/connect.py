@@ -6,7 +6,10 @@ from collections.abc import Sequence
 
 from sim.clock import Clock
 from sim.servers.connector import Connector
+from sim.servers.live import Live
+from sim.servers.redis.readiness import login_probe
 from sim.servers.redis_cluster.client import RedisCluster
+from sim.servers.redis_cluster.data import CacheClusterPart
 from sim.topology.plan.model import ServerSpec
 
 
@@ -16,3 +19,6 @@ def client(stack: Connector, server: ServerSpec) -> RedisCluster:
 
 def wait_for_cluster(cluster: RedisCluster, _nodes: Sequence[ServerSpec], _clock: Clock) -> None:
     cluster.join_nodes()
+
+
+LIVE = Live(probe=login_probe, client=client, wait_for_cluster=wait_for_cluster, data=CacheClusterPart)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sim.errors import Refused
 from sim.history import Outcome
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis_cluster.ledger_store import WriteMode
@@ -173,3 +174,6 @@ class _FakeLedgerStore:
 
     def close(self) -> None:
         """No connection to close."""
+
+
+MODEL = Model(client=FakeRedisCluster)

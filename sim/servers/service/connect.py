@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from sim.servers.connector import Connector
 from sim.servers.gateway.client import ServiceClient
+from sim.servers.live import Live
+from sim.servers.service.readiness import health_probe
 from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> ServiceClient:
     return ServiceClient(server.name, stack.port(server, "http"), stack.port(server, "metrics"))
+
+
+LIVE = Live(probe=health_probe, client=client)

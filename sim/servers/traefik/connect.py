@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.traefik.acme import STORAGE
 from sim.servers.traefik.certificate import authority_of
 from sim.servers.traefik.client import TraefikServer
@@ -15,3 +16,6 @@ def client(stack: Connector, server: ServerSpec) -> TraefikServer:
     return TraefikServer(
         server.name, server.facts["host"], ports, authority, lambda: stack.execute(server.name, ("cat", STORAGE), {})[1]
     )
+
+
+LIVE = Live(client=client)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from urllib.parse import urlsplit
 
 from sim.errors import Unreachable
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape, process_page
 from sim.servers.http_protocol import SILENCE, HttpReply
@@ -237,3 +238,6 @@ def _own(who: str) -> HttpReply:
 
 def page(scrape: Scrape) -> str:
     return process_page(scrape) + scrape.ingresses[scrape.server].certificate_metrics()
+
+
+MODEL = Model(metrics=page)

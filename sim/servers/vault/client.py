@@ -17,7 +17,7 @@ _NO_CONTENT = 204
 
 
 class VaultServer:
-    """Implements :class:`sim.servers.secrets_protocol.SecretsStore`.
+    """Implements :class:`sim.servers.vault.protocol.SecretsStore`.
 
     ``keep_key`` puts the unseal key where the server finds it when it starts again.
     """
@@ -44,7 +44,7 @@ class VaultServer:
 
 
 class VaultSession:
-    """Implements :class:`sim.servers.secrets_protocol.SecretsSession`."""
+    """Implements :class:`sim.servers.vault.protocol.SecretsSession`."""
 
     def __init__(self, call: Call, token: str) -> None:
         self._call = call

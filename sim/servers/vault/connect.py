@@ -6,6 +6,7 @@ from typing import Any
 
 from sim.errors import RigError
 from sim.servers.connector import Connector
+from sim.servers.live import Live
 from sim.servers.vault import setup
 from sim.servers.vault.client import VaultServer
 from sim.servers.vault.plan import KEY_FILE
@@ -36,3 +37,6 @@ def client(stack: Connector, server: ServerSpec) -> VaultServer:
 
 def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
     setup.set_up(client(stack, server), topology, stack.secrets, stack.clock)
+
+
+LIVE = Live(client=client, set_up=set_up)

@@ -9,8 +9,10 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.vault.client import ENTRIES, LOGIN, VaultServer
+from sim.servers.vault.setup import set_up
 from sim.servers.web import HttpAnswer
 from sim.topology.plan.model import ServerSpec
 
@@ -136,3 +138,6 @@ def _answer(status: int, document: Mapping[str, Any] | str) -> HttpAnswer:
 def client(spec: ServerSpec, processes: FakeProcesses) -> VaultServer:
     """Its ``call`` is the :class:`FakeVault`."""
     return VaultServer(spec.name, FakeVault(spec, processes), lambda _: None)
+
+
+MODEL = Model(client=client, set_up=set_up)

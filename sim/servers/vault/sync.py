@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from sim.errors import BadInput, Refused, Unreachable
-from sim.servers.secrets_protocol import SecretsSession
 from sim.servers.vault.entries import entries
+from sim.servers.vault.protocol import SecretsSession
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
 from sim.topology.plan.model import ServerSpec
 
@@ -14,3 +15,6 @@ class FakeStaticWeb:
     def get(self, path: str) -> str:
         self._processes.require(self._server.name)
         return next(file.content for file in self._server.files if file.path.endswith(path))
+
+
+MODEL = Model(client=FakeStaticWeb)

@@ -8,11 +8,12 @@ from sim.backends.kubernetes.resources import Object
 from sim.manifests.render.kustomize.credentials import files_secret
 from sim.manifests.render.kustomize.objects import kubernetes_object, resources
 from sim.manifests.render.kustomize.stores import file_mounts
+from sim.servers.kinds import KINDS
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.plan.pod_labels import NAME
 
-OUTSIDE_THE_OVERLAY = ("jaeger", "log-agent")
+OUTSIDE_THE_OVERLAY = tuple(name for name, kind in KINDS.items() if kind.on_kubernetes == "beside")
 """Kinds of servers."""
 _OF_TRAEFIK = ("traefik.io/", "cert-manager.io/")
 

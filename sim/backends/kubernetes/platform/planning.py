@@ -12,17 +12,14 @@ from sim.backends.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
 from sim.backends.preparing import Say, StackOptions, TopologyFile, check_budget, check_names, planner, real_services
 from sim.errors import BadInput
 from sim.manifests.render.documented import documented_images
+from sim.servers.kinds import KINDS
 from sim.servers.planning.pods import COMPONENTS
 from sim.topology.plan.model import Departure, Plan, ServerKind
 
 if TYPE_CHECKING:
     import docker
 
-_IN_THE_OVERLAY = (
-    *("mysql", "rabbitmq", "object-store", "redis", "gateway", "service", "traefik"),
-    *("prometheus", "alertmanager", "node-exporter", "mysql-exporter"),
-)
-KINDS_ON_A_CLUSTER: frozenset[ServerKind] = frozenset({*_IN_THE_OVERLAY, *OUTSIDE_THE_OVERLAY})
+KINDS_ON_A_CLUSTER: frozenset[ServerKind] = frozenset(name for name, kind in KINDS.items() if kind.on_kubernetes)
 _BESIDE = ("sim deploys it, without access to the node's files", "the rendered overlay does not have it")
 
 

@@ -4,3 +4,10 @@
 events, ``availability`` tells which services can answer, one module per group of services handles their routes, and
 ``shop`` combines them.
 """
+
+from __future__ import annotations
+
+from sim.servers.fake.model import Model
+from sim.servers.service.fake.clients import page
+
+MODEL = Model(metrics=page)

@@ -1,0 +1,18 @@
+"""Alertmanager: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.servers.alertmanager.plan import plan_alertmanagers
+from sim.servers.kind import MIB, HttpReadiness, Kind
+
+ALERTMANAGER = Kind(
+    name="alertmanager",
+    package=__package__,
+    plan=plan_alertmanagers,
+    image="alertmanager",
+    memory_bytes=32 * MIB,
+    readiness=HttpReadiness("http", "/-/ready"),
+    console=("alertmanager", "http"),
+    workload="StatefulSet",
+    on_kubernetes="overlay",
+)

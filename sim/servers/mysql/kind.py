@@ -1,0 +1,20 @@
+"""The services' own MySQL servers: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.servers.kind import MIB, Kind
+from sim.servers.mysql.plan import plan_mysql
+from sim.servers.mysql.terminal import terminal
+from sim.servers.mysql.variables import variables
+
+MYSQL = Kind(
+    name="mysql",
+    package=__package__,
+    plan=plan_mysql,
+    image="mysql",
+    memory_bytes=260 * MIB,
+    variables=variables,
+    terminal=terminal,
+    runs_as=(999, 999),
+    on_kubernetes="overlay",
+)

@@ -1,0 +1,18 @@
+"""Prometheus: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.servers.kind import MIB, HttpReadiness, Kind
+from sim.servers.prometheus.plan import plan_prometheuses
+
+PROMETHEUS = Kind(
+    name="prometheus",
+    package=__package__,
+    plan=plan_prometheuses,
+    image="prometheus",
+    memory_bytes=80 * MIB,
+    readiness=HttpReadiness("http", "/-/ready"),
+    console=("prometheus", "http"),
+    workload="StatefulSet",
+    on_kubernetes="overlay",
+)

@@ -1,0 +1,21 @@
+"""RabbitMQ: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.servers.kind import MIB, Kind
+from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
+from sim.servers.rabbitmq.variables import variables
+
+RABBITMQ = Kind(
+    name="rabbitmq",
+    package=__package__,
+    plan=plan_rabbitmq,
+    image="rabbitmq",
+    memory_bytes=160 * MIB,
+    hung_start=HUNG_IMPORT,
+    variables=variables,
+    cluster_name="the broker",
+    workload="StatefulSet",
+    web_page=("management", "/"),
+    on_kubernetes="overlay",
+)

@@ -1,0 +1,19 @@
+"""Traefik: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.servers.kind import MIB, HttpReadiness, Kind
+from sim.servers.traefik.plan import PING_PATH, plan_traefik
+from sim.servers.traefik.variables import variables
+
+TRAEFIK = Kind(
+    name="traefik",
+    package=__package__,
+    plan=plan_traefik,
+    image="traefik",
+    memory_bytes=40 * MIB,
+    readiness=HttpReadiness("metrics", PING_PATH),
+    variables=variables,
+    logs_requests=True,
+    on_kubernetes="overlay",
+)
