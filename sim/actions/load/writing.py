@@ -6,16 +6,30 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from typing import Any, Protocol
 
 from sim.actions.load.pacing import Pacer, Progress
 from sim.checks.operations import LOAD
+from sim.clock import Clock
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 
 _LONGEST_SLEEP_S = 0.05
 _STOP_TIMEOUT_S = 30.0
+
+
+class Recording(Protocol):
+    """What writers need of a scenario's context: its clock and its history."""
+
+    @property
+    def clock(self) -> Clock: ...
+    @property
+    def origin_s(self) -> float: ...
+    def record(self, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any) -> None: ...
+    def record_at(
+        self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
+    ) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +51,7 @@ class Entries:
 
 
 @contextmanager
-def writing(context: ScenarioContext, entries: Entries, ledger_store: Callable[[], LedgerStore]) -> Iterator[Progress]:
+def writing(context: Recording, entries: Entries, ledger_store: Callable[[], LedgerStore]) -> Iterator[Progress]:
     """Writes until the block ends; each thread completes its current entry."""
     progress = Progress(context.clock.now_s())
     lock = threading.Lock()
@@ -64,7 +78,7 @@ def writing(context: ScenarioContext, entries: Entries, ledger_store: Callable[[
         _record_end(context, entries, progress)
 
 
-def _record_end(context: ScenarioContext, entries: Entries, progress: Progress) -> None:
+def _record_end(context: Recording, entries: Entries, progress: Progress) -> None:
     context.record(
         LOAD,
         entries.target,
@@ -79,7 +93,7 @@ def _record_end(context: ScenarioContext, entries: Entries, progress: Progress) 
 
 
 def _write(
-    context: ScenarioContext,
+    context: Recording,
     entries: Entries,
     ledger_store: Callable[[], LedgerStore],
     progress: Progress,
@@ -115,7 +129,7 @@ def _write(
             progress.skipped += own.skipped
 
 
-def put(context: ScenarioContext, entries: Entries, ledger_store: LedgerStore, entry: str, due_s: float) -> bool:
+def put(context: Recording, entries: Entries, ledger_store: LedgerStore, entry: str, due_s: float) -> bool:
     """Writes and records one entry. Returns whether it was acknowledged."""
     sent_s = context.clock.now_s()
     settled = ledger_store.write(entry)

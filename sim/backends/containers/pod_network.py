@@ -80,8 +80,9 @@ class EnginePodNetwork:
             if self._prober is not None:
                 self._prober.ask("listen", at=[])
 
-    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float) -> Answer:
-        return self._asked("resolve", 1, names=[(pod, name, protocol.value)], timeout_s=timeout_s)[0]
+    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float, server: str = "") -> Answer:
+        """``server``: the address of a DNS server other than the engine's."""
+        return self._asked("resolve", 1, names=[(pod, name, protocol.value)], timeout_s=timeout_s, server=server)[0]
 
     def open_flow(self, edge: Edge, timeout_s: float) -> Answer:
         flow = (str(edge), edge.source, self._address(edge.target), edge.port)

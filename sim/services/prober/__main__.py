@@ -3,7 +3,7 @@
 ``{"op": "hold", "pods": {name: pid}}``                                          namespaces to act in, beside ``node``
 ``{"op": "listen", "at": [[pod, protocol, port]…]}``                             listeners, instead of those before
 ``{"op": "probe", "edges": [[pod, address, protocol, port, hello]…], "timeout_s": t}``
-``{"op": "resolve", "names": [[pod, name, protocol]…], "timeout_s": t}``
+``{"op": "resolve", "names": [[pod, name, protocol]…], "timeout_s": t}``            ``"server"``: another DNS server
 ``{"op": "open", "flows": [[key, pod, address, port]…], "timeout_s": t}``        connections that stay open
 ``{"op": "ask", "flows": [key…], "timeout_s": t}``, ``{"op": "shut"}``
 """
@@ -54,7 +54,7 @@ class Prober:
                 answers = edges.probe(request["edges"])
             case "resolve":
                 answers = [
-                    resolve(self._namespaces, pod, name, protocol, patience_s)
+                    resolve(self._namespaces, pod, name, protocol, patience_s, server=request.get("server", ""))
                     for pod, name, protocol in request["names"]
                 ]
             case "open":

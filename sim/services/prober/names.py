@@ -1,4 +1,4 @@
-"""DNS queries from inside a pod to the container engine's DNS server, without a resolver's cache or search path."""
+"""DNS queries from inside a pod to a DNS server, by default the engine's, without a resolver's cache or search path."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from sim.services.prober.outcomes import (
     failure,
 )
 
-_SERVER: Final = ("127.0.0.11", 53)
+_ENGINE_DNS: Final = "127.0.0.11"
+_DNS_PORT: Final = 53
 _HEADER: Final = struct.Struct(">6H")
 _RECORD: Final = struct.Struct(">HHIH")
 _RECURSION_DESIRED: Final = 0x0100
@@ -28,14 +29,16 @@ _ADDRESS: Final = 1
 _POINTER: Final = 0xC0
 
 
-def resolve(namespaces: Namespaces, pod: str, name: str, protocol: str, timeout_s: float) -> Answer:
+def resolve(
+    namespaces: Namespaces, pod: str, name: str, protocol: str, timeout_s: float, *, server: str = ""
+) -> Answer:
     """Resolve a name. CONNECTED when it has addresses, which are the evidence."""
     began_s = time.monotonic()
     question = _question(name)
     try:
         with namespaces.socket(pod, kind_of(protocol)) as made:
             made.settimeout(timeout_s)
-            made.connect(_SERVER)
+            made.connect((server or _ENGINE_DNS, _DNS_PORT))
             if protocol == "TCP":
                 made.sendall(struct.pack(">H", len(question)) + question)
                 answer = made.recv(4096)[2:]
