@@ -1,0 +1,56 @@
+"""What ``sim verify`` needs of a cluster beyond the Kubernetes API. Its steps know nothing else of the nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
+from typing import Protocol
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.resources import Object
+from sim.backends.probing.model import Answer, Question
+from sim.servers.endpoint import Endpoint
+
+STAND_IN = "sim/stand-in"
+"""An image that every cluster runs: it answers 200 on its container's ports, and ignores its command."""
+
+
+class PodProber(Protocol):
+    """Sends packets from inside pods, which are named ``namespace/name``. A dead prober is a result, not an error."""
+
+    def probe(self, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+        """All at once; the answers are in order."""
+        ...
+
+    def resolve(self, pod: str, name: str, timeout_s: float) -> Answer:
+        """Ask the cluster's DNS for a fully qualified name; the addresses are the evidence."""
+        ...
+
+
+class DrilledCluster(Protocol):
+    """A cluster that belongs to one verification: its nodes may be tainted and drained."""
+
+    @property
+    def api(self) -> KubernetesApi:
+        """With the administrator's rights."""
+        ...
+
+    def image_for(self, reference: str) -> str | None:
+        """What runs for that reference, in words, or None if nothing can. Builds it where that is needed."""
+        ...
+
+    def endpoint(self, address: str, port: int) -> Endpoint:
+        """Where this process reaches a port of a pod's address. It comes from the node, which no policy blocks."""
+        ...
+
+    def kill(self, pod: Object, container: str) -> None:
+        """Send SIGKILL to a container. Raises RigError."""
+        ...
+
+    def prober(self, pods: Sequence[Object]) -> AbstractContextManager[PodProber]:
+        """For these running pods, once the policies that the API server has are in force. Raises RigError."""
+        ...
+
+    def load_per_core(self) -> float:
+        """How many processes wanted each of the nodes' cores during the last minute."""
+        ...
