@@ -255,10 +255,48 @@ def test_container_removed_during_startup_is_an_error() -> None:
 def test_server_that_is_not_ready_by_its_deadline_is_an_error() -> None:
     """Each server has a deadline of its own, which counts from its start."""
     backend = _backend()
-    with pytest.raises(NotReady, match=r"slow not ready after 7 s \(running\)") as caught:
+    with pytest.raises(NotReady, match=r"slow not ready after 7 s \(running, no progress for 7 s\)") as caught:
         backend.starter().start_all(_plan_of(server("slow", ready_timeout_s=7.0)))
     assert 7.0 < caught.value.waited_s < 7.5
     assert ("slow", "failed") in backend.progress
+
+
+def _logging(backend: FakeBackend, line_at: Callable[[int], str]) -> None:
+    """Every server writes a line a second."""
+
+    def logs(server: str, tail: int | str = "all") -> str:  # noqa: ARG001
+        return "\n".join(map(line_at, range(int(backend.clock.now_s() - backend.created[server]))))
+
+    backend.logs = logs  # type: ignore[method-assign]
+
+
+def test_server_whose_log_advances_may_take_longer_than_its_patience() -> None:
+    backend = _backend(slow=20.0)
+    _logging(backend, lambda second: f"boot step {'x' * second}")
+    (span,) = backend.starter().start_all(_plan_of(server("slow", ready_timeout_s=3.0)))
+    assert span.ready_s >= 20.0
+
+
+def test_a_repeated_line_is_no_progress() -> None:
+    backend = _backend()
+    _logging(backend, lambda second: f"12:00:{second:02} [{second * 4099:x}0] attempt {second}: connection refused")
+    with pytest.raises(NotReady) as caught:
+        backend.starter().start_all(_plan_of(server("stuck", ready_timeout_s=7.0)))
+    assert caught.value.waited_s < 10
+
+
+def test_server_that_advances_for_ever_fails_in_the_end() -> None:
+    backend = _backend()
+    _logging(backend, lambda second: f"boot step {'x' * second}")
+    with pytest.raises(NotReady) as caught:
+        backend.starter().start_all(_plan_of(server("endless", ready_timeout_s=3.0)))
+    assert 30 < caught.value.waited_s < 33
+
+
+def test_silent_server_may_wait_for_another_that_gets_ready() -> None:
+    backend = _backend(first=5.0, second=10.0)
+    servers = (server(name, ready_timeout_s=7.0) for name in ("first", "second"))
+    assert len(backend.starter().start_all(_plan_of(*servers))) == 2
 
 
 def test_error_of_the_container_engine_ends_the_startup() -> None:

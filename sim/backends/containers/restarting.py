@@ -8,9 +8,10 @@ from sim.backends.containers.log_excerpt import log_excerpt
 from sim.backends.control import Control
 from sim.clock import Clock
 from sim.errors import BadInput, NotReady
-from sim.support.waiting import poll
+from sim.support.stalls import LogStall
 from sim.topology.plan.model import ServerSpec
 
+_POLL_S = 0.1
 _SIGKILLED = 137
 
 
@@ -47,18 +48,13 @@ def restart(server: ServerSpec, control: Control, clock: Clock) -> Restarted:
 
 
 def _wait_ready(server: ServerSpec, control: Control, clock: Clock) -> None:
-    """Raises NotReady at once for a server that exits, else at its start-up deadline."""
+    """Raises NotReady at once for a server that exits, else when it stops making progress."""
     began_s = clock.now_s()
-
-    def ready() -> bool:
-        if control.ready(server.name):
-            return True
-        if control.state(server.name).state != "running":
+    stall = LogStall(began_s, server.ready_timeout_s, lambda: control.logs(server.name))
+    while not control.ready(server.name):
+        if control.state(server.name).state != "running" or stall.stalled(clock.now_s()):
             raise _not_ready(server, control, clock.now_s() - began_s)
-        return False
-
-    if not poll(ready, clock, deadline_s=server.ready_timeout_s):
-        raise _not_ready(server, control, clock.now_s() - began_s)
+        clock.sleep_s(_POLL_S)
 
 
 def _not_ready(server: ServerSpec, control: Control, waited_s: float) -> NotReady:

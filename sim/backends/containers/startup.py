@@ -2,6 +2,8 @@
 
 Creation is limited to a few threads because the engine serializes much of it. One thread polls all servers that run but
 are not ready, so that eleven databases need eleven cheap probes and no thread each.
+
+A server fails when it stops making progress, not at a fixed time: see :mod:`sim.support.stalls`.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ import queue
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Literal, Protocol
 
 from sim.backends.containers.log_excerpt import log_excerpt, rejected_alert_rule
@@ -19,6 +22,7 @@ from sim.clock import Clock
 from sim.errors import BadInput, NotReady, SimError
 from sim.servers.kinds import KINDS
 from sim.servers.readiness import Probe
+from sim.support.stalls import LogStall
 from sim.topology.plan.model import Plan, ServerSpec
 
 CREATORS = 4
@@ -57,6 +61,7 @@ class _StartingServer:
     create_s: float = 0.0
     start_s: float = 0.0
     probe: Probe | None = None
+    stall: LogStall | None = None
     last: str = "created, not asked yet"
     next_probe_s: float = 0.0
     restarted: bool = False
@@ -126,12 +131,18 @@ class Starter:
                 raise error
             starting.start_s = self.clock.now_s() - began_s
             starting.probe = self.probe_of(starting.server)
+            self._watch(starting, starting.start_s)
             self._waiting[starting.server.name] = starting
             self.progress.server(starting.server.name, "starting", starting.start_s)
+
+    def _watch(self, starting: _StartingServer, elapsed_s: float) -> None:
+        read_log = partial(self.backend.logs, starting.server.name, tail=_LOG_LINES)
+        starting.stall = LogStall(elapsed_s, starting.server.ready_timeout_s, read_log)
 
     def _ask_all(self, ready: dict[str, Span], began_s: float) -> None:
         for name, starting in list(self._waiting.items()):
             assert starting.probe is not None  # noqa: S101 - set when it was collected
+            assert starting.stall is not None  # noqa: S101
             if self.clock.now_s() < starting.next_probe_s:
                 continue
             evidence = starting.probe()
@@ -142,10 +153,14 @@ class Starter:
                 ready[name] = Span(name, starting.create_s, starting.start_s, elapsed_s)
                 del self._waiting[name]
                 self.progress.server(name, "ready", elapsed_s)
+                # The others may have waited for it in silence: a broker node for its peer, a service for its queues.
+                for other in self._waiting.values():
+                    if other.stall is not None:
+                        other.stall.advanced_s = elapsed_s
                 continue
             starting.last = evidence
             starting.next_probe_s = self.clock.now_s() + _POLL_SHARE * (elapsed_s - starting.start_s)
-            if elapsed_s - starting.start_s > starting.server.ready_timeout_s:
+            if starting.stall.stalled(elapsed_s):
                 raise self._not_ready(starting, elapsed_s)
 
     def _fail_if_exited(self, began_s: float) -> None:
@@ -167,6 +182,7 @@ class Starter:
                 self.backend.kill(one.server.name)
                 self.backend.start(one.server.name)
                 one.restarted, one.start_s = True, elapsed_s
+                self._watch(one, elapsed_s)
 
     def _is_hung(self, starting: _StartingServer, elapsed_s: float) -> bool:
         pattern = KINDS[starting.server.kind].hung_start
@@ -183,6 +199,8 @@ class Starter:
             words += f", code {state.exit_code}"
         if state.oom_killed:
             words += ", killed for want of memory (OOM)"
+        if state.state == "running" and starting.stall is not None:
+            words += f", no progress for {elapsed_s - starting.stall.advanced_s:.0f} s"
         refused = rejected_alert_rule(log) if starting.server.kind == "prometheus" else None
         if refused is not None:
             rule, said = refused

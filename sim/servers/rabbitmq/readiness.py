@@ -12,11 +12,11 @@ from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.plan import imported_queues
 from sim.servers.readiness import PortLookup, Probe, greeting, reason_of, staged
-from sim.support.waiting import wait_until
+from sim.support.stalls import wait_while_advancing
 from sim.topology.plan.model import ServerSpec
 
 _TIMEOUT_S = 2.0
-_CLUSTER_DEADLINE_S = 90.0
+_PATIENCE_S = 90.0
 _HELLO = b"AMQP\x00\x00\x09\x01"
 
 
@@ -37,11 +37,11 @@ def _is_amqp(answer: bytes) -> bool:
 
 def wait_for_cluster(broker: RabbitCluster, nodes: Sequence[ServerSpec], clock: Clock) -> None:
     """Wait until every node sees all others running and every quorum queue has a replica on each node."""
-    wait_until(cluster_probe(broker), "the broker cluster is complete", clock, deadline_s=_CLUSTER_DEADLINE_S)
+    wait_while_advancing(cluster_probe(broker), "the broker cluster is complete", clock, patience_s=_PATIENCE_S)
     # The first node imports the definitions while it is alone, so their queues have a replica only there.
     grown = grown_probe(broker, imported_queues(nodes[0]))
     what = "every quorum queue has a replica on every node"
-    wait_until(grown, what, clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.5)
+    wait_while_advancing(grown, what, clock, patience_s=_PATIENCE_S, poll_s=0.5)
 
 
 def cluster_probe(broker: BrokerCluster) -> Probe:

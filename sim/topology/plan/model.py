@@ -106,6 +106,7 @@ class ServerSpec:
     persistent: bool = False
     healthcheck: Healthcheck | None = None
     ready_timeout_s: float = 120.0
+    """How long it may go without progress while it starts."""
     stop_grace_s: float = POD_GRACE_S
     start_cost_cpu_s: float = 0.5
     after: tuple[str, ...] = ()
