@@ -148,4 +148,5 @@ def docs(session: nox.Session) -> None:
     _install(session)
     session.run("sim", "render", "compose", "compose")
     session.run("sim", "render", "contract", "compose")
+    session.run("sim", "render", "commands", "docs/reference")
     session.run("sim", "render", "scenarios", "docs/reference/scenarios")

@@ -174,6 +174,16 @@ def scenarios(*, directory: Path) -> None:
     _write(directory / "README.md", render_scenarios(SCENARIOS), 0o644)
 
 
+@render.command()
+@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
+def commands(*, directory: Path) -> None:
+    """Write commands.md, the help of every command."""
+    from sim.cli.app import cli  # noqa: PLC0415 - only this command loads all the others
+    from sim.cli.reference import command_reference  # noqa: PLC0415
+
+    _write(directory / "commands.md", command_reference(cli), 0o644)
+
+
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
     from sim.backends.containers.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write

@@ -198,7 +198,7 @@ def test_help_imports_no_drivers() -> None:
 def test_help_shows_each_example_on_a_line_of_its_own(sim: Program) -> None:
     done = sim("--help")
     assert done.returncode == 0
-    assert any(line.strip().startswith("sim judge reports/latest ") for line in done.stdout.splitlines())
+    assert any(line.strip().startswith("sim run --essential ") for line in done.stdout.splitlines())
 
 
 @pytest.mark.parametrize(

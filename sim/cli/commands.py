@@ -1,0 +1,57 @@
+"""The commands of ``sim`` by group, the daily ones first.
+
+Each is (module, attribute, help). A module loads only when it is called, so that ``sim --help`` imports no drivers.
+"""
+
+from __future__ import annotations
+
+GROUPS = {
+    "Verify": {
+        "run": ("sim.cli.run", "run", "Run scenarios, judge what was observed, write a report."),
+        "audit": ("sim.cli.audit", "audit", "Find what in Kubernetes manifests would break a cluster."),
+        "diff": ("sim.cli.diff", "diff", "Diff manifests: objects, connections, permissions."),
+        "list": ("sim.cli.listing", "list_scenarios", "List scenarios and the section that each tests."),
+        "judge": ("sim.cli.judge", "judge", "Judge a finished run again, from its files alone."),
+        "checklist": ("sim.cli.checklist", "checklist", "Fill in the go-live checklists from runs and manifests."),
+        "policy": ("sim.cli.policy", "policy", "Show what network policies allow, from manifests alone."),
+    },
+    "Run a stack": {
+        "up": ("sim.cli.up", "up", "Start the documented servers and leave them running."),
+        "down": ("sim.cli.stacks", "down", "Remove a stack: containers, network, volumes, credentials."),
+        "status": ("sim.cli.status", "status", "Show each server's state, ports and fidelity."),
+        "ls": ("sim.cli.stacks", "list_stacks", "List the stacks that are up."),
+        "env": ("sim.cli.env", "env", "Print the variables that connect your program to a stack."),
+        "seed": ("sim.cli.seed", "seed", "Fill a running platform with realistic shop data."),
+        "dev": ("sim.cli.dev", "dev", "Run a service from your own source in its stand-in's place."),
+        "restart": ("sim.cli.restart", "restart", "Restart servers or services, and wait until they are ready."),
+        "reset": ("sim.cli.reset", "reset", "Reset a stack to its state after start-up, in seconds."),
+    },
+    "Look inside": {
+        "dashboard": ("sim.cli.dashboard.command", "dashboard", "Show a stack on one live page, with buttons."),
+        "logs": ("sim.cli.logs", "logs", "Print servers' logs, one or several, also as they come."),
+        "shell": ("sim.cli.shell", "shell", "Open mysql, redis-cli or a shell in a server's pod."),
+        "trace": ("sim.cli.trace", "trace", "Show a request's trace through all services."),
+        "alerts": ("sim.cli.alerts", "alerts", "Show which alerts fire, and the notifications that were sent."),
+    },
+    "Break and measure": {
+        "drill": ("sim.cli.drill", "drill", "Watch one failover drill, and get its runbook."),
+        "fault": ("sim.cli.fault", "fault", "Inject faults into a running stack, and heal them."),
+        "load": ("sim.cli.load", "load", "Load-test a gateway at a steady rate and summarise the results."),
+        "compare": ("sim.cli.compare", "compare_runs", "Compare two builds; report changes that exceed the noise."),
+        "capacity": ("sim.cli.capacity", "capacity", "Predict the pods that a load needs, and what saturates first."),
+    },
+    "Keep data": {
+        "backup": ("sim.cli.backup", "backup", "Back up a stack's databases, and list the backups."),
+        "restore": ("sim.cli.restore", "restore", "Restore databases from a backup, or to a point in time."),
+        "snapshot": ("sim.cli.snapshot", "snapshot", "Save a stack with its data in a file; start one from it."),
+    },
+    "Set up": {
+        "doctor": ("sim.cli.doctor", "doctor", "Check that this machine can run a stack; say what to do if not."),
+        "images": ("sim.cli.images", "images", "List, get, lock, export and import the servers' images."),
+        "cluster": ("sim.cli.cluster", "cluster", "Run a real Kubernetes control plane with local pods."),
+        "render": ("sim.cli.render", "render", "Write the platform as Compose, Prometheus, tables."),
+        "sweep": ("sim.cli.stacks", "sweep", "Remove what killed sim processes left behind."),
+        "docs": ("sim.cli.docs", "docs", "List the manual's pages, or print one."),
+    },
+}
+COMMANDS = {name: row for group in GROUPS.values() for name, row in group.items()}
