@@ -69,6 +69,7 @@ class Details(TypedDict, total=False):
     beyond_fidelity: bool
     documented: str
     found: str
+    extent: Mapping[str, float]
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +105,9 @@ class Result:
 
     ``aspect`` tells apart the results of one rule for one subject, and is the same in every run. ``documented`` and
     ``found`` are the two sides of a difference from the topology. ``beyond_fidelity`` marks an UNKNOWN whose only
-    reason is a stand-in. ``accepted`` is the reason for which users have accepted a failure.
+    reason is a stand-in, or something that was left out on purpose. ``extent`` says how far each part of a failure is
+    from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
+    users have accepted a failure.
     """
 
     rule: Rule
@@ -122,12 +125,25 @@ class Result:
     beyond_fidelity: bool = False
     documented: str = ""
     found: str = ""
+    extent: Mapping[str, float] = field(default_factory=dict)
     accepted: str = ""
 
     @property
     def key(self) -> tuple[str, str, str]:
         """What identifies a result from one run to the next."""
         return self.rule.name, self.subject, self.aspect
+
+
+@dataclass(frozen=True, slots=True)
+class StepRun:
+    step: Step
+    results: tuple[Result, ...]
+    duration_s: float = 0.0
+
+
+def unfinished(step: Step) -> Rule:
+    """The rule of the UNKNOWN with which a step ends early. What such a step does not report may still be so."""
+    return Rule(f"{step}-unfinished", step, Severity.ERROR, "The step did not finish")
 
 
 @dataclass(frozen=True, slots=True)
