@@ -46,11 +46,15 @@ def _install_browser(session: nox.Session) -> None:
 def verify(session: nox.Session) -> None:
     """The main job: engine, images, stack, scenarios, report, teardown. ``-- --full`` runs every scenario.
 
-    ``--jobs 2`` behind it rehearses on two stacks at once.
+    ``--jobs 2`` behind it rehearses on two stacks at once. ``-- PATH… [OPTIONS]`` verifies your own manifests instead.
     """
     _install(session, ".")
     _provision(session)
     arguments = list(session.posargs)
+    if arguments and Path(session.invoked_from, arguments[0]).exists():
+        with session.chdir(session.invoked_from):
+            session.run("sim", "verify", *arguments)
+        return
     essential = [] if "--full" in arguments else ["--essential"]
     session.run("sim", "run", *essential, *(a for a in arguments if a != "--full"))
 

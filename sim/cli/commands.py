@@ -7,6 +7,7 @@ from __future__ import annotations
 
 GROUPS = {
     "Verify": {
+        "verify": ("sim.cli.verify", "verify_manifests", "Audit, start and drill your own manifests."),
         "run": ("sim.cli.run", "run", "Run scenarios, judge what was observed, write a report."),
         "audit": ("sim.cli.audit", "audit", "Find what in Kubernetes manifests would break a cluster."),
         "diff": ("sim.cli.diff", "diff", "Diff manifests: objects, connections, permissions."),

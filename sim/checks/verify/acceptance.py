@@ -15,7 +15,9 @@ from sim.topology.policy.fields import Field
 from sim.verdict import Status
 
 FILE = "sim-accepted.yaml"
-_EXAMPLE = "a list of entries such as '- {rule: data-on-emptydir, subject: Deployment shop/redis, reason: only a cache}'"
+_EXAMPLE = (
+    "a list of entries such as '- {rule: data-on-emptydir, subject: Deployment shop/redis, reason: only a cache}'"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +51,9 @@ def parse_acceptances(text: str, file: str) -> list[Acceptance]:
             found += [_entry(each, file) for each in Field(document, (), document.data).items()]
         problems += document.problems
     if problems:
-        lines = (f"\n  {file}:{each.mark.line}: {'.'.join(map(str, each.path[1:]))}: {each.message}" for each in problems)
+        lines = (
+            f"\n  {file}:{each.mark.line}: {'.'.join(map(str, each.path[1:]))}: {each.message}" for each in problems
+        )
         raise BadInput(f"{file} cannot be read:{''.join(lines).replace(': : ', ': ')}", next_step=_EXAMPLE)
     return found
 
@@ -67,7 +71,7 @@ def _entry(entry: Field, file: str) -> Acceptance:
         texts["aspect"] or "*",
         texts["reason"],
         date.fromisoformat(until) if until else None,
-        f"{file}:{entry.document.mark(entry.path).line}",
+        f"{file}:{entry.document.position(entry.path).value.line}",
     )
 
 
@@ -88,7 +92,7 @@ def with_acceptances(results: Iterable[Result], entries: Sequence[Acceptance], t
 
 
 def notes_on(entries: Sequence[Acceptance], results: Sequence[Result], today: date, *, all_steps: bool) -> list[str]:
-    """Entries that have expired or accept nothing. One whose rule may belong to a step that did not run is left alone."""
+    """Entries that have expired or accept nothing. The rule of one may belong to a step that did not run."""
     checked = {each.rule.name for each in results}
     notes = []
     for entry in entries:

@@ -35,11 +35,10 @@ class Changes:
 
 def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whole: bool = True) -> Changes:
     """Without ``new_is_whole``, parts of the new side could not be read: a finding that is gone is then no progress."""
-    failed_before: dict[_Key, list[Result]] = defaultdict(list)
-    for each in old:
-        if each.status is Status.FAIL:
-            failed_before[_key(each)].append(each)
-    unknown_before, unknown_now = ({_key(each) for each in side if each.status is Status.UNKNOWN} for side in (old, new))
+    failed_before = _failures(old)
+    unknown_before, unknown_now = (
+        {_key(each) for each in side if each.status is Status.UNKNOWN} for side in (old, new)
+    )
     unfinished_before, unfinished_now = _unfinished(old), _unfinished(new)
     worse, better, undecided, unchanged = [], [], [], 0
     for each in new:
@@ -64,6 +63,14 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     gone = (each for key, left in failed_before.items() if key not in unknown_now for each in left)
     better += (each for each in gone if each.rule.step not in unfinished_now)
     return Changes(tuple(worse), tuple(better) if new_is_whole else (), tuple(undecided), unchanged)
+
+
+def _failures(results: Sequence[Result]) -> dict[_Key, list[Result]]:
+    found: dict[_Key, list[Result]] = defaultdict(list)
+    for each in results:
+        if each.status is Status.FAIL:
+            found[_key(each)].append(each)
+    return found
 
 
 def _key(result: Result) -> _Key:

@@ -9,7 +9,7 @@ from sim.verdict import Status, worst
 
 
 def counted_status(result: Result, *, strict: bool) -> Status | None:
-    """What a result means for the verdict; None for nothing. A warning or an accepted failure shows that it was checked."""
+    """What a result means for the verdict, if anything. A warning or an accepted failure is evidence of a check."""
     if result.status is Status.FAIL:
         return Status.PASS if result.accepted or (result.severity is Severity.WARNING and not strict) else Status.FAIL
     return None if result.beyond_fidelity and not strict else result.status

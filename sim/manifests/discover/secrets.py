@@ -13,7 +13,6 @@ _SECRET_NAME = re.compile(r"PASSWORD|PASSWD|(?<![A-Z])PASS$|PWD|SECRET|TOKEN|COO
 _ABOUT_A_SECRET = re.compile(
     r"[_.-](?:FILE|PATH|DIR|NAME|TTL|URL|URI|LENGTH|ENABLED|LIFETIME|TIMEOUT|HEADER)$|ALLOW|RANDOM"
 )
-_NOT_SECRET = re.compile(r"(?:^|[_.-])(?:USER|USERNAME|HOST|HOSTNAME|PORT|DATABASE|DB|NAME|VHOST|REGION|BUCKET|TYPE)$")
 _IN_URL = re.compile(r"://[^/:@\s]*:([^/@\s]+)@")
 _IN_COMMAND = re.compile(
     r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]*?\s-p|\bredis-cli\b[^\n|;&]*?\s-a\s+"""
@@ -33,11 +32,18 @@ def passwords_in(text: str) -> list[str]:
 
 
 def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
-    """What Secrets hold, except names of users, hosts and databases; and passwords that are written elsewhere."""
+    """What Secrets hold, unless the manifests show it anyway; and passwords that are written elsewhere."""
+    shown = {
+        value.text
+        for workload in workloads
+        for container in workload.containers
+        for name, value in container.variables.items()
+        if not value.from_secret and not names_a_secret(name)
+    }
     for known, data in objects.items():
         if known.kind in {"Secret", "ConfigMap"}:
             for key, text in content_of(known.kind, data).items():
-                if names_a_secret(key) or (known.kind == "Secret" and not _NOT_SECRET.search(key.upper())):
+                if names_a_secret(key) or (known.kind == "Secret" and text not in shown):
                     yield from (text, text.strip())
                 yield from passwords_in(text)
     for container in (each for workload in workloads for each in workload.containers):

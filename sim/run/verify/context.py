@@ -11,6 +11,7 @@ from typing import TypeVar, cast
 from sim.checks.verify.result import Replacement, Step
 from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.read.manifest_set import ManifestSet
 from sim.topology.model import EnvironmentName, Topology
 
 T = TypeVar("T")
@@ -44,6 +45,14 @@ class Verification:
     secrets: set[str] = field(default_factory=set)
     replacements: list[Replacement] = field(default_factory=list)
     resources: ExitStack = field(default_factory=ExitStack)
+    notes: list[str] = field(default_factory=list)
+    manifests: ManifestSet = field(default_factory=lambda: ManifestSet((), ()))
+    """What the inventory is made from. Files are named relative to ``base``."""
+    base: Path = field(default_factory=Path.cwd)
+    documented: Callable[[], ManifestSet] | None = None
+    """The manifests that sim renders from the topology for the environment."""
+    server: bool | None = None
+    """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     def once(self, opener: Callable[[Verification], AbstractContextManager[T]]) -> T:

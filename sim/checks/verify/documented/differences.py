@@ -25,7 +25,7 @@ from sim.topology.policy.objects import NetworkPolicy
 def differences(
     sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence[NetworkPolicy]], *, whole: bool = True
 ) -> Iterator[Result]:
-    """``policies`` are the documented ones and those found. Unless the manifests were read ``whole``, absence is no proof."""
+    """``policies`` are the documented ones and those found. Unless read ``whole``, absence is no proof."""
     pairing = pair_workloads(sides.documented, sides.found)
     programs = set(deployment_names(sides.topology))
     planned = {service.name for service in sides.topology.services.values() if service.planned}
@@ -37,11 +37,15 @@ def differences(
             if whole:
                 yield compared(rules.MISSING, subject, "deployed", ("present", "none"))
             else:
-                yield rules.MISSING.unknown(subject, "not found, but some manifests could not be read", aspect="deployed")
+                yield rules.MISSING.unknown(
+                    subject, "not found, but some manifests could not be read", aspect="deployed"
+                )
     for part in pairing.extra:
         if parse_image(part.container.image).name not in AROUND_IMAGES:
             place = sides.found.locate(part.workload.id)
-            yield compared(rules.EXTRA, part.workload.id, "deployed", ("none", str(part.kind or "present")), place=place)
+            yield compared(
+                rules.EXTRA, part.workload.id, "deployed", ("none", str(part.kind or "present")), place=place
+            )
     for pair in pairs:
         yield rules.MISSING.passed(pair.found.workload.id, f"is the topology's {pair.documented.workload.name}")
         yield from workload_differences(pair, sides)

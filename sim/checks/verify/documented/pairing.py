@@ -54,7 +54,9 @@ def pair_workloads(documented: Inventory, found: Inventory) -> Pairing:
     pairs = [
         pair
         for kind in (None, *ServerKind)
-        for pair in _paired([each for each in wanted if each.kind is kind], [each for each in given if each.kind is kind])
+        for pair in _paired(
+            [each for each in wanted if each.kind is kind], [each for each in given if each.kind is kind]
+        )
     ]
     taken_documented = {pair.documented.workload.id for pair in pairs}
     taken_found = {pair.found.workload.id for pair in pairs}

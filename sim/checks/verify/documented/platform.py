@@ -46,7 +46,9 @@ def namespace_differences(pairs: Sequence[Pair], sides: Sides) -> Iterator[Resul
         names = [each.name for each in workloads]
         evidence = f"in it: {listed(names)}"
         extent = dict.fromkeys(names, 1) if len([key for key in members if key[0] == wanted]) > 1 else {}
-        yield compared(rules.NAMESPACE, own, "namespace", (wanted, given), evidence, place=place, aspect=wanted, extent=extent)
+        yield compared(
+            rules.NAMESPACE, own, "namespace", (wanted, given), evidence, place=place, aspect=wanted, extent=extent
+        )
         documented, found = _level(sides.documented, wanted), _level(sides.found, given)
         if documented != "none" and defined:
             lacking = _LEVELS.index(documented) - _LEVELS.index(found)
@@ -86,13 +88,17 @@ def availability_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
             both = shown(wanted[1]), "none"
             yield compared(rule, workload.id, what, both, place=place, mend=mend, severity=Severity.ERROR)
         else:
-            extent = {key: max(0, count - _bounds(given[1]).get(key, count)) for key, count in _bounds(wanted[1]).items()}
+            extent = {
+                key: max(0, count - _bounds(given[1]).get(key, count)) for key, count in _bounds(wanted[1]).items()
+            }
             both = shown(wanted[1]), shown(given[1])
             yield compared(rule, workload.id, what, both, place=sides.found.locate(given[0], "spec"), extent=extent)
 
 
 def _bounds(spec: Mapping[str, Plain]) -> dict[str, int]:
-    return {key: count for key in ("minReplicas", "maxReplicas", "minAvailable") if isinstance(count := spec.get(key), int)}
+    return {
+        key: count for key in ("minReplicas", "maxReplicas", "minAvailable") if isinstance(count := spec.get(key), int)
+    }
 
 
 def _specs(inventory: Inventory, kind: str, namespace: str) -> Iterator[_Object]:
@@ -145,7 +151,9 @@ def bucket_differences(sides: Sides) -> Iterator[Result]:
                         place = (
                             sides.found.locate(file.source, "data", file.key)
                             if file and file.source in sides.found.objects and file.source
-                            else sides.found.locate(workload.id, *container.path, "args" if "args" in container.spec else "command")
+                            else sides.found.locate(
+                                workload.id, *container.path, "args" if "args" in container.spec else "command"
+                            )
                         )
                         both = "private", f"anonymous {access}"
                         yield compared(rules.BUCKET, workload.id, f"bucket {bucket}", both, place=place)

@@ -32,9 +32,13 @@ EXTRA = _rule(
     "Add it to the topology, or remove it.",
 )
 NAME = _rule("name", _WARNING, "A name differs from the topology", "Names are as documented", _EITHER)
-NAMESPACE = _rule("namespace", _WARNING, "A namespace differs from the topology", "Namespaces are as documented", _EITHER)
+NAMESPACE = _rule(
+    "namespace", _WARNING, "A namespace differs from the topology", "Namespaces are as documented", _EITHER
+)
 IMAGE = _rule("image", _WARNING, "An image differs from the topology", "Images are of the documented line", _EITHER)
-REPLICAS = _rule("replicas", _WARNING, "The number of replicas differs from the topology", "Replicas are as documented", _EITHER)
+REPLICAS = _rule(
+    "replicas", _WARNING, "The number of replicas differs from the topology", "Replicas are as documented", _EITHER
+)
 STORAGE = _rule(
     "storage",
     _CRITICAL,
@@ -45,7 +49,11 @@ STORAGE = _rule(
 LIMITS = _rule("limits", _WARNING, "Limits differ from the topology", "Limits are as documented", _EITHER)
 PORTS = _rule("ports", _WARNING, "A port differs from the topology", "Ports are as documented", _EITHER)
 DATABASE = _rule(
-    "database", _WARNING, "A schema or its user differs from the topology", "Schemas and users are as documented", _EITHER
+    "database",
+    _WARNING,
+    "A schema or its user differs from the topology",
+    "Schemas and users are as documented",
+    _EITHER,
 )
 BINARY_LOG = _rule(
     "binary-log",
@@ -70,10 +78,18 @@ POD_SECURITY = _rule(
     "Set the documented value.",
 )
 AUTOSCALER = _rule(
-    "autoscaler", _WARNING, "An autoscaler is missing, or differs from the topology", "Autoscalers are as documented", _EITHER
+    "autoscaler",
+    _WARNING,
+    "An autoscaler is missing, or differs from the topology",
+    "Autoscalers are as documented",
+    _EITHER,
 )
 BUDGET = _rule(
-    "budget", _WARNING, "A disruption budget is missing, or differs from the topology", "Disruption budgets are as documented", _EITHER
+    "budget",
+    _WARNING,
+    "A disruption budget is missing, or differs from the topology",
+    "Disruption budgets are as documented",
+    _EITHER,
 )
 BUCKET = _rule(
     "bucket",
@@ -117,7 +133,13 @@ class Sides:
 
 
 def compared(
-    rule: Rule, subject: object, what: str, sides: tuple[str, str], *evidence: str, same: bool | None = None, **details: Unpack[Details]
+    rule: Rule,
+    subject: object,
+    what: str,
+    sides: tuple[str, str],
+    *evidence: str,
+    same: bool | None = None,
+    **details: Unpack[Details],
 ) -> Result:
     """One row of the table. ``sides`` are the documented value and the one found; ``same`` overrules their equality."""
     documented, found = sides

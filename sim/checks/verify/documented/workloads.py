@@ -144,7 +144,10 @@ def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Res
         return row(("persistent volume", kind), f"its data is in {found.data_path}")
     # The topology gives a size for these two only.
     if found.kind in {ServerKind.RABBITMQ, ServerKind.OBJECT_STORE} and wanted.size_bytes and given.size_bytes:
-        sizes, lacking = (format_memory(wanted.size_bytes), format_memory(given.size_bytes)), wanted.size_bytes - given.size_bytes
+        sizes, lacking = (
+            (format_memory(wanted.size_bytes), format_memory(given.size_bytes)),
+            wanted.size_bytes - given.size_bytes,
+        )
         return row(sizes, same=lacking <= 0, severity=Severity.WARNING, extent={"bytes": max(0, lacking)})
     return row(("persistent volume", "persistent volume"))
 
@@ -166,13 +169,23 @@ def _credentials(server: Server, part: Part, sides: Sides) -> Result:
 
 def _mysql(pair: Pair, server: Server, sides: Sides) -> Iterator[Result]:
     subject, container = server.workload.id, server.container
-    database = next((each for each in sides.topology.databases.values() if each.deployment == pair.documented.workload.name), None)
+    database = next(
+        (each for each in sides.topology.databases.values() if each.deployment == pair.documented.workload.name), None
+    )
     if database is not None:
         given = server.credentials
-        for what, wanted, value in (("schema", database.schema_name, given.database), ("database user", database.user, given.user)):
+        for what, wanted, value in (
+            ("schema", database.schema_name, given.database),
+            ("database user", database.user, given.user),
+        ):
             if value is not None and value.text is not None:
                 place = _in_container(pair.found, sides, *_variable_path(container, value))
                 yield compared(rules.DATABASE, subject, what, (wanted, value.text), place=place)
-    logs = ["off" if any(word.text in _NO_BINARY_LOG for word in part.container.words) else "on" for part in (pair.documented, pair.found)]
+    logs = [
+        "off" if any(word.text in _NO_BINARY_LOG for word in part.container.words) else "on"
+        for part in (pair.documented, pair.found)
+    ]
     if logs[0] == "on" and sides.topology.backups and sides.topology.backups.point_in_time_recovery:
-        yield compared(rules.BINARY_LOG, subject, "binary log", ("on", logs[1]), place=_in_container(pair.found, sides, "args"))
+        yield compared(
+            rules.BINARY_LOG, subject, "binary log", ("on", logs[1]), place=_in_container(pair.found, sides, "args")
+        )

@@ -1,0 +1,262 @@
+"""``sim verify``: the user's own manifests, audited, compared with the topology, started and drilled."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import cache, partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from sim.backends.preparing import read_topology_file
+from sim.checks.verify import acceptance
+from sim.checks.verify.result import Step
+from sim.cli import options
+from sim.cli.output_file import write_output
+from sim.cli.render import kustomize_files
+from sim.cli.spinner import is_animated, say, spinner
+from sim.cli.verify_view import View
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.render.kustomize.layout import Layout
+from sim.report.printable import one_line
+from sim.report.verify import write
+from sim.report.verify.document import stored_steps
+from sim.report.verify.model import Report
+from sim.report.write import find_run, new_run_directory, point_latest
+from sim.run.verify.context import LiveOptions, Verification
+from sim.run.verify.sources import Sources, at_revision, likely_environment, read_rendered
+from sim.run.verify.verification import Baseline, verify
+from sim.support.decoding import UndecodableError, decode_text
+from sim.topology.model import Topology
+from sim.topology.names import chosen_environment
+from sim.topology.problems import suggest
+from sim.verdict import Status
+
+_FILE = click.Path(path_type=Path, dir_okay=False)
+_EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
+_EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
+_COPIES = {"junit": write.JUNIT_FILE, "sarif": write.SARIF_FILE, "markdown": write.MARKDOWN_FILE}
+_WIDEST = 110
+
+
+@click.command("verify")
+@click.argument("paths", metavar="PATH...", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.option("-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable.")
+@click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release.")
+@click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace of objects that name none.")
+@options.topology_option
+@click.option("--no-topology", is_flag=True, help="Any other platform: skip step 2 and the topology's rules.")
+@click.option(
+    "--env",
+    "environment",
+    default="",
+    metavar="NAME",
+    show_default="the one whose namespace or name the manifests have",
+    help="The topology's environment to compare with.",
+)
+@click.option(
+    "--only", multiple=True, metavar="STEPS", help="Run only these steps, by name or number: 1,2 or survives."
+)
+@click.option("--skip", multiple=True, metavar="STEPS", help="Leave these steps out.")
+@click.option(
+    "--against",
+    multiple=True,
+    metavar="OLD",
+    help="Report only what got worse or better than a Git revision, an earlier report or other paths (repeatable).",
+)
+@click.option(
+    "--accepted",
+    type=_EXISTING_FILE,
+    metavar="FILE",
+    show_default=acceptance.FILE,
+    help="Accepted findings, with reasons.",
+)
+@click.option("--strict", is_flag=True, help="Warnings fail, too, and what was not checked is unknown.")
+@click.option(
+    "--server/--no-server",
+    default=None,
+    help="Ask a real API server in step 1. Default: if a later step runs, or its image is present.",
+)
+@click.option(
+    "--image", "images", multiple=True, metavar="NAME=REF", help="Run REF for this workload or image; repeatable."
+)
+@click.option("--url", default="", metavar="URL", help="Step 6 load-tests this Service: http://web.shop:8080/products.")
+@click.option("--locustfile", type=_EXISTING_FILE, metavar="FILE", help="Step 6 runs this Locust file against --url.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
+@click.option("--keep", is_flag=True, help="Leave the cluster running.")
+@click.option("--all", "everything", is_flag=True, help="Print every finding in full.")
+@options.json_option
+@click.option(
+    "--report",
+    "reports",
+    type=click.Path(path_type=Path, file_okay=False),
+    default=Path("reports/verify"),
+    show_default=True,
+    metavar="DIR",
+    help="Where report folders go.",
+)
+@click.option("--junit", type=_FILE, metavar="FILE", help="Write the JUnit XML here, too.")
+@click.option("--sarif", type=_FILE, metavar="FILE", help="Write the SARIF here, too.")
+@click.option("--markdown", type=_FILE, metavar="FILE", help="Write the Markdown for a pull request here, too.")
+def verify_manifests(**given: Any) -> int:
+    """Verify your own manifests: kustomizations, Helm charts, folders and files, deployed together.
+
+    \b
+    1 accepted    the audit's rules, and a real API server's answers
+    2 documented  the differences from the topology
+    3 starts      on a cluster of its own, every workload becomes Ready
+    4 isolated    measured connections against policies and needs
+    5 survives    no acknowledged write is lost when pods and nodes go
+    6 fast        the servers' rates, and an HTTP load test
+
+    Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
+    something got worse. See 'sim docs verify'.
+    """  # noqa: D301 - the control character makes click keep the line breaks below it
+    _refuse_contradictions(given)
+    steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
+    acceptances = _acceptances(given["accepted"])
+    topology = None if given["no_topology"] else read_topology_file(given["topology_path"]).topology
+    seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
+    live = LiveOptions(seed, given["url"], given["locustfile"], given["keep"], options.named_images(given["images"]))
+    sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
+    with _progress() as progress:
+        manifests, inventory = sources.read()
+        if not manifests.objects and not manifests.unread:
+            raise BadInput(
+                f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
+                evidence="; ".join(manifests.notes),
+                next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
+            )
+        environment = ""
+        if topology is not None:
+            environment = chosen_environment(
+                topology, given["environment"] or likely_environment(topology, sources, inventory)
+            )
+        with _baseline(given["against"], sources) as baseline, _report_folder(given["reports"]) as folder:
+            context = Verification(inventory, topology, environment, steps, folder, progress, live)
+            context.manifests, context.server = manifests, given["server"]
+            if topology is not None:
+                context.documented = cache(partial(_documented, given["topology_path"], topology, environment))
+            heading = Report(
+                tuple(map(str, sources.paths)),
+                datetime.now(UTC).isoformat(timespec="seconds"),
+                topology.name if topology else "",
+                environment,
+                seed,
+                given["strict"],
+            )
+            report = verify(context, heading, acceptances, baseline)
+            files = write.write_report(report, folder)
+    point_latest(given["reports"], folder)
+    if given["as_json"]:
+        click.echo(files[write.JSON_FILE], nl=False)
+    else:
+        _print(report, folder / write.PAGE_FILE, everything=given["everything"])
+    for option, name in _COPIES.items():
+        if given[option] is not None:
+            write_output(given[option], files[name])
+    if report.interrupted:
+        raise KeyboardInterrupt
+    return _EXIT_CODES[report.status]
+
+
+def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool) -> tuple[Step, ...]:
+    """Raises BadInput for an unknown step, and if none is left."""
+    known = {name: step for step in Step for name in (step.value, str(step.number))}
+
+    def named(given: Sequence[str]) -> set[Step]:
+        names = options.split_names(*given)
+        for name in names:
+            if name not in known:
+                steps = ", ".join(f"{step.number} or {step}" for step in Step)
+                raise BadInput(f"There is no step {name!r}{suggest(name, known)}.", next_step=steps)
+        return {known[name] for name in names}
+
+    left = (named(only) or set(Step)) - named(skip) - (set() if has_topology else {Step.DOCUMENTED})
+    if not left:
+        raise BadInput("No step is left to run.", next_step="other --only or --skip; step 2 needs a topology")
+    return tuple(step for step in Step if step in left)
+
+
+def _refuse_contradictions(given: dict[str, Any]) -> None:
+    if given["no_topology"] and (given["topology_path"] or given["environment"]):
+        raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
+    for option in _COPIES:
+        if given[option] is not None and not given[option].parent.is_dir():
+            raise BadInput(f"--{option} {given[option]}: its folder does not exist.", next_step="create it")
+
+
+def _acceptances(path: Path | None) -> list[acceptance.Acceptance]:
+    file = path or Path(acceptance.FILE)
+    if not file.is_file():
+        return []
+    try:
+        return acceptance.parse_acceptances(decode_text(file.read_bytes()), str(file))
+    except OSError as error:
+        raise BadInput(f"{file} cannot be read ({error.strerror}).") from error
+    except UndecodableError as error:
+        raise BadInput(f"{file}:{error.line}: {error.message}.", next_step=error.next_step) from error
+
+
+def _documented(topology_path: Path | None, topology: Topology, environment: str) -> ManifestSet:
+    return read_rendered(kustomize_files(topology_path)[0], Layout.of(topology).overlays[environment])
+
+
+@contextmanager
+def _baseline(against: Sequence[str], sources: Sources) -> Iterator[Baseline | None]:
+    name, paths = " ".join(against), tuple(map(Path, against))
+    if not against:
+        yield None
+    elif len(paths) == 1 and not paths[0].exists():
+        with at_revision(sources, name) as old:
+            yield Baseline(name, old)
+    elif len(paths) == 1 and (stored := _stored_report(paths[0])):
+        yield Baseline(name, stored_steps(stored))
+    else:
+        yield Baseline(name, replace(sources, paths=paths))
+
+
+def _stored_report(path: Path) -> Path | None:
+    with suppress(BadInput):
+        path = find_run(path) / write.JSON_FILE
+    if path.suffix != ".json" or not path.is_file():
+        return None
+    with suppress(OSError), path.open("rb") as file:
+        return path if b'"sim-verify"' in file.read(100) else None
+    return None
+
+
+@contextmanager
+def _report_folder(reports: Path) -> Iterator[Path]:
+    """Removed again if nothing is written to it."""
+    folder = new_run_directory(reports, datetime.now(UTC))
+    try:
+        yield folder
+    finally:
+        with suppress(OSError):
+            folder.rmdir()
+
+
+@contextmanager
+def _progress() -> Iterator[Callable[[str], None]]:
+    """One line that changes on a terminal; a line each in a log."""
+    with spinner("reading the manifests") as shown:
+        yield lambda text: (shown.show if is_animated() else say)(one_line(text))
+
+
+def _print(report: Report, page: Path, *, everything: bool) -> None:
+    columns = max(60, min(_WIDEST, shutil.get_terminal_size().columns))
+    text = View(columns, everything=everything).text(report, page)
+    encoding = sys.stdout.encoding or "utf-8"
+    if not encoding.lower().startswith("utf"):
+        text = text.translate(str.maketrans({"✓": "+", "✗": "x", "≈": "~", "·": "-", "…": "..."}))
+    click.echo(text.encode(encoding, "replace").decode(encoding), color=False if os.environ.get("NO_COLOR") else None)

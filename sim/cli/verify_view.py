@@ -1,0 +1,173 @@
+"""The report of ``sim verify`` on the terminal: the findings, worst first, and the verdict last."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Sequence
+from pathlib import Path
+
+import click
+
+from sim.checks.verify.result import Step
+from sim.report.printable import one_line, printable
+from sim.report.verify.groups import Alike, Group, grouped, short_name, split_findings, what_differs
+from sim.report.verify.model import Report
+from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, some
+from sim.verdict import Status
+
+_COLOURS = {
+    **dict.fromkeys(("fail", "critical", "error"), "red"),
+    **dict.fromkeys(("warning", "unknown"), "yellow"),
+    **dict.fromkeys(("pass", "better"), "green"),
+    **dict.fromkeys(("beyond", "accepted"), "cyan"),
+}
+_ROWS = {"critical": 3, "error": 3, "unknown": 3, "better": 3}
+"""How many different findings of a rule are printed without ``--all``; of the others, one."""
+_EVIDENCE_LINES = 3
+_TABLE_ROWS = 3
+_MEASUREMENTS = 6
+
+
+class View:
+    def __init__(self, columns: int, *, everything: bool) -> None:
+        self._columns = columns
+        self._everything = everything
+        self._lines: list[str] = []
+        self._shortened = False
+
+    def text(self, report: Report, page: Path) -> str:
+        findings, differences = split_findings(report.failures)
+        for group in findings:
+            self._group(group, group.word)
+        if differences:
+            self._differences(differences, report)
+        for group in grouped(report.undecided):
+            self._group(group, "unknown")
+        for group in grouped(report.against.changes.better if report.against else ()):
+            self._group(group, "better")
+        if not report.against:
+            for group in grouped(report.accepted if self._everything else ()):
+                self._group(group, "accepted")
+            self._not_checked(report)
+            self._measurements(report)
+        self._list("Replaced", [f"{wanted} by {used}, {what}" for wanted, used, what in replacement_rows(report)])
+        self._list("Notes", report.notes)
+        self._summary(report, page)
+        return "\n".join(self._lines)
+
+    def _add(self, text: str, first: str = "", following: str | None = None, *, dim: bool = False) -> None:
+        """Names and paths stay whole, so that they can be copied. ``first`` may have colours."""
+        plain = click.unstyle(first)
+        lines = textwrap.wrap(
+            one_line(text),
+            self._columns,
+            initial_indent=plain,
+            subsequent_indent=" " * len(plain) if following is None else following,
+            break_on_hyphens=False,
+            break_long_words=False,
+        ) or [plain]
+        shown = [click.style(line, dim=True) if dim else line for line in (lines[0][len(plain) :], *lines[1:])]
+        self._lines += [first + shown[0], *shown[1:]]
+
+    def _most(self, items: Sequence[object], usual: int) -> int:
+        most = len(items) if self._everything else usual
+        self._shortened |= len(items) > most
+        return most
+
+    def _group(self, group: Group, word: str) -> None:
+        count = f" ({len(group.results)})" * (len(group.results) > 1)
+        self._add(f"{group.title}{count}", _styled(f"{SYMBOLS[word]} {LABELS[word]}", word) + "  ", "  ")
+        rows = [Alike([each]) for each in group.results] if self._everything else group.rows
+        most = self._most(rows, _ROWS.get(word, 1))
+        mended = word not in {"better", "accepted"}
+        for row in rows[:most]:
+            self._row(row)
+            if mended and row.first.mend and not group.mend:
+                self._add(row.first.mend, f"    {_styled('Mend:', 'pass')} ", "    ")
+        if left := [each for row in rows[most:] for each in row.results]:
+            names = list(dict.fromkeys(short_name(each.subject) for each in left))
+            self._add(f"and {len(left)} more: {', '.join(names[:2])}{', …' * (len(names) > 2)}", "  ")
+        if mended and group.mend:
+            self._add(group.mend, f"  {_styled('Try:' if word == 'unknown' else 'Mend:', 'pass')} ", "  ")
+        self._add(f"{group.rule.name}, about {group.whose}", "  ", dim=True)
+        self._lines.append("")
+
+    def _row(self, row: Alike) -> None:
+        first = row.first
+        if len(row.results) > 1:
+            self._shortened = True
+            self._add(f"{row.subjects}: {some(row.names, 2)}", "  ", "    ")
+        elif first.subject:
+            self._add(first.subject, "  ")
+        if first.place.file:
+            self._lines.append(
+                "    " + click.style(printable(str(first.place)), fg="cyan") + ", …" * (len(row.results) > 1)
+            )
+        self._add(first.message, "    ")
+        for line in first.evidence[: self._most(first.evidence, _EVIDENCE_LINES)]:
+            self._add(line, "    | ", "    |   ", dim=True)
+        if first.accepted:
+            self._add(first.accepted, "    Accepted: ", "    ")
+
+    def _differences(self, rows: Sequence[Alike], report: Report) -> None:
+        self._lines.append(click.style(f"Differences from the topology ({report.environment})", bold=True))
+        value = (self._columns - 4) // 5
+        widths = (value, self._columns - 5 - 3 * value, value, value)
+        self._cells("  ", ("what", "where", "documented", "found"), widths, dim=True)
+        by_what: dict[tuple[str, str], list[Alike]] = {}
+        for row in rows:
+            by_what.setdefault((row.first.rule.name, what_differs(row.first)), []).append(row)
+        for (_, what), own in by_what.items():
+            most = self._most(own, _TABLE_ROWS + (len(own) == _TABLE_ROWS + 1))
+            for row in own[:most]:
+                word = row.first.severity
+                where = row.subjects if len(row.results) > 1 else short_name(row.first.subject)
+                self._cells(
+                    _styled(SYMBOLS[word], word) + " ", (what, where, row.first.documented, row.first.found), widths
+                )
+                if report.against and row.first.place.file:
+                    self._lines.append(" " * (3 + value) + click.style(printable(str(row.first.place)), fg="cyan"))
+            if left := sum(len(row.results) for row in own[most:]):
+                self._cells("  ", ("", f"and {left} more", "", ""), widths, dim=True)
+        self._lines.append("")
+
+    def _cells(self, first: str, cells: Sequence[str], widths: Sequence[int], *, dim: bool = False) -> None:
+        columns = [textwrap.wrap(one_line(cell), width) for cell, width in zip(cells, widths, strict=True)]
+        for at in range(max(map(len, columns))):
+            parts = (
+                (own[at] if at < len(own) else "").ljust(width) for own, width in zip(columns, widths, strict=True)
+            )
+            line = " ".join(parts).rstrip()
+            self._lines.append(("  " if at else first) + (click.style(line, dim=True) if dim else line))
+
+    def _not_checked(self, report: Report) -> None:
+        rows = (row for group in grouped(report.beyond) for row in group.rows)
+        self._list("Not checked", [f"{row.subjects or row.first.rule.name}: {row.first.message}" for row in rows])
+
+    def _measurements(self, report: Report) -> None:
+        fast = (each for each in report.results if each.rule.step is Step.FAST and each.status is Status.PASS)
+        self._list("Measured", [f"{short_name(each.subject)}: {each.message}" for each in fast])
+
+    def _list(self, title: str, items: Sequence[str]) -> None:
+        if items:
+            most = self._most(items, _MEASUREMENTS + (len(items) == _MEASUREMENTS + 1))
+            self._lines.append(click.style(title, bold=True))
+            for item in [*items[:most], *[f"and {len(items) - most} more"] * (len(items) > most)]:
+                self._add(item, "  ", "    ")
+            self._lines.append("")
+
+    def _summary(self, report: Report, page: Path) -> None:
+        for line in report.step_lines:
+            label = f"{SYMBOLS[line.word]} {line.step.number} {line.step.question}".ljust(20)
+            took = f" ({line.duration_s:.0f} s)" * (line.duration_s >= 1)
+            self._add(line.text + took, _styled(label, line.word), dim=line.word == "skipped")
+        self._lines.append("")
+        self._add(report.sentence, _styled(report.status, report.status.lower()) + "  ")
+        self._add(report.scope, " " * (len(report.status) + 2), dim=True)
+        self._lines.append(f"Report: {printable(str(page))}")
+        if self._shortened:
+            self._add("The page has every finding in full; --all prints them here.", dim=True)
+
+
+def _styled(text: str, word: str) -> str:
+    return click.style(text, fg=_COLOURS[word], bold=True) if word in _COLOURS else click.style(text, dim=True)

@@ -1,0 +1,93 @@
+"""A report as JSON: what ``--json`` prints and ``verify.json`` holds, and reading its results again."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from sim import __version__
+from sim.checks.verify.result import Result, Step, StepRun
+from sim.errors import BadInput
+from sim.report.verify.model import Report
+
+SCHEMA = 1
+FORMAT = "sim-verify"
+
+
+def render_json(report: Report, folder: Path) -> str:
+    changes = report.against.changes if report.against else None
+    document = {
+        "format": FORMAT,
+        "schema": SCHEMA,
+        "version": __version__,
+        "verdict": report.status,
+        "summary": report.sentence,
+        "report": str(folder),
+        "paths": report.paths,
+        "started_at": report.started_at,
+        "topology": report.topology or None,
+        "environment": report.environment or None,
+        "seed": report.seed,
+        "strict": report.strict,
+        "objects": report.objects,
+        "workloads": report.workloads,
+        "servers": [asdict(each) for each in report.servers],
+        "steps": [
+            {"step": line.step, "outcome": line.word, "summary": line.text, "duration_s": round(line.duration_s, 2)}
+            for line in report.step_lines
+        ],
+        "against": report.against
+        and changes
+        and {
+            "name": report.against.name,
+            "worse": [_result(each) for each in changes.worse],
+            "better": [_result(each) for each in changes.better],
+            "undecided": [_result(each) for each in changes.undecided],
+            "unchanged": changes.unchanged,
+        },
+        "results": [_result(each) for each in report.results],
+        "replacements": [asdict(each) for each in report.replacements],
+        "notes": report.notes,
+    }
+    return msgspec.json.format(msgspec.json.encode(_encodable(document)), indent=2).decode() + "\n"
+
+
+def _encodable(document: dict[str, Any]) -> Any:
+    """Without halves of surrogate pairs, which YAML can spell, and without NaN."""
+    text = json.dumps(document, ensure_ascii=False).encode("utf-8", "replace")
+    return json.loads(text, parse_constant=lambda _: None)
+
+
+def _result(result: Result) -> dict[str, Any]:
+    fields = asdict(result)
+    rule, place = fields.pop("rule"), fields.pop("place")
+    return {"rule": rule["name"], "step": rule["step"], "title": rule["title"], **place, **fields}
+
+
+def stored_steps(file: Path) -> list[StepRun]:
+    """The steps of an earlier report. Raises BadInput."""
+    try:
+        document = json.loads(file.read_bytes())
+        if (document["format"], document["schema"]) != (FORMAT, SCHEMA):
+            raise BadInput(
+                f"{file} is not a report of this version of 'sim verify'.", next_step="name the old manifests"
+            )
+        results = [_stored(each) for each in document["results"]]
+    except (OSError, ValueError, KeyError, TypeError, msgspec.ValidationError) as error:
+        raise BadInput(
+            f"{file} cannot be read as a report of 'sim verify'.",
+            evidence=str(error),
+            next_step="name the old manifests",
+        ) from error
+    steps = {step: tuple(each for each in results if each.rule.step is step) for step in Step}
+    return [StepRun(step, own) for step, own in steps.items() if own]
+
+
+def _stored(written: dict[str, Any]) -> Result:
+    rule = {"name": written["rule"], **{key: written[key] for key in ("step", "severity", "title")}}
+    place = {"file": written["file"], "line": written["line"]}
+    return msgspec.convert({**written, "rule": rule, "place": place, "numbers": {}}, Result)

@@ -1,0 +1,125 @@
+"""Arranges results for reading: by rule, worst first, and the same finding in many objects as one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import dataclass
+
+from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.report.verify.model import counted
+from sim.verdict import Fidelity, Status
+
+
+@dataclass(frozen=True, slots=True)
+class Alike:
+    """Results that say the same of different subjects."""
+
+    results: Sequence[Result]
+
+    @property
+    def first(self) -> Result:
+        return self.results[0]
+
+    @property
+    def subjects(self) -> str:
+        """The one subject, or how many there are: ``11 Deployments``."""
+        subjects = {each.subject for each in self.results}
+        kinds = {subject.partition(" ")[0] for subject in subjects}
+        if len(subjects) == 1:
+            return self.first.subject
+        return counted(len(subjects), kinds.pop() if len(kinds) == 1 and " " in self.first.subject else "object")
+
+    @property
+    def names(self) -> list[str]:
+        return list(dict.fromkeys(short_name(each.subject) for each in self.results))
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """The results of one rule with one outcome."""
+
+    rule: Rule
+    results: Sequence[Result]
+
+    @property
+    def word(self) -> str:
+        return word_of(self.results[0])
+
+    @property
+    def title(self) -> str:
+        return (self.rule.promise or self.rule.name) if self.word == "pass" else self.rule.title
+
+    @property
+    def rows(self) -> list[Alike]:
+        return alike(self.results, lambda each: (each.message, each.mend, each.accepted))
+
+    @property
+    def mend(self) -> str:
+        """The change that mends all of them; empty if each has its own."""
+        mends = {each.mend for each in self.results}
+        return mends.pop() if len(mends) == 1 else ""
+
+    @property
+    def whose(self) -> str:
+        return "; ".join(dict.fromkeys(map(whose, self.results)))
+
+
+def whose(result: Result) -> str:
+    """What a result is about, and what it was measured on if that is not the real thing."""
+    if result.fidelity is Fidelity.SAME_SOFTWARE:
+        return f"{result.origin}, on sim's build of the software"
+    stand_in = result.fidelity is Fidelity.STAND_IN and result.origin is not Origin.STAND_IN
+    return f"{result.origin}, on a stand-in" if stand_in else str(result.origin)
+
+
+def word_of(result: Result) -> str:
+    """critical, error, warning, accepted, unknown, beyond or pass."""
+    if result.status is Status.FAIL:
+        return "accepted" if result.accepted else result.severity.value
+    return "beyond" if result.beyond_fidelity else result.status.lower()
+
+
+def short_name(subject: str) -> str:
+    return subject.rpartition(" ")[2].rpartition("/")[2]
+
+
+def grouped(results: Iterable[Result]) -> list[Group]:
+    """Worst first. Within a severity, what was measured on a cluster comes before what was only read."""
+    members: dict[tuple[str, str], list[Result]] = defaultdict(list)
+    for each in results:
+        members[each.rule.name, word_of(each)].append(each)
+
+    def order(group: Group) -> tuple[int, int]:
+        first = group.results[0]
+        measured = first.severity is Severity.CRITICAL and first.rule.step.number > Step.DOCUMENTED.number
+        return (
+            (first.severity.rank, 0 if measured else first.rule.step.number)
+            if first.status is Status.FAIL
+            else (len(Severity), first.rule.step.number)
+        )
+
+    return sorted((Group(own[0].rule, own) for own in members.values()), key=order)
+
+
+def alike(results: Iterable[Result], key: Callable[[Result], Hashable]) -> list[Alike]:
+    members: dict[Hashable, list[Result]] = defaultdict(list)
+    for each in results:
+        members[key(each)].append(each)
+    return [Alike(own) for own in members.values()]
+
+
+def split_findings(failures: Sequence[Result]) -> tuple[list[Group], list[Alike]]:
+    """The findings, and the table of differences from the topology. Its warnings are in the table only."""
+    differing = [each for each in failures if each.rule.step is Step.DOCUMENTED]
+    listed = (
+        each for each in failures if each.rule.step is not Step.DOCUMENTED or each.severity is not Severity.WARNING
+    )
+    ordered = (each for group in grouped(differing) for each in group.results)
+    return grouped(listed), alike(
+        ordered, lambda each: (each.rule.name, what_differs(each), each.documented, each.found)
+    )
+
+
+def what_differs(result: Result) -> str:
+    return "namespace" if result.rule.name == "documented-namespace" else result.aspect

@@ -1,0 +1,100 @@
+"""A report as Markdown, short enough for a comment on a pull request."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from sim.report.printable import one_line
+from sim.report.verify.groups import Alike, Group, alike, grouped, split_findings, what_differs
+from sim.report.verify.model import Report
+from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows
+
+MOST_CHARACTERS = 60_000
+"""GitHub refuses a comment of more than 65,536."""
+_ROWS = 5
+_EVIDENCE_LINES = 3
+_LONGEST_TEXT = 400
+_SPECIAL = re.compile(r"([\\`*_\[\]<>|~&$#!])")
+
+
+def render_markdown(report: Report) -> str:
+    text = ""
+    for block in _blocks(report):
+        if len(text) + len(block) > MOST_CHARACTERS:
+            return f"{text}The rest is in the report's page.\n"
+        text += f"{block}\n\n"
+    return text.rstrip() + "\n"
+
+
+def _blocks(report: Report) -> Iterator[str]:
+    yield f"## {SYMBOLS[report.status.lower()]} sim verify: {report.status}"
+    yield f"{_text(report.sentence)}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
+    steps = [
+        (f"{each.step.number} {each.step.question}", f"{SYMBOLS[each.word]} {each.text}") for each in report.step_lines
+    ]
+    yield _table(("Step", "Result"), steps)
+    findings, differences = split_findings(report.failures)
+    if findings:
+        yield "### Worse" if report.against else "### What is wrong"
+        yield from map(_group, findings)
+    if differences:
+        yield "### Differences from the topology"
+        rows = [
+            (_text(what_differs(each.first)), _where(each), _text(each.first.documented), _text(each.first.found))
+            for each in differences
+        ]
+        yield _table(("What", "Where", "Documented", "Found"), rows)
+    for title, results in (
+        ("Undecided", report.undecided),
+        ("Better", report.against.changes.better if report.against else ()),
+        ("Accepted", () if report.against else report.accepted),
+        ("Not checked", () if report.against else report.beyond),
+    ):
+        if results:
+            yield f"### {title}"
+            yield "\n".join(_brief(group) for group in grouped(results))
+    if report.replacements:
+        yield "### Replaced"
+        rows_replaced = [tuple(map(_text, row)) for row in replacement_rows(report)]
+        yield _table(("In the manifests", "Ran instead", "Which is"), rows_replaced)
+    if report.notes:
+        yield "\n".join(f"- Note: {_text(note)}" for note in report.notes)
+
+
+def _group(group: Group) -> str:
+    lines = [f"**{LABELS[group.word]}: {_text(group.title)}** ({_code(group.rule.name)}, about {group.whose})", ""]
+    rows = group.rows
+    for row in rows[:_ROWS]:
+        lines.append(f"- {_where(row)}: {_text(row.first.message)}")
+        lines += (f"  - {_code(line)}" for line in row.first.evidence[:_EVIDENCE_LINES])
+        lines += [f"  - Mend: {_text(row.first.mend)}"] * bool(row.first.mend and not group.mend)
+    if more := sum(len(row.results) for row in rows[_ROWS:]):
+        lines.append(f"- and {more} more")
+    return "\n".join([*lines, *["", f"Mend: {_text(group.mend)}"] * bool(group.mend)])
+
+
+def _brief(group: Group) -> str:
+    rows = alike(group.results, lambda each: each.accepted or each.message)
+    told = [f"  - {_where(row)}: {_text(row.first.accepted or row.first.message)}" for row in rows[:_ROWS]]
+    more = [f"  - and {len(rows) - _ROWS} more"] * (len(rows) > _ROWS)
+    return "\n".join([f"- {_text(group.title)}", *told, *more])
+
+
+def _where(row: Alike) -> str:
+    place = f" ({_code(str(row.first.place))}{', …' * (len(row.results) > 1)})" if row.first.place.file else ""
+    return f"{_text(row.subjects or row.first.rule.step.question)}{place}"
+
+
+def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    return "\n".join(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *rows))
+
+
+def _text(text: str) -> str:
+    """Stays text: no markup, no link, and no mention that would notify somebody."""
+    escaped = _SPECIAL.sub(r"\\\1", one_line(text)[:_LONGEST_TEXT])
+    return escaped.replace("@", "@&#8203;").replace("://", ":&#8203;//")
+
+
+def _code(text: str) -> str:
+    return "`{}`".format(one_line(text)[:_LONGEST_TEXT].replace("`", "'").replace("|", "¦"))

@@ -1,0 +1,166 @@
+"""Everything that a report of ``sim verify`` says, whatever its format."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.checks.verify.against import Changes
+from sim.checks.verify.outcome import overall_status, step_status
+from sim.checks.verify.result import Replacement, Result, Severity, Step, StepRun
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Place
+from sim.verdict import Status
+
+
+@dataclass(frozen=True, slots=True)
+class ServerRow:
+    kind: str
+    subject: str
+    image: str
+    replicas: int
+    storage: str
+    recognized_by: str
+    place: Place
+
+
+@dataclass(frozen=True, slots=True)
+class Against:
+    name: str
+    changes: Changes
+
+
+@dataclass(frozen=True, slots=True)
+class StepLine:
+    """A step in the summary. ``word`` is pass, fail, unknown, beyond (nothing could be shown here) or skipped."""
+
+    step: Step
+    word: str
+    text: str
+    duration_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """``topology`` and ``environment`` are empty for a platform without a topology."""
+
+    paths: tuple[str, ...]
+    started_at: str
+    topology: str = ""
+    environment: str = ""
+    seed: int = 0
+    strict: bool = False
+    objects: int = 0
+    workloads: int = 0
+    servers: tuple[ServerRow, ...] = ()
+    steps: tuple[StepRun, ...] = ()
+    replacements: tuple[Replacement, ...] = ()
+    notes: tuple[str, ...] = ()
+    against: Against | None = None
+    interrupted: bool = False
+
+    @property
+    def results(self) -> list[Result]:
+        return [each for run in self.steps for each in run.results]
+
+    @property
+    def failures(self) -> Sequence[Result]:
+        """The failures that are not accepted; against an old side, those that got worse."""
+        if self.against:
+            return self.against.changes.worse
+        return [each for each in self.results if each.status is Status.FAIL and not each.accepted]
+
+    @property
+    def undecided(self) -> Sequence[Result]:
+        if self.against:
+            return self.against.changes.undecided
+        return [each for each in self.results if each.status is Status.UNKNOWN and not each.beyond_fidelity]
+
+    @property
+    def beyond(self) -> Sequence[Result]:
+        return [each for each in self.results if each.status is Status.UNKNOWN and each.beyond_fidelity]
+
+    @property
+    def accepted(self) -> Sequence[Result]:
+        return [each for each in self.results if each.accepted]
+
+    @property
+    def status(self) -> Status:
+        if self.against:
+            evidence = any(each.status is not Status.UNKNOWN for each in self.results)
+            return self.against.changes.status if evidence else Status.UNKNOWN
+        return overall_status((run.results for run in self.steps), strict=self.strict)
+
+    @property
+    def sentence(self) -> str:
+        if self.against:
+            changes = self.against.changes
+            parts = [f"{len(changes.worse)} worse" if changes.worse else "Nothing worse"]
+            parts += [f"{len(changes.better)} better"] * bool(changes.better)
+            parts += [f"{len(changes.undecided)} undecided"] * bool(changes.undecided)
+            return f"{', '.join(parts)} against {self.against.name}; {counted(changes.unchanged, 'finding')} unchanged."
+        text = _tally(self.results)
+        ran = f" in {len(self.steps)} of {len(Step)} steps" * (len(self.steps) < len(Step))
+        return f"{text[0].upper()}{text[1:]}{ran}."
+
+    @property
+    def scope(self) -> str:
+        found = [
+            counted(self.objects, "object"),
+            counted(self.workloads, "workload"),
+            counted(len(self.servers), "server"),
+        ]
+        topology = f"topology {self.topology}, {self.environment}" if self.topology else "no topology"
+        return f"{', '.join(found)}; {topology}"
+
+    @property
+    def step_lines(self) -> list[StepLine]:
+        runs = {run.step: run for run in self.steps}
+        return [self._line(runs[step]) if step in runs else StepLine(step, "skipped", "not run", 0) for step in Step]
+
+    def _line(self, run: StepRun) -> StepLine:
+        status, text = step_status(run.results, strict=self.strict), _tally(run.results)
+        if self.against:
+            changes = self.against.changes
+            sides = {"worse": changes.worse, "better": changes.better, "undecided": changes.undecided}
+            counts = {word: sum(each.rule.step is run.step for each in own) for word, own in sides.items()}
+            text = ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "no change"
+            status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["undecided"] else Status.PASS
+        return StepLine(run.step, status.lower() if status else "beyond", text, run.duration_s)
+
+
+def counted(count: int, noun: str) -> str:
+    plural = f"{noun[:-1]}ies" if noun.endswith("cy") else f"{noun}es" if noun.endswith("s") else f"{noun}s"
+    return f"{count} {noun if count == 1 else plural}"
+
+
+def _tally(results: Sequence[Result]) -> str:
+    failed = Counter(each.severity for each in results if each.status is Status.FAIL and not each.accepted)
+    unknown = Counter(each.beyond_fidelity for each in results if each.status is Status.UNKNOWN)
+    passed, accepted = sum(each.status is Status.PASS for each in results), sum(bool(each.accepted) for each in results)
+    parts = {
+        f"{failed[Severity.CRITICAL]} critical": failed[Severity.CRITICAL],
+        counted(failed[Severity.ERROR], "error"): failed[Severity.ERROR],
+        counted(failed[Severity.WARNING], "warning"): failed[Severity.WARNING],
+        f"{unknown[False]} undecided": unknown[False],
+        f"{unknown[True]} not checked": unknown[True],
+        f"{accepted} accepted": accepted,
+        f"{passed} passed": passed,
+    }
+    return ", ".join(text for text, count in parts.items() if count) or "no results"
+
+
+def server_rows(inventory: Inventory) -> tuple[ServerRow, ...]:
+    return tuple(
+        ServerRow(
+            each.kind.value,
+            str(each.workload.id),
+            each.container.image,
+            each.workload.replicas,
+            each.data.kind if each.data else "no volume",
+            each.recognized_by,
+            inventory.locate(each.workload.id),
+        )
+        for each in inventory.servers
+    )

@@ -1,0 +1,80 @@
+"""Keeps the user's Secrets out of a report, without making it unreadable."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from sim.checks.verify.result import Result
+from sim.manifests.discover.inventory import Inventory
+from sim.support.redaction import MARK, MIN_LENGTH, redact, redact_file, redact_value
+
+_EVERYDAY = "root admin guest user password secret token true false default test local production development staging"
+_SHORTEST_SECRET_LINE = 16
+_INTRODUCTION = (
+    r"""(?:(?i:pass(?:word|wd)?|secret|token|key)["']?\s*[=:]\s*["']?"""
+    r"""|pass(?:word)? ["']?|\s-p|\s-a |BY ["']|://[^/:@\s]*:)"""
+)
+"""What stands before a password."""
+
+
+@dataclass(frozen=True, slots=True)
+class Redactor:
+    """``unique`` values are removed wherever they stand.
+
+    ``everyday`` ones, such as a password ``mysql``, are removed only where they stand as a password: removing every
+    "mysql" would ruin the report and give the password away.
+    """
+
+    unique: frozenset[str]
+    everyday: re.Pattern[str] | None
+
+    @classmethod
+    def of(cls, inventories: Sequence[Inventory], more: Collection[str] = ()) -> Redactor:
+        secrets = {secret for each in inventories for secret in each.secrets} | set(more)
+        # A log or an error message may quote one line of a key or of a configuration file.
+        lines = (line.strip() for secret in secrets if "\n" in secret for line in secret.splitlines())
+        secrets |= {line for line in lines if len(line) >= _SHORTEST_SECRET_LINE}
+        names = {_EVERYDAY}
+        for inventory in inventories:
+            names |= {str(known) for known in inventory.objects}
+            names |= {f"{each.host}:{port.number}" for each in inventory.services for port in each.ports}
+            names |= {each.image for workload in inventory.workloads for each in workload.containers}
+        public = "\n".join(names)
+        everyday = {each for each in secrets if each and (len(each) < MIN_LENGTH or each in public)}
+        words = "|".join(map(re.escape, sorted(everyday, key=len, reverse=True)))
+        pattern = re.compile(rf"({_INTRODUCTION})(?:{words})(?![\w-])") if everyday else None
+        return cls(frozenset(secrets - everyday), pattern)
+
+    def text(self, text: str) -> str:
+        return self._in_context(redact(text, self.unique))
+
+    def results(self, results: Sequence[Result]) -> list[Result]:
+        """Subjects, rules and places come from names, and stay."""
+        texts = tuple((each.message, each.aspect, each.mend, each.found, *each.evidence) for each in results)
+        clean = ([self._in_context(text) for text in own] for own in redact_value(texts, self.unique))
+        return [
+            replace(
+                each,
+                message=message,
+                aspect=aspect,
+                mend=mend,
+                found=found,
+                evidence=tuple(evidence),
+            )
+            for each, (message, aspect, mend, found, *evidence) in zip(results, clean, strict=True)
+        ]
+
+    def clean_folder(self, folder: Path) -> None:
+        """Rewrites what the steps have written there, such as the history."""
+        for path in _files(folder):
+            redact_file(path, self.unique)
+
+    def _in_context(self, text: str) -> str:
+        return self.everyday.sub(rf"\1{MARK}", text) if self.everyday else text
+
+
+def _files(folder: Path) -> Iterable[Path]:
+    return [path for path in folder.rglob("*") if path.is_file() and not path.is_symlink()]

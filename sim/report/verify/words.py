@@ -1,0 +1,46 @@
+"""The words and symbols that all formats of the report share."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from sim.report.verify.groups import short_name
+from sim.report.verify.model import Report
+from sim.verdict import Fidelity
+
+SYMBOLS = {
+    **dict.fromkeys(("fail", "critical", "error"), "✗"),
+    "pass": "✓",
+    "warning": "!",
+    "unknown": "?",
+    "beyond": "≈",
+    "accepted": "=",
+    "skipped": "·",
+    "better": "✓",
+}
+LABELS = {
+    **{
+        word: word.upper() for word in ("pass", "fail", "critical", "error", "warning", "unknown", "accepted", "better")
+    },
+    "beyond": "NOT CHECKED",
+    "skipped": "NOT RUN",
+}
+_FIDELITIES = {
+    Fidelity.DOCUMENTED: "the same image",
+    Fidelity.SAME_SOFTWARE: "another build of the same software",
+    Fidelity.STAND_IN: "a stand-in: no result is about the real program",
+}
+_NAMED = 3
+
+
+def replacement_rows(report: Report) -> list[tuple[str, str, str]]:
+    """What the manifests name, what ran instead, and what that is; one row for all that one thing replaced."""
+    wanted: dict[tuple[str, Fidelity], dict[str, None]] = defaultdict(dict)
+    for each in report.replacements:
+        wanted[each.used, each.fidelity][each.wanted or short_name(each.subject)] = None
+    return [(some(list(names)), used, _FIDELITIES[fidelity]) for (used, fidelity), names in wanted.items()]
+
+
+def some(names: list[str], most: int = _NAMED) -> str:
+    more = len(names) - most
+    return ", ".join(names) if more <= 1 else f"{', '.join(names[:most])} and {more} more"

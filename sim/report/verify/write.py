@@ -1,0 +1,37 @@
+"""Writes a report's files."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from sim.errors import RigError
+from sim.report.verify.ci import render_junit, render_sarif
+from sim.report.verify.document import render_json
+from sim.report.verify.markdown import render_markdown
+from sim.report.verify.model import Report
+from sim.report.verify.page import render_page
+
+PAGE_FILE = "index.html"
+JSON_FILE = "verify.json"
+JUNIT_FILE = "junit.xml"
+SARIF_FILE = "findings.sarif"
+MARKDOWN_FILE = "summary.md"
+
+
+def write_report(report: Report, folder: Path) -> dict[str, str]:
+    """Returns the text of each file by its name. Raises RigError."""
+    files = {
+        JSON_FILE: render_json(report, folder),
+        JUNIT_FILE: render_junit(report),
+        SARIF_FILE: render_sarif(report),
+        MARKDOWN_FILE: render_markdown(report),
+        PAGE_FILE: render_page(report),
+    }
+    try:
+        for name, text in files.items():
+            (folder / name).write_text(text, encoding="utf-8", errors="replace", newline="\n")
+    except OSError as error:
+        raise RigError(
+            f"the report could not be written to {folder} ({error.strerror}).", next_step="free some disk space"
+        ) from error
+    return files

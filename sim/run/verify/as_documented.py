@@ -1,0 +1,34 @@
+"""Step 2: whether the manifests deploy what the topology documents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.checks.verify.documented.differences import differences
+from sim.checks.verify.documented.rules import Sides
+from sim.checks.verify.result import Result
+from sim.errors import RigError
+from sim.manifests.discover.inventory import discover
+from sim.manifests.read.manifest_set import ManifestSet
+from sim.run.verify.context import Verification
+from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
+from sim.topology.policy.manifests import read_policy
+from sim.topology.policy.objects import NetworkPolicy
+
+
+def as_documented(context: Verification) -> Iterator[Result]:
+    if context.topology is None or context.documented is None:
+        return
+    documented = context.documented()
+    for unread in documented.unread:
+        raise RigError(
+            "The topology's own manifests were not built.", evidence=unread.message, next_step=unread.next_step
+        )
+    sides = Sides(discover(documented.objects), context.inventory, context.topology)
+    policies = _policies(documented), _policies(context.manifests)
+    yield from differences(sides, policies, whole=not context.manifests.failures)
+
+
+def _policies(manifests: ManifestSet) -> list[NetworkPolicy]:
+    own = (each for known, each in manifests.manifests.items() if known.kind == POLICY and known.group in POLICY_GROUPS)
+    return [read_policy(each.top) for each in own]

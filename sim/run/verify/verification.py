@@ -1,0 +1,116 @@
+"""One verification from beginning to end: the steps, the old side, accepted findings, redaction."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from sim.checks.verify.acceptance import Acceptance, notes_on, with_acceptances
+from sim.checks.verify.against import compare_results
+from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
+from sim.errors import BadInput
+from sim.report.verify.model import Against, Report, server_rows
+from sim.report.verify.redaction import Redactor
+from sim.run.verify.context import Verification
+from sim.run.verify.sources import Sources
+from sim.run.verify.steps import run_steps
+
+_OLD_FOLDER = "old"
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """The old side: manifests that are verified too, or the steps of an earlier report."""
+
+    name: str
+    given: Sources | Sequence[StepRun]
+
+
+def verify(
+    context: Verification, heading: Report, acceptances: Sequence[Acceptance], baseline: Baseline | None
+) -> Report:
+    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has the steps that were finished."""
+    old = _old_context(context, baseline.given) if baseline and isinstance(baseline.given, Sources) else None
+    runs: list[StepRun] = []
+    before: Sequence[StepRun] = ()
+    interrupted = False
+    try:
+        runs.extend(run_steps(context))  # after Ctrl-C, the list has those before it
+        before = _old_runs(context, runs, old, baseline) if baseline else ()
+    except KeyboardInterrupt:
+        interrupted = True
+        runs += [_not_run(step, "Interrupted.") for step in context.steps[len(runs) :]]
+    finally:
+        sides = [context, old] if old else [context]
+        redactor = Redactor.of(
+            [each.inventory for each in sides], {secret for each in sides for secret in each.secrets}
+        )
+        redactor.clean_folder(context.folder)
+    today = datetime.now().astimezone().date()
+    runs = [replace(run, results=with_acceptances(redactor.results(run.results), acceptances, today)) for run in runs]
+    results = _results(runs)
+    notes = [*context.manifests.notes, *context.notes]
+    notes += notes_on(acceptances, results, today, all_steps=len(context.steps) == len(Step) and not interrupted)
+    against = None
+    if baseline and not interrupted:
+        changes = compare_results(
+            redactor.results(_results(before)), results, new_is_whole=not context.manifests.failures
+        )
+        against = Against(baseline.name, changes)
+        notes += (
+            f"{baseline.name} was not read whole: {each.message}" for each in (old.manifests.failures if old else ())
+        )
+    return replace(
+        heading,
+        objects=len(context.inventory.objects),
+        workloads=len(context.inventory.workloads),
+        servers=server_rows(context.inventory),
+        steps=tuple(runs),
+        replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
+        notes=tuple(map(redactor.text, dict.fromkeys(notes))),
+        against=against,
+        interrupted=interrupted,
+    )
+
+
+def _not_run(step: Step, why: str) -> StepRun:
+    return StepRun(step, (unfinished(step).unknown("", why, origin=Origin.SIM),))
+
+
+def _results(runs: Sequence[StepRun]) -> list[Result]:
+    return [each for run in runs for each in run.results]
+
+
+def _old_context(context: Verification, sources: Sources) -> Verification:
+    try:
+        manifests, inventory = sources.read()
+    except BadInput as error:
+        raise BadInput(f"--against: {error.what}", next_step=error.next_step) from error
+    return Verification(
+        inventory,
+        context.topology,
+        context.environment,
+        context.steps,
+        context.folder / _OLD_FOLDER,
+        lambda text: context.say(f"old side: {text}"),
+        replace(context.options, keep=False),
+        manifests=manifests,
+        base=sources.base,
+        documented=context.documented,
+        server=context.server,
+    )
+
+
+def _old_runs(
+    context: Verification, runs: Sequence[StepRun], old: Verification | None, baseline: Baseline
+) -> Sequence[StepRun]:
+    if old is None:
+        stored = {run.step: run for run in baseline.given} if not isinstance(baseline.given, Sources) else {}
+        return [stored.get(step) or _not_run(step, "Not run.") for step in context.steps]
+    if not old.inventory.objects and not old.manifests.unread:
+        return ()
+    if old.inventory.objects == context.inventory.objects and not (old.manifests.unread or context.manifests.unread):
+        return runs  # the same objects: a second cluster could differ only by chance
+    old.folder.mkdir()
+    return list(run_steps(old))
