@@ -15,6 +15,7 @@ from sim.services.alert_sink.memory import USED
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerKind
+from sim.topology.programs import GATEWAY_KEY, programs
 from sim.topology.requirements import (
     Requirement,
     alert,
@@ -108,6 +109,23 @@ WITH_WHATEVER_IS_THERE = (
 )
 """These scenarios apply to whatever servers there are."""
 
+_WITH_ANY_PROGRAM = (
+    "isolation/*-edges",
+    "isolation/*-under-policies",
+    "isolation/mutations-*",
+    "failover/drain-budget",
+    "failover/service-*",
+)
+"""These call no route of the gateway or of a service."""
+_WITH_NAMED_SERVICES = ("contract/*", "edge/*", "platform/*", "isolation/customers")
+"""These call only the services that they require, but for those of ``_WITH_EVERY_SERVICE``."""
+_WITH_EVERY_SERVICE = (
+    "platform/replicas",
+    "platform/*messages*",
+    "platform/gateway-errors",
+    "platform/service-trouble",
+)
+
 
 def fitted(scenarios: Mapping[str, Scenario], topology: Topology) -> Mapping[str, Scenario]:
     """Adapt the scenarios of ``WITH_WHATEVER_IS_THERE`` to a topology.
@@ -123,10 +141,32 @@ def fitted(scenarios: Mapping[str, Scenario], topology: Topology) -> Mapping[str
 
     return {
         name: replace(scenario, needs=kinds(scenario.needs))
-        if any(fnmatch.fnmatchcase(name, pattern) for pattern in WITH_WHATEVER_IS_THERE)
-        else scenario
+        if _matches(name, WITH_WHATEVER_IS_THERE)
+        else _needing_the_contract(scenario, topology)
         for name, scenario in scenarios.items()
     }
+
+
+def _needing_the_contract(scenario: Scenario, topology: Topology) -> Scenario:
+    """Adds an unmet requirement for each program that the scenario would call, and that does not keep the contract."""
+    own = {key: program for key, program in programs(topology).items() if not program.keeps_contract}
+    if not own or _matches(scenario.name, _WITH_ANY_PROGRAM):
+        return scenario
+    called = {GATEWAY_KEY} & set(scenario.needs)
+    if "service" in scenario.needs:
+        required = {one.what for one in scenario.requires}
+        named = _matches(scenario.name, _WITH_NAMED_SERVICES) and not _matches(scenario.name, _WITH_EVERY_SERVICE)
+        called |= {key for key in topology.services if not named or services(key)[0].what in required}
+    lacking = [
+        Requirement(f"the services' contract at {program.name} (transport: {program.reached_by})", lambda _: False)
+        for key, program in own.items()
+        if key in called
+    ]
+    return replace(scenario, requires=(*scenario.requires, *lacking))
+
+
+def _matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def with_requirements(scenarios: Iterable[Scenario]) -> Iterable[Scenario]:

@@ -11,6 +11,7 @@ from .alerts import table as alerts
 from .conformance import table as conformance
 from .contract import table as contract
 from .edge import table as edge
+from .failover import own_service
 from .failover import table as failover
 from .isolation import table as isolation
 from .kubernetes import table as kubernetes
@@ -47,7 +48,10 @@ SCENARIOS: Mapping[str, Scenario] = {
 
 
 def scenarios_for(topology: Topology) -> Mapping[str, Scenario]:
-    """All scenarios, including the contract scenarios of services that exist only in this topology."""
+    """All scenarios, including those of services that only this topology has or describes."""
     groups = list(dict.fromkeys(scenario.group for scenario in SCENARIOS.values()))
-    found = sorted((*SCENARIOS.values(), *contract.added(topology)), key=lambda scenario: groups.index(scenario.group))
+    found = sorted(
+        (*SCENARIOS.values(), *contract.added(topology), *own_service.added(topology)),
+        key=lambda scenario: groups.index(scenario.group),
+    )
     return fitted({scenario.name: scenario for scenario in found}, topology)

@@ -44,5 +44,6 @@ def _ask(context: ScenarioContext, server: str) -> bool:
         "gateway": lambda: servers.service(server).health("ready").accepted,
         "service": lambda: servers.service(server).health("ready").accepted,
     }
-    ask = asks.get(context.plan.server(server).kind)
+    spec = context.plan.server(server)
+    ask = asks.get(spec.kind) if spec.keeps_contract else None
     return bool(ask()) if ask else context.control.ready(server)

@@ -57,11 +57,14 @@ def _drain_the_budgets_node(drill: Drill) -> None:
         if effective:
             drill.recover()
             for pod in pods:
-                up = (
-                    context.control.state(pod).state == "running"
-                    and context.servers.service(pod).health("live").accepted
-                )
+                up = context.control.state(pod).state == "running" and _alive(context, pod)
                 context.record(ops.KEPT_SERVING, pod, Outcome.OK if up else Outcome.FAILED)
+
+
+def _alive(context: ScenarioContext, pod: str) -> bool:
+    if not context.plan.server(pod).keeps_contract:
+        return context.control.ready(pod)
+    return context.servers.service(pod).health("live").accepted
 
 
 def _with_blast_radius(drill: Scenario) -> Scenario:

@@ -66,6 +66,8 @@ def observe_restart(context: ScenarioContext) -> None:
     victim = context.rng.choice([server.name for server in context.plan.of_kind("service")])
 
     def ready() -> bool:
+        if not context.plan.server(victim).keeps_contract:
+            return context.control.ready(victim)
         return context.servers.service(victim).health("ready").status == 200
 
     with context.control.network(extra_pods(context)) as network:

@@ -17,12 +17,13 @@ from sim.servers.mysql.plan import server_flags
 from sim.servers.planning.budget import budget, does_not_fit
 from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds
 from sim.servers.service.plan import given_images
-from sim.topology.load import parse_topology, topology_remarks, topology_text
+from sim.topology.load import parse_topology, self_contained, topology_remarks, topology_text
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment, deployment_names
 from sim.topology.plan.backing import one_node_departure, with_one_broker_node
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.policy.objects import NetworkPolicy
+from sim.topology.programs import programs
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images
 from sim.verdict import Fidelity
@@ -88,11 +89,11 @@ def read_topology_file(path: Path | None, say: Say | None = None) -> TopologyFil
     ``say`` receives warnings about entries that are probably mistakes.
     """
     text, source = topology_text(path), str(path) if path else "the packaged topology"
-    document = TopologyFile(text, parse_topology(text, source))
+    topology = parse_topology(text, source)
     if say is not None:
-        for remark in topology_remarks(document.topology, text, source):
+        for remark in topology_remarks(topology, text, source):
             say(remark)
-    return document
+    return TopologyFile(*self_contained(text, topology, path))
 
 
 def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:
@@ -233,8 +234,15 @@ def real_services(
     if not given:
         return {}
     from sim.backends.images.custom import resolve_custom  # noqa: PLC0415 - only for those who have real images
+    from sim.backends.images.own_build import build_own  # noqa: PLC0415
 
-    return {name: resolve_custom(client, name, image, offline=False, say=say) for name, image in given.items()}
+    built = {one.name: one for one in programs(topology).values() if one.build and one.name not in options.images}
+    return {
+        name: build_own(client, built[name], say)
+        if name in built
+        else resolve_custom(client, name, image, offline=False, say=say)
+        for name, image in given.items()
+    }
 
 
 def images_for(

@@ -57,8 +57,8 @@ def dev(
         return found.engine.endpoints(server)[number].port
 
     listens = port or _free_port()
-    variables = service_variables(found.plan, pods[0], published, found.secrets)
-    variables |= {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(_free_port())}
+    ports = {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(_free_port())}
+    variables = service_variables(found.plan, pods[0], published, found.secrets, ports)
     with LocalProgram(command, variables, listens) as program, ExitStack() as replaced:
         program.wait_listening()
         program.note_source(watch)  # replacing the stand-in takes seconds

@@ -82,7 +82,7 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
         server = server_called(name, found.plan)
         variables = (
             service_variables(found.plan, server, published, found.secrets)
-            if server.kind == "service"
+            if server.kind == "service" or not server.keeps_contract
             else server_variables(server, published, found.secrets)
         )
     click.echo(_FORMATS[output_format](variables))

@@ -118,6 +118,7 @@ class Welcome:
 def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
     """Built from the servers that are ready; the first of several replicas is used."""
     facts = {server.name: server.facts for server in plan.servers}
+    own = {server.name for server in plan.servers if not server.keeps_contract}
     ready = [row for row in rows if row.state == "ready"]
     brokers = [row for row in ready if row.kind == "rabbitmq"]
     administrators = [facts[row.name] for row in ready if "admin_email" in facts[row.name]]
@@ -139,7 +140,8 @@ def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
             ),
             None,
         ),
-        has_goods={facts[row.name]["service"] for row in ready if row.kind == "service"} >= _SHOP,
+        has_goods={facts[row.name]["service"] for row in ready if row.kind == "service" and row.name not in own}
+        >= _SHOP,
         administrator=Login(administrators[0]["admin_email"], administrators[0]["admin_password_secret"])
         if administrators
         else None,

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import Answer
@@ -16,7 +17,7 @@ from sim.servers.endpoint import Endpoint, Exec
 from sim.servers.kind import ExecReadiness, HttpReadiness
 from sim.servers.kinds import KINDS
 from sim.servers.web import http_get
-from sim.topology.plan.model import ServerSpec
+from sim.topology.plan.model import ReadinessCheck, ServerSpec
 
 Probe = Callable[[], str | None]
 """None when ready, else the latest reason in a few words."""
@@ -28,6 +29,7 @@ NO_GREETING = "no greeting yet"
 """The reason for a server that accepts a connection and stays silent: it is starting, or only short of CPU time."""
 
 _GREETING_TIMEOUT_S = 0.2
+_STAYS_OPEN_S = 1.0
 HTTP_TIMEOUT_S = 2.0
 HTTP_HELLO = b"GET / HTTP/1.0\r\n\r\n"
 
@@ -39,6 +41,8 @@ def ready_probe(
 
     ``execute`` is needed for a kind whose probe runs in the container.
     """
+    if server.program and server.program.readiness:
+        return _own_probe(server.name, server.program.readiness, endpoint, execute)
     readiness = KINDS[server.kind].readiness
     if isinstance(readiness, HttpReadiness):
         return _http_probe(readiness, endpoint)
@@ -48,6 +52,34 @@ def ready_probe(
     if probe is None:
         raise RigError(f"The kind {server.kind} has no readiness probe.", next_step="CONTRIBUTING.md, Adding a server")
     return probe(server, endpoint, secrets)
+
+
+def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute: Exec | None) -> Probe:
+    """The check that the topology gives a program, judged as a kubelet would."""
+
+    def answers() -> str | None:
+        try:
+            status = http_get(endpoint(check.port), check.path, timeout_s=HTTP_TIMEOUT_S).status
+        except Unreachable as unreachable:
+            return reason_of(unreachable)
+        return None if 200 <= status < 400 else f"{check.path} answered {status}"
+
+    if check.command:
+        return _exec_probe(server, ExecReadiness(check.command), execute)
+    if check.path:
+        return answers
+    return lambda: _listens(endpoint(check.port)) if check.port else None
+
+
+def _listens(endpoint: Endpoint) -> str | None:
+    """A published port always accepts a connection, and closes it at once when nothing listens behind it."""
+    try:
+        with socket.create_connection((endpoint.host, endpoint.port), timeout=_STAYS_OPEN_S) as line:
+            with suppress(TimeoutError):
+                return None if line.recv(1) else "nothing listens on its port"
+            return None
+    except OSError as error:
+        return (error.strerror or str(error)).lower()
 
 
 def _http_probe(readiness: HttpReadiness, endpoint: PortLookup) -> Probe:

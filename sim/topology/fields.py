@@ -13,6 +13,7 @@ CpuCores = Annotated[float, BeforeValidator(parse_cpu_cores)]
 DurationS = Annotated[float, BeforeValidator(parse_duration_s)]
 Port = Annotated[int, Field(ge=1, le=65535)]
 DnsLabel = Annotated[str, Field(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", max_length=63)]
+HostName = Annotated[str, Field(pattern=r"^[a-z0-9]([-_.a-z0-9]*[a-z0-9])?$", max_length=253)]
 Section = Annotated[str, Field(pattern=r"^\d{1,2}$")]
 """The section of the document that states it; omitted in a topology without a document."""
 

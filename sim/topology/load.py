@@ -2,26 +2,50 @@
 
 from __future__ import annotations
 
+import os
 from importlib import resources
 from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.marked_yaml import MarkedDocument, read_marked
+from sim.topology.extending import BASES, EXTENDS, extended, merged
+from sim.topology.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
 from sim.topology.model import Topology
 from sim.topology.problems import Mark, Problem, refuse, spell_path
+from sim.topology.programs import GATEWAY_KEY, programs
 from sim.topology.references import reference_findings
 from sim.topology.remarks import remarks
 from sim.topology.shape import fit_model
 
 PACKAGED = "ecommerce.yaml"
 MAX_FILE_BYTES = 2**20
-_COPY_HINT = "start from a copy of the packaged sim/topology/ecommerce.yaml"
+_COPY_HINT = "sim init, or start from a copy of the packaged sim/topology/ecommerce.yaml"
 
 
 def load_topology(path: Path | None = None) -> Topology:
     """The validated topology; the packaged platform when ``path`` is None. Raises BadInput."""
-    return parse_topology(topology_text(path), PACKAGED if path is None else str(path))
+    text, source = topology_text(path), PACKAGED if path is None else str(path)
+    return self_contained(text, parse_topology(text, source), path)[1]
+
+
+def self_contained(text: str, topology: Topology, path: Path | None) -> tuple[str, Topology]:
+    """A valid file's text and topology as a stack or a run stores them, to mean the same elsewhere and later.
+
+    What it ``extends`` is written out, and folders to build from are absolute. Any other file stays as it is.
+    """
+    builds = {key: program.build for key, program in programs(topology).items() if program.build}
+    if path is None or not (builds or EXTENDS in text):
+        return text, topology
+    document = read_marked(text)
+    if not builds and isinstance(document.data, dict) and EXTENDS not in document.data:
+        return text, topology
+    _extend(document)
+    data = document.data
+    for key, folder in builds.items():
+        entry: Plain = {"build": os.path.normpath(path.absolute().parent / folder)}
+        data = merged(data, {key: entry} if key == GATEWAY_KEY else {"services": {key: entry}})
+    whole = plain_yaml(data)
+    return whole, parse_topology(whole, str(path))
 
 
 def topology_text(path: Path | None = None) -> str:
@@ -44,7 +68,7 @@ def topology_text(path: Path | None = None) -> str:
 def parse_topology(text: str, source: str) -> Topology:
     """Parse a topology. ``source`` is the file's name in error messages. Raises BadInput."""
     document = read_marked(text)
-    problems = document.problems or _kind_problems(document)
+    problems = document.problems or _kind_problems(document) or _extend(document)
     if problems:
         refuse(source, text, problems)
     shaped = fit_model(document)
@@ -90,6 +114,18 @@ def _readable_but_for_comments(content: bytes) -> str | None:
         return None  # all of it is valid UTF-8, so the error was a different one
     document = read_marked(replaced)
     return replaced if not document.problems and document.data == read_marked(left_out).data else None
+
+
+def _extend(document: MarkedDocument) -> list[Problem]:
+    """Put the whole topology in the place of a document that extends a packaged one. Positions stay the document's."""
+    if not isinstance(document.data, dict) or EXTENDS not in document.data:
+        return []
+    base, position = document.data[EXTENDS], document.position((EXTENDS,))
+    if not isinstance(base, str) or base not in BASES:
+        message = f"expected {' or '.join(map(repr, BASES))}, found {position.written}"
+        return [Problem(position.value, (EXTENDS,), message)]
+    document.data = extended(read_marked(topology_text()).data, base, document.data)
+    return []
 
 
 def _kind_problems(document: MarkedDocument) -> list[Problem]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from decimal import Decimal
 
 import yaml
 from yaml import events
@@ -124,6 +125,22 @@ def read_marked_documents(
         return
     reader.document.problems.append(problem)
     yield reader.document
+
+
+def plain_yaml(data: Plain) -> str:
+    """Text that :func:`read_marked` reads as ``data``."""
+    return yaml.dump(data, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
+
+
+class _Dumper(yaml.SafeDumper):
+    def represent_data(self, data: Plain) -> yaml.Node:
+        if isinstance(data, float):  # never with an exponent
+            digits = f"{Decimal(repr(data)):f}"
+            return self.represent_scalar("tag:yaml.org,2002:float", digits if "." in digits else f"{digits}.0")
+        if isinstance(data, str) and _plain(data) != data:
+            return self.represent_scalar("tag:yaml.org,2002:str", data, style='"')
+        node: yaml.Node = super().represent_data(data)
+        return node
 
 
 def _expanded(parsed: Iterator[events.Event], max_values: int) -> Iterator[events.Event]:

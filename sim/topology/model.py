@@ -34,6 +34,7 @@ from sim.topology.fields import (
     DnsLabel,
     DurationS,
     Frozen,
+    HostName,
     MemoryBytes,
     Port,
     ResourceList,
@@ -49,6 +50,7 @@ from sim.topology.monitoring import (
     Prometheus,
     ScrapeJob,
 )
+from sim.topology.program import Program, ServiceDrill
 
 # The public names of this module, including those imported from its neighbours.
 __all__ = [
@@ -149,11 +151,10 @@ class Tokens(Frozen):
     section: Section = ""
 
 
-class Gateway(Frozen):
-    """``image`` is the real gateway's image, which replaces the stand-in."""
+class Gateway(Program):
+    """The one way into the platform (section 3)."""
 
     name: DnsLabel
-    image: str | None = Field(default=None, min_length=1)
     http_port: Port = Field(alias="httpPort")
     metrics_port: Port = Field(alias="metricsPort")
     health_path: str = Field(default="/health", alias="healthPath")
@@ -169,27 +170,37 @@ class Gateway(Frozen):
     section: Section = ""
 
 
-class Service(Frozen):
-    """One of the 13 microservices (section 3).
+class Service(Program):
+    """One microservice (section 3). The gateway serves it at ``/api/<key>``."""
 
-    ``database`` and ``bucket`` refer to entries of this file. ``depends_on`` lists services that this one calls; the
-    documented platform has none (services communicate through RabbitMQ), and a cycle is an error. ``image`` is the real
-    service's image, which replaces the stand-in.
-    """
-
-    name: DnsLabel
-    image: str | None = Field(default=None, min_length=1)
-    domain: ServiceDomain
-    database: str | None = None
-    cache_use: str | None = Field(default=None, alias="cacheUse")
-    bucket: str | None = None
-    depends_on: tuple[str, ...] = Field(default=(), alias="dependsOn")
+    name: DnsLabel = Field(description="Of its Deployment, and its DNS name.")
+    domain: ServiceDomain = "business"
+    database: str | None = Field(default=None, description="Its own key, if `databases` has an entry for it.")
+    cache_use: str | None = Field(
+        default=None, alias="cacheUse", description="What it keeps in Redis. Any text gives it an account there."
+    )
+    bucket: str | None = Field(default=None, description="The name of a bucket that it owns.")
+    depends_on: tuple[str, ...] = Field(
+        default=(),
+        alias="dependsOn",
+        description="Keys of the services that it calls. Among services that keep the contract a cycle is an error.",
+    )
+    http_port: Port | None = Field(
+        default=None, alias="httpPort", description="Default: the framework's, or with the contract the gateway's."
+    )
+    base_path: str | None = Field(
+        default=None,
+        alias="basePath",
+        pattern=r"^/[A-Za-z0-9._~/-]*$",
+        description="What the gateway replaces `/api/<key>` by, over HTTP. Default: the path stays as it is.",
+    )
+    drill: ServiceDrill | None = Field(default=None, description="Adds the drill `failover/service-<key>`.")
     tracing: bool = False
     planned: bool = False
-    job: str
-    metrics_port: Port = Field(alias="metricsPort")
-    health_path: str = Field(alias="healthPath")
-    metrics_path: str = Field(alias="metricsPath")
+    job: str = ""
+    metrics_port: Port = Field(default=9090, alias="metricsPort")
+    health_path: str = Field(default="/health", alias="healthPath")
+    metrics_path: str = Field(default="/metrics", alias="metricsPath")
     section: Section = ""
 
 
@@ -204,6 +215,7 @@ class Database(Frozen):
     user: str = Field(pattern=r"^[a-z][a-z0-9_]*$", max_length=32)
     secret: DnsLabel
     volume_claim: DnsLabel | None = Field(default=None, alias="volumeClaim")
+    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
     section: Section = ""
 
 
@@ -258,6 +270,7 @@ class Broker(Frozen):
     message_ttl_s: DurationS = Field(alias="messageTtl")
     storage_bytes: MemoryBytes = Field(alias="storage")
     resources: Resources
+    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
     section: Section = ""
 
 
@@ -284,6 +297,7 @@ class ObjectStore(Frozen):
     storage_bytes: MemoryBytes = Field(alias="storage")
     resources: Resources
     buckets: tuple[Bucket, ...]
+    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
     section: Section = ""
 
 
@@ -299,6 +313,7 @@ class Cache(Frozen):
     probes: Probes
     planned_masters: int | None = Field(default=None, alias="plannedMasters", ge=1)
     planned_replicas: int | None = Field(default=None, alias="plannedReplicas", ge=1, le=MAX_REPLICAS)
+    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
     section: Section = ""
 
 

@@ -68,7 +68,8 @@ def dependency_findings(topology: Topology) -> Iterator[Finding]:
         for index, target in enumerate(targets):
             if target not in graph:
                 yield unknown(("services", name, "dependsOn", index), "service", target, graph)
-    cycle = find_cycle(graph)
+    # Programs that call each other over HTTP need not start in any order.
+    cycle = find_cycle({name: targets for name, targets in graph.items() if topology.services[name].keeps_contract})
     if cycle:
         position = graph[cycle[0]].index(cycle[1])
         message = f"expected no cycle, found {' → '.join(cycle)}"

@@ -22,6 +22,8 @@ from sim.topology.model import Topology
 from sim.topology.names import alertmanager_names, broker_node_names, cache_names, pod_names, prometheus_names
 from sim.topology.ownership import bucket_findings, cache_findings, database_findings, dependency_findings
 from sim.topology.problems import Path
+from sim.topology.program_checks import program_findings
+from sim.topology.programs import host_names
 from sim.topology.software import image_findings
 
 # Entries of the autoscaling table that are not services.
@@ -50,6 +52,7 @@ def reference_findings(topology: Topology) -> list[Finding]:
         alert_findings,
         resource_findings,
         image_findings,
+        program_findings,
     )
     return list(chain.from_iterable(check(topology) for check in checks))
 
@@ -133,7 +136,10 @@ def _names(topology: Topology) -> Iterator[Finding]:
         for kind, (key, part) in watching.items()
         if part is not None and kind not in topology.servers
     ]
-    yield from duplicates("name", claims)
+    more = host_names(topology)
+    owners = {name: path[:-1] for name, path in claims}
+    aliases = [(alias, (*owners[app], "hostNames", i)) for app, names in more.items() for i, alias in enumerate(names)]
+    yield from duplicates("name", [*claims, *aliases])
     servers = [name for name, _ in claims]
     if observability.fluentbit and observability.fluentbit.sink not in servers:
         yield unknown(("observability", "fluentBit", "sink"), "server", observability.fluentbit.sink, servers)

@@ -8,6 +8,7 @@ from sim.topology.findings import Finding
 from sim.topology.metrics import never_firing
 from sim.topology.model import DisruptionBudget, Topology
 from sim.topology.problems import Path
+from sim.topology.programs import programs
 
 _HEALTH_PATH = "/health"
 
@@ -31,12 +32,15 @@ def remarks(topology: Topology) -> Iterator[Finding]:
 
 
 def _health(topology: Topology) -> Iterator[Finding]:
-    """Health probes always use the contract's path, for stand-ins and real images alike."""
-    owners: list[tuple[Path, str]] = [(("gateway", "healthPath"), topology.gateway.health_path)]
-    owners += [(("services", key, "healthPath"), service.health_path) for key, service in topology.services.items()]
-    for path, given in owners:
-        if given != _HEALTH_PATH:
+    """Under the contract, health probes use its path, for stand-ins and real images alike."""
+    for key, program in programs(topology).items():
+        path: Path = ("gateway", "healthPath") if program is topology.gateway else ("services", key, "healthPath")
+        if program.health_path == _HEALTH_PATH:
+            continue
+        if program.keeps_contract:
             yield Finding(path, f"it is asked at {_HEALTH_PATH} all the same, as the services' contract has it")
+        else:
+            yield Finding(path, "this is for the services' contract; for this program give readiness.httpPath")
 
 
 def _ports(topology: Topology) -> Iterator[Finding]:
@@ -54,6 +58,8 @@ def _ports(topology: Topology) -> Iterator[Finding]:
         "microservices": {gateway.http_port, *own},
         "metrics-endpoints": {gateway.metrics_port, *own},
     }
+    if not gateway.keeps_contract:  # rules for its port are added to the documented ones
+        del listening["gateway"], listening["microservices"]
     for index, rule in enumerate(topology.security.network_policies.rules):
         known = [listening.get(end) for end in rule.destinations]
         ports = {port for found in known if found for port in found}

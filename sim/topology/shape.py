@@ -21,6 +21,10 @@ _PATTERNS = {
     r"^[a-z][a-z0-9_]*$": "lower-case letters, digits and underscores, a letter first",
     r"^[A-Za-z0-9]([-_.A-Za-z0-9]*[A-Za-z0-9])?$": "letters, digits, and dashes, dots or underscores between them",
     r"^/[A-Za-z0-9._~/-]*$": "a path such as /api",
+    r"^/[!-~]*$": "a path such as /up, without spaces",
+    r"^[a-z0-9]([-_.a-z0-9]*[a-z0-9])?$": "a host name in lower case",
+    r"^[A-Za-z_][A-Za-z0-9_.]*$": "the name of a variable, such as APP_KEY",
+    r"^[A-Za-z0-9*][-A-Za-z0-9_.:*]*$": "letters, digits, dashes, dots, colons and underscores, or * for any text",
     r"^\d{1,2}$": 'a section number in quotes, such as "5"',
 }
 # By pydantic's error type; the placeholders are filled from the error's context.
@@ -28,6 +32,7 @@ _EXPECTED = {
     "bool_type": "true or false",
     "dict_type": "a mapping of keys to values",
     "float_type": "a number",
+    "greater_than": "more than {gt}",
     "greater_than_equal": "at least {ge}",
     "int_from_float": "a whole number",
     "int_parsing": "a whole number",
@@ -137,7 +142,7 @@ def _expectation(detail: ErrorDetails) -> str:
 
 def _guess(written: str, detail: ErrorDetails) -> str:
     """The suggestion for a misspelt literal, from pydantic's list of valid ones (``'a', 'b' or 'c'``)."""
-    guess = near(written.strip("'"), re.findall(r"'([^']*)'", str(detail["ctx"]["expected"])))
+    guess = near(written.strip("'"), re.findall(r"'([^']*)'", str(detail.get("ctx", {}).get("expected"))))
     return f"; did you mean '{guess}'?" if guess else ""
 
 

@@ -8,9 +8,12 @@ import pytest
 
 from sim.topology.fields import Frozen
 from sim.topology.load import load_topology
+from sim.topology.program import Program
+from tests.unit.own_programs import EVERY_FIELD, extended
 from tests.unit.topology_consequences import derive_everything
 
 _CLUSTER = "documents a cluster; nothing of it runs or is rendered here"
+_PROGRAMS = ("Program", "Gateway", "Service")
 _SIZE = "a local volume has no size of its own"
 
 # Class, or class and field → why nothing reads it.
@@ -47,6 +50,8 @@ ONLY_DOCUMENTED = {
     "Namespace": "the parts name theirs, and are checked against this list",
     "Bucket.owner": "is checked against the service that names the bucket",
     "Topology.schema_version": "is checked when the file is read",
+    "DrillWrite": "is read while the drill runs",
+    "ServiceDrill": "is read while the drill runs",
     "Topology.kubernetes": "is prose",
 }
 
@@ -60,6 +65,7 @@ def _models(base: type[Frozen] = Frozen) -> Iterator[type[Frozen]]:
 def test_every_schema_field_is_read_or_listed_as_documentation_only(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reads are recorded while everything is derived from the topology. No listed field may be among them."""
     topology = load_topology()
+    own = extended(EVERY_FIELD)
     read: set[str] = set()
     plain = Frozen.__getattribute__
 
@@ -69,9 +75,16 @@ def test_every_schema_field_is_read_or_listed_as_documentation_only(monkeypatch:
 
     monkeypatch.setattr(Frozen, "__getattribute__", recording)
     derive_everything(topology)
+    derive_everything(own)
     monkeypatch.undo()
 
     fields = {f"{m.__name__}.{name}" for m in _models() if m.__module__.startswith("sim.") for name in m.model_fields}
+    read |= {
+        f"{m}.{name}"
+        for name in Program.model_fields
+        if {f"Gateway.{name}", f"Service.{name}"} & read
+        for m in _PROGRAMS
+    }
     unread = {name for name in fields - read if not name.endswith(".section")}
     # These fields contain the classes listed above.
     containers = {"Security.access_control", "Security.pod_security"}

@@ -18,13 +18,13 @@ from sim.scenario import Evidence
 from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones
-from tests.unit.plan_sample import SUBNET, images, plan
+from tests.unit.plan_sample import SUBNET, images
 from tests.unit.report_sample import sample_record
 
 
 def derive_everything(topology: Topology) -> None:
-    planned = plan(topology)
-    images_with_gateway = images() | {topology.gateway.name: images()["redis"]}
+    planned = build_plan(topology, "development", documented_images(topology), SUBNET)
+    images_with_gateway = {**documented_images(topology), **images()} | {topology.gateway.name: images()["redis"]}
     build_plan(topology, "development", images_with_gateway, SUBNET)
     render_compose(planned, topology, initialised=False)
     render_contract(topology)

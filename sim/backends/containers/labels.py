@@ -9,6 +9,7 @@ STATE = "sim.state"
 
 ROLE_PAUSE = "pause"
 ROLE_SERVER = "server"
+ROLE_MIGRATION = "migration"
 ROLE_BARE = "bare"
 
 

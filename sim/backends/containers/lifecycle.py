@@ -118,7 +118,7 @@ def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> Live
 
 
 def _start_servers(stack: LiveStack, progress: Progress) -> None:
-    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress)
+    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel)
     spans = starter.start_all(stack.plan)
     stack.engine.write_pod_names()
     stack.wait_for_cluster()

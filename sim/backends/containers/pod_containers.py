@@ -76,21 +76,22 @@ class PodContainers:
             log_config=docker.types.LogConfig(type="json-file", config=_LOG_OPTIONS),
         )
 
-    def server(self, server: ServerSpec) -> DockerContainer:
-        """The server's container, in the pause container's network.
+    def server(self, server: ServerSpec, role: str = labels.ROLE_SERVER) -> DockerContainer:
+        """The server's container, or that of its migration, in the pause container's network.
 
         Its files and environment contain the stack's secrets.
         """
+        name = labels.container_name(self._settings.stack_id, server.name)
         container = DockerContainer(
             server.image.reference,
             docker_client_kw=self._client_options,
-            name=labels.container_name(self._settings.stack_id, server.name),
+            name=name if role == labels.ROLE_SERVER else f"{name}.{role}",
             env={key: self._filled(value) for key, value in server.environment.items()},
         )
         for file in server.files:
             container.with_copy_into_container(self._filled(file.content).encode(), file.path, file.mode)
         options: dict[str, Any] = {
-            "labels": self.stack_labels(server, labels.ROLE_SERVER),
+            "labels": self.stack_labels(server, role),
             "network": None,
             "network_mode": f"container:{labels.pause_name(self._settings.stack_id, server.pod)}",
             "security_opt": ["no-new-privileges"],

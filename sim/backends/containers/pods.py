@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
-from threading import Lock
+from threading import Event, Lock
 
 import docker
 from docker.errors import DockerException, ImageNotFound, NotFound
@@ -19,6 +19,7 @@ from sim.backends.containers import active_faults, labels
 from sim.backends.containers.container_limits import make_variant
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import load as host_load
+from sim.backends.containers.migration import migrate
 from sim.backends.containers.one_off_container import run_one_off
 from sim.backends.containers.pod_containers import PodContainers, PodSettings
 from sim.backends.containers.pod_names import write_pod_names
@@ -52,6 +53,7 @@ class PodEngine(StackContainers):
         self._own = plan.servers
         self._containers = PodContainers(client, settings)
         self._naming = Lock()
+        self._cancelled = Event()
         self._starting: dict[str, Lock] = {}
         self._started: set[str] = set()
         self.networking = StackNetworking(client, settings.stack_id, plan, enforced=settings.enforce_policies)
@@ -65,6 +67,7 @@ class PodEngine(StackContainers):
         """Create and start one pod. Raises RigError with the engine's error message."""
         try:
             self._start_pod(self._plan.server(server.pod))
+            migrate(self._containers, server, self._cancelled)
             self._containers.server(server).start()
         except ImageNotFound as error:
             raise RigError(
@@ -76,6 +79,10 @@ class PodEngine(StackContainers):
             raise RigError(
                 f"{server.name} could not be created.", evidence=engine_message(error), next_step="sim doctor"
             ) from error
+
+    def cancel(self) -> None:
+        """End the migrations that other threads wait for."""
+        self._cancelled.set()
 
     def _start_pod(self, server: ServerSpec) -> None:
         """Start the pause container, once for all containers of the pod."""

@@ -178,7 +178,7 @@ class Resetter:
         A gateway retries a failed service only now and then, so send requests until its circuit closes.
         """
         part = Restored(SERVICES, SERVICES)
-        for pod in self.plan.of_kind("gateway"):
+        for pod in (pod for pod in self.plan.of_kind("gateway") if pod.keeps_contract):
             found = self._open_circuits(pod.name)
             still = found and self._ask_until_closed(pod.name, found)
             part = replace(

@@ -71,7 +71,8 @@ class _StartingServer:
 class Starter:
     """Starts the servers.
 
-    ``probe_of`` returns a running server's readiness probe; ``set_up`` runs a server's set-up as soon as it is ready.
+    ``probe_of`` returns a running server's readiness probe; ``set_up`` runs a server's set-up as soon as it is ready;
+    ``cancel`` ends the creations that are under way.
     """
 
     backend: ContainerBackend
@@ -79,6 +80,7 @@ class Starter:
     probe_of: Callable[[ServerSpec], Probe]
     set_up: Callable[[ServerSpec], None]
     progress: Progress
+    cancel: Callable[[], None] = lambda: None
     _waiting: dict[str, _StartingServer] = field(default_factory=dict)
     _created: queue.SimpleQueue[tuple[_StartingServer, Future[None]]] = field(default_factory=queue.SimpleQueue)
 
@@ -107,6 +109,7 @@ class Starter:
                     if len(ready) < len(plan.servers):
                         self.clock.sleep_s(_POLL_S)
             except BaseException:
+                self.cancel()
                 pool.shutdown(wait=True, cancel_futures=True)
                 raise
         return tuple(ready[server.name] for server in plan.servers)

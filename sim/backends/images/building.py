@@ -45,6 +45,9 @@ class Builder:
         tag: str,
         arguments: Mapping[str, str],
         labels: Mapping[str, str] | None = None,
+        *,
+        dockerfile: str | None = None,
+        target: str | None = None,
     ) -> str:
         """Build and return the new image's content id.
 
@@ -61,6 +64,8 @@ class Builder:
                 network_mode="host",
                 buildargs={**proxy_arguments(), **arguments},
                 labels=dict(labels or {}),
+                dockerfile=dockerfile,
+                target=target,
                 decode=True,
             ):
                 if self.stop.is_set():

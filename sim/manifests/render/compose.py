@@ -10,6 +10,7 @@ import ipaddress
 import re
 import shlex
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from dataclasses import replace
 from typing import Any
 
@@ -19,6 +20,8 @@ from sim.services.contract.environment import BUCKET_URLS
 from sim.topology.model import Topology
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, SHARED_VOLUME, FileSpec, Plan, ServerSpec
+from sim.topology.plan.replicas import pods_of
+from sim.topology.programs import programs
 
 HEADER = """\
 # Rendered from the topology by `sim render compose`; edit the topology, not this file.
@@ -34,6 +37,8 @@ _MOST_GRACE_S = 120.0
 
 The RabbitMQ cluster operator gives a week, but there is no operator here.
 """
+_OF_A_MIGRATION = ("image", "build", "environment", "dns_search", "security_opt")
+_MIGRATION_RETRIES = 5
 _DOLLAR = re.compile(rf"{PLACEHOLDER.pattern}|\$")
 
 
@@ -55,6 +60,8 @@ def render_compose(plan: Plan, topology: Topology, *, initialised: bool) -> str:
     for server in plan.servers:
         _arrange(server, services[server.name], plan, [setup.name for setup in setups])
     services |= {setup.name: _setup(setup, configs) for setup in setups}
+    for server in plan.servers:
+        services |= _own_program(server, services[server.name], plan, topology)
     subnet = ipaddress.ip_network(plan.subnet)
     addresses = {"subnet": _subnet(plan), "gateway": _gateway(plan)}
     for config in configs.values():
@@ -106,6 +113,34 @@ def _arrange(server: ServerSpec, service: dict[str, Any], plan: Plan, setups: Se
         if value.startswith(f"{address}/32"):
             # Compose chooses the ingress' address, too, so the whole network is trusted where there is one.
             environment[name] = f"{_gateway(plan)}/32" if value == f"{address}/32" else _subnet(plan)
+
+
+def _own_program(server: ServerSpec, service: dict[str, Any], plan: Plan, topology: Topology) -> dict[str, Any]:
+    """Add the build to a service of the user's. Returns the one-off service of its migration, if it has one."""
+    owner = next((one for one in programs(topology).values() if one.name == server.app), None)
+    if owner is not None and owner.build:
+        arguments = {name: _literal(value) for name, value in owner.build_args.items()}
+        build = {
+            "context": owner.build,
+            "dockerfile": owner.dockerfile,
+            "args": arguments,
+            "target": owner.build_target,
+        }
+        service["build"] = {key: value for key, value in build.items() if value}
+    if server.program is None or not server.program.migration:
+        return {}
+    name = f"{server.app}-migration"
+    healthy = [one for one in server.after if plan.server(one).kind == "mysql" and plan.server(one).healthcheck]
+    migration = {
+        **{key: deepcopy(service[key]) for key in _OF_A_MIGRATION if key in service},
+        "entrypoint": [_literal(word) for word in server.program.migration],
+        "networks": ["pods"],
+        # The documented probe succeeds before the database has its accounts.
+        "restart": f"on-failure:{_MIGRATION_RETRIES}",
+        "depends_on": {one: {"condition": "service_healthy"} for one in healthy},
+    }
+    service.setdefault("depends_on", {})[name] = {"condition": "service_completed_successfully"}
+    return {name: migration} if server.name == pods_of(plan, server.app)[0].name else {}
 
 
 def _setup(setup: SetupService, configs: dict[str, Any]) -> dict[str, Any]:
@@ -161,7 +196,7 @@ def _service(server: ServerSpec, configs: dict[str, Any], *, initialised: bool) 
         service["cpus"] = server.limits.cpu_cores
     if server.healthcheck is not None:
         service["healthcheck"] = {
-            "test": ["CMD", *(_escaped(word) for word in server.healthcheck.command)],
+            "test": ["CMD", *map(_literal if server.program else _escaped, server.healthcheck.command)],
             "start_period": f"{server.healthcheck.start_period_s:g}s",
             "interval": f"{server.healthcheck.interval_s:g}s",
             "retries": 10,
@@ -177,7 +212,7 @@ def _network(server: ServerSpec) -> dict[str, Any]:
 
 
 def _command(server: ServerSpec, *, initialised: bool) -> dict[str, Any]:
-    words = [_escaped(word) for word in server.command]
+    words = [(_literal if server.kind in {"gateway", "service"} else _escaped)(word) for word in server.command]
     if server.kind == "mysql" and not initialised and server.data_path:
         flags = [word for word in server.command[1:] if not word.startswith("--init-file")]
         initialise = shlex.join([server.command[0], "--initialize-insecure", *flags])
@@ -194,6 +229,10 @@ def _config(owner: str, number: int, file: FileSpec, configs: dict[str, Any]) ->
     name = f"{owner}-{number}"
     configs[name] = {"content": _escaped(file.content)}
     return {"source": name, "target": file.path, "mode": file.mode}
+
+
+def _literal(text: str) -> str:
+    return text.replace("$", "$$")
 
 
 def _escaped(text: str) -> str:

@@ -8,6 +8,7 @@ from urllib.parse import quote, urlsplit
 
 from sim.errors import BadInput
 from sim.servers.kinds import KINDS, trace_stores
+from sim.servers.service.environment import expanded
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
 
 PublishedPort = Callable[[str, int], int]
@@ -19,10 +20,43 @@ _ENDPOINT_URLS = ("AWS_ENDPOINT_URL", "OTEL_EXPORTER_OTLP_ENDPOINT")
 
 
 def service_variables(
-    plan: Plan, service: ServerSpec, published: PublishedPort, secrets: Mapping[str, str]
+    plan: Plan,
+    service: ServerSpec,
+    published: PublishedPort,
+    secrets: Mapping[str, str],
+    changed: Mapping[str, str] | None = None,
 ) -> dict[str, str]:
-    """The environment of the service's container, with addresses reachable from this machine, and connection URLs."""
-    found = {name: with_secrets(value, secrets) for name, value in service.environment.items()}
+    """The environment of the service's container, with addresses reachable from this machine, and connection URLs.
+
+    ``changed`` replaces variables of the contract, also where the service's own refer to them.
+    """
+    given = service.program.given if service.program else service.environment
+    found = {name: with_secrets(value, secrets) for name, value in given.items()}
+    found = _from_this_machine(found, plan, published, secrets, keeps_contract=service.keeps_contract)
+    # Names of the pod network do not resolve on this machine, so a program there needs the other services' addresses.
+    for other in plan.of_kind("service"):
+        if other.app != service.app:
+            found |= server_variables(other, published, secrets)
+    found |= {**_urls(found), **(changed or {})}
+    if service.program:
+        own = expanded(service.program.templates, {**given, **found})
+        found |= {name: with_secrets(value, secrets) for name, value in own.items()}
+    return found
+
+
+def _from_this_machine(
+    variables: Mapping[str, str],
+    plan: Plan,
+    published: PublishedPort,
+    secrets: Mapping[str, str],
+    *,
+    keeps_contract: bool,
+) -> dict[str, str]:
+    """The variables with each server's address replaced by its published port."""
+    found = dict(variables)
+    broker = _server_or_none(plan, found["RABBITMQ_HOSTS"].split(",")[0])
+    if broker is None and not keeps_contract:  # a program without queues is started without the broker
+        del found["RABBITMQ_HOSTS"]
     if not trace_stores(plan):  # traces are optional, so a stack without their store works too
         found = {name: value for name, value in found.items() if not name.startswith("OTEL_")}
     for host_name, port_name in _HOST_AND_PORT:
@@ -30,6 +64,8 @@ def service_variables(
             server = _server_at(plan, found[host_name].split(",")[0])
             found[port_name] = str(published(server.name, int(found[port_name])))
             found[host_name] = LOOPBACK
+    if "RABBITMQ_HOST" in found:
+        found["RABBITMQ_HOST"] = LOOPBACK
     if "REDIS_CLUSTER_NODES" in found:
         cluster = server_variables(plan.of_kind("redis-cluster")[0], published, secrets)
         found |= {name: cluster[name] for name in ("REDIS_CLUSTER_NODES", "REDIS_CLUSTER_ADDRESS_MAP")}
@@ -38,11 +74,7 @@ def service_variables(
             url = urlsplit(found[name])
             server = _server_at(plan, url.hostname or "")
             found[name] = f"{url.scheme}://{LOOPBACK}:{published(server.name, url.port or 80)}"
-    # Names of the pod network do not resolve on this machine, so a program there needs the other services' addresses.
-    for other in plan.of_kind("service"):
-        if other.app != service.app:
-            found |= server_variables(other, published, secrets)
-    return found | _urls(found)
+    return found
 
 
 def server_variables(server: ServerSpec, published: PublishedPort, secrets: Mapping[str, str]) -> dict[str, str]:
@@ -116,10 +148,14 @@ def with_secrets(text: str, secrets: Mapping[str, str]) -> str:
 
 def _server_at(plan: Plan, host: str) -> ServerSpec:
     """The server with this host name or address on the pod network. Raises KeyError when there is none."""
-    for server in plan.pods:
-        if host in {server.name, server.address, *server.aliases}:
-            return server
-    raise KeyError(f"no server of this plan is called {host}")
+    server = _server_or_none(plan, host)
+    if server is None:
+        raise KeyError(f"no server of this plan is called {host}")
+    return server
+
+
+def _server_or_none(plan: Plan, host: str) -> ServerSpec | None:
+    return next((server for server in plan.pods if host in {server.name, server.address, *server.aliases}), None)
 
 
 def _urls(found: Mapping[str, str]) -> dict[str, str]:

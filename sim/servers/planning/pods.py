@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from sim.errors import BadInput
 from sim.servers.kinds import KINDS, added_policies
 from sim.servers.object_store.plan import metrics_endpoint
 from sim.topology.model import EnvironmentName, Topology
-from sim.topology.plan.access import COORDINATOR
+from sim.topology.plan.access import COORDINATOR, has_coordinator
 from sim.topology.plan.backing import backing_servers, deployment, replaces_coordinator, services_named
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import PLACEHOLDER, Plan, ServerKind, ServerSpec
 from sim.topology.plan.order import start_order, with_dependencies
 from sim.topology.plan.policies import documented_policies
+from sim.topology.programs import host_names
 from sim.topology.resolved_image import ResolvedImage
 
 COMPONENTS = (*dict.fromkeys(kind.image for kind in KINDS.values()), "pause", "network-tools")
@@ -92,12 +94,15 @@ def _servers(draft: Draft) -> tuple[ServerSpec, ...]:
                 f"servers.{kind}: no server of that kind is planned from this section.",
                 next_step="remove it, or see CONTRIBUTING.md on how to add a kind of server",
             )
-    return planned
+    more = host_names(draft.topology)
+    # In front, because the last alias is the fully qualified name.
+    return tuple(replace(s, aliases=(*more[s.app], *s.aliases)) if s.app in more else s for s in planned)
 
 
 def secret_names_of(server: ServerSpec) -> set[str]:
     """The secrets whose values the server or its clients need."""
     texts = [*server.environment.values(), *(file.content for file in server.files)]
+    texts += server.program.given.values() if server.program else ()
     found = {name for text in texts for name in PLACEHOLDER.findall(text)}
     return found | {value for key, value in server.facts.items() if key.endswith("_secret")}
 
@@ -133,7 +138,7 @@ def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) ->
     found = [server for server in servers if wanted in {server.name, server.app, server.kind}]
     if not found:
         raise _unknown(topology, servers, given)
-    if any(server.kind == "service" for server in found) and COORDINATOR in topology.services:
+    if any(server.kind == "service" and server.keeps_contract for server in found) and has_coordinator(topology):
         found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
     # A single node would wait for the others until it times out.
     clustered = {server.kind for server in found if KINDS[server.kind].cluster_name}

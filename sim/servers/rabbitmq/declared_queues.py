@@ -1,4 +1,4 @@
-"""The services' queues as RabbitMQ definitions, for a stack without the service that declares them."""
+"""The services' queues as RabbitMQ definitions, where no service of the stack declares them."""
 
 from __future__ import annotations
 
@@ -6,18 +6,27 @@ from typing import Any
 
 from sim.services.contract.queues import dead_letter_queue, service_queues
 from sim.topology.model import Topology
-from sim.topology.plan.access import COORDINATOR, exchange
+from sim.topology.plan.access import exchange, has_coordinator
+from sim.topology.programs import contract_services, programs
 
 
 def declared_queues(topology: Topology, *, coordinated: bool) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """Queues and bindings in RabbitMQ's import format.
 
-    Empty when ``coordinated`` and the topology has messages-broker, which then declares them.
+    Without those of the contract when ``coordinated`` and the topology has messages-broker, which then declares them.
     """
-    if coordinated and COORDINATOR in topology.services:
-        return [], []
+    queues, bindings = ([], []) if coordinated and has_coordinator(topology) else _of_the_contract(topology)
+    broker, owners = topology.broker, programs(topology).values()
+    taken = {name for owner in owners if owner.declares_queues for name in owner.queues}
+    taken |= {queue["name"] for queue in _of_the_contract(topology)[0]}
+    own = dict.fromkeys(name for owner in owners for name in owner.named_queues if name not in taken)
+    arguments = {"x-queue-type": broker.default_queue_type}
+    return [*queues, *(_queue(broker.vhost, name, arguments) for name in own)], bindings
+
+
+def _of_the_contract(topology: Topology) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     broker = topology.broker
-    deployments = {key: service.name for key, service in topology.services.items()}
+    deployments = {key: service.name for key, service in contract_services(topology).items()}
     queues, bindings = [], []
     for spec in service_queues(deployments):
         queues.append(_queue(broker.vhost, spec.name, spec.arguments(broker.dead_letter_exchange)))

@@ -1,8 +1,9 @@
-"""The environment variables of the gateway and the services: every name in their contract, with its value."""
+"""The environment variables of the gateway and the services: those of the contract, and a program's own."""
 
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Iterable, Mapping
 
 from sim.servers.jaeger.plan import otlp_endpoint
@@ -20,6 +21,7 @@ from sim.services.contract.environment import (
     WITH_TOKENS,
     WITH_TRACES,
 )
+from sim.topology import programs
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.names import cache_of, service_fqdn
 from sim.topology.plan.access import broker_secret, bucket_users, cache_users, exchange
@@ -44,7 +46,7 @@ def gateway_environment(draft: Draft) -> Mapping[str, str]:
     topology = draft.topology
     gateway = topology.gateway
     values = {
-        **_every(draft, gateway.name),
+        **_every(draft, gateway),
         **_tokens(topology),
         "SERVICES": _services(topology),
         "REQUEST_TIMEOUT_S": f"{gateway.request_timeout_s:g}",
@@ -54,7 +56,48 @@ def gateway_environment(draft: Draft) -> Mapping[str, str]:
         "RATE_LIMIT_BURST": str(gateway.rate_limit.burst),
         "TRUSTED_PROXIES": ",".join(_proxies(draft)),
     }
-    return _chosen(values, (EVERY_SERVICE, WITH_TOKENS, GATEWAY_ONLY)) | _traces(draft, gateway)
+    found = _chosen(values, (EVERY_SERVICE, WITH_TOKENS, GATEWAY_ONLY)) | _traces(draft, gateway)
+    upstreams = [
+        f"{key}={_url(draft, service)}{(service.base_path or f'/api/{key}').rstrip('/')}"
+        for key, service in programs.called(topology, gateway).items()
+    ]
+    return found | ({"HTTP_SERVICES": ",".join(upstreams)} if upstreams and gateway.keeps_contract else {})
+
+
+def with_own_variables(
+    draft: Draft, program: Gateway | Service, contract: Mapping[str, str]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """(the variables that sim gives, the container's whole environment), from those of the contract."""
+    topology, broker = draft.topology, draft.topology.broker
+    given = {name: value for name, value in contract.items() if value or name != "HTTP_PORT"}
+    given |= {
+        programs.url_variable(service): _url(draft, service)
+        for service in programs.called(topology, program).values()
+        if programs.http_port(topology, service)
+    }
+    common = {"RABBITMQ_HOST": service_fqdn(broker.name, broker.namespace, topology.cluster_domain)}
+    common |= {"PORT": given["HTTP_PORT"]} if "HTTP_PORT" in given else {}
+    templates = programs.templates(topology, program)
+    referred = {name for template in templates.values() for name in programs.REFERENCE.findall(template)}
+    given |= {name: value for name, value in common.items() if name in referred or not program.keeps_contract}
+    # Whoever has the tokens' key can sign in as anybody, so a program gets it only if it asks.
+    given |= {name: value for name, value in _tokens(topology).items() if name in referred}
+    return given, given | expanded(templates, given)
+
+
+def expanded(templates: Mapping[str, str], given: Mapping[str, str]) -> dict[str, str]:
+    """The values of a program's own variables; secrets as the plan's placeholders."""
+
+    def value(reference: re.Match[str]) -> str:
+        name = reference[1].removeprefix(programs.SECRET)
+        return given[name] if name == reference[1] else f"${{{secret_name('own', name)}}}"
+
+    return {name: programs.REFERENCE.sub(value, template) for name, template in templates.items()}
+
+
+def _url(draft: Draft, service: Service) -> str:
+    host = service_fqdn(service.name, draft.environment.namespace, draft.topology.cluster_domain)
+    return f"http://{host}:{programs.http_port(draft.topology, service)}"
 
 
 def _proxies(draft: Draft) -> Iterable[str]:
@@ -65,7 +108,7 @@ def _proxies(draft: Draft) -> Iterable[str]:
 
 def service_environment(draft: Draft, key: str, service: Service, *, coordinates: bool) -> Mapping[str, str]:
     tables = [EVERY_SERVICE, NEIGHBOURS]
-    values = {**_every(draft, service.name), "SERVICES": _services(draft.topology)}
+    values = {**_every(draft, service), "SERVICES": _services(draft.topology)}
     if service.database:
         tables.append(WITH_DATABASE)
         values |= _database(draft, service.database)
@@ -88,13 +131,12 @@ def _chosen(values: Mapping[str, str], tables: Iterable[Mapping[str, str]]) -> d
     return {name: values[name] for table in tables for name in table}
 
 
-def _every(draft: Draft, deployment: str) -> dict[str, str]:
-    topology = draft.topology
-    broker, gateway = topology.broker, topology.gateway
+def _every(draft: Draft, program: Gateway | Service) -> dict[str, str]:
+    broker, deployment = draft.topology.broker, program.name
     return {
         "SERVICE_NAME": deployment,
-        "HTTP_PORT": str(gateway.http_port),
-        "METRICS_PORT": str(_metrics_port(topology, deployment)),
+        "HTTP_PORT": str(programs.http_port(draft.topology, program) or ""),
+        "METRICS_PORT": str(program.metrics_port),
         "LOG_LEVEL": "info",
         "RABBITMQ_HOSTS": ",".join(node_host(draft, node) for node in node_names(draft)),
         "RABBITMQ_PORT": str(broker.amqp_port),
@@ -119,11 +161,6 @@ def _traces(draft: Draft, owner: Gateway | Service) -> dict[str, str]:
         "OTEL_SERVICE_NAME": owner.name,
     }
     return _chosen(values, (WITH_TRACES,))
-
-
-def _metrics_port(topology: Topology, deployment: str) -> int:
-    ports = {service.name: service.metrics_port for service in topology.services.values()}
-    return ports.get(deployment, topology.gateway.metrics_port)
 
 
 def _database(draft: Draft, key: str) -> dict[str, str]:
@@ -180,4 +217,4 @@ def _first_administrator(topology: Topology) -> dict[str, str]:
 
 
 def _services(topology: Topology) -> str:
-    return ",".join(f"{key}={service.name}" for key, service in topology.services.items())
+    return ",".join(f"{key}={service.name}" for key, service in programs.contract_services(topology).items())

@@ -15,14 +15,18 @@ from sim.servers.service.environment import (
     admin_secret,
     gateway_environment,
     service_environment,
+    with_own_variables,
 )
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.message import GATEWAY as GATEWAY_NAME
+from sim.services.contract.shop import ASKS
+from sim.topology import programs
 from sim.topology.model import REPLACED_KINDS, Gateway, Service, Topology
 from sim.topology.names import cache_names, pod_names
 from sim.topology.plan.access import COORDINATOR
 from sim.topology.plan.draft import Draft, pod_name
-from sim.topology.plan.model import Healthcheck, Limits, PortSpec, ServerKind, ServerSpec
+from sim.topology.plan.model import Healthcheck, Limits, PortSpec, ProgramSpec, ReadinessCheck, ServerKind, ServerSpec
+from sim.topology.plan.order import with_dependencies
 from sim.topology.plan.pod_labels import GATEWAY, MICROSERVICE, own_labels
 from sim.topology.quantities import format_cpu
 from sim.topology.resolved_image import ResolvedImage
@@ -36,13 +40,13 @@ _START_COST_CPU_S = 0.5
 _COORDINATOR_START_COST_CPU_S = 1.0
 # Each probe starts a Python interpreter. Three times the documented default interval costs a third of the CPU time.
 _PROBE_INTERVAL_S = 30.0
+_COMMAND_INTERVAL_S = 10.0
 
 
 def given_images(topology: Topology) -> Mapping[str, str]:
-    """Deployment → real image, for those that have one in the topology."""
-    named = [(topology.gateway.name, topology.gateway.image)]
-    named += [(service.name, service.image) for service in topology.services.values()]
-    return {deployment: image for deployment, image in named if image is not None}
+    """Deployment → real image, for those that have one in the topology. One that is built is named after it."""
+    owners = programs.programs(topology).values()
+    return {owner.name: owner.image or f"{owner.name}:latest" for owner in owners if owner.image or owner.build}
 
 
 def plan_gateway(draft: Draft) -> tuple[ServerSpec, ...]:
@@ -56,12 +60,10 @@ def plan_gateway(draft: Draft) -> tuple[ServerSpec, ...]:
     return _pods(
         draft,
         "gateway",
-        gateway.name,
-        environment=gateway_environment(draft),
-        ports=_ports(gateway.http_port, gateway.metrics_port),
+        gateway,
+        contract=gateway_environment(draft),
         facts=facts,
-        after=node_names(draft),
-        section=gateway.section,
+        after=_broker_nodes(draft, gateway),
     )
 
 
@@ -84,14 +86,30 @@ def plan_services(draft: Draft) -> tuple[ServerSpec, ...]:
                 f"it has no image; `image` in the topology or --image {service.name}=REFERENCE gives it one",
                 service.section,
             )
+        _add_call_deviation(draft, key, service)
         planned += _service(draft, key, service)
     return tuple(planned)
+
+
+def _add_call_deviation(draft: Draft, key: str, service: Service) -> None:
+    callers = [one.name for name, one in programs.contract_services(draft.topology).items() if key in _asked(name)]
+    if callers and not service.keeps_contract:
+        what = f"what {', '.join(callers)} ask of it through the broker fails"
+        draft.add_deviation(service.name, what, "it does not keep the services' contract", service.section)
+
+
+def _asked(key: str) -> set[str]:
+    return {route.name.partition(".")[0] for route in ASKS.get(key, ())}
+
+
+def _broker_nodes(draft: Draft, program: Gateway | Service) -> tuple[str, ...]:
+    return node_names(draft) if program.keeps_contract or program.queues or program.exchanges else ()
 
 
 def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]:
     topology = draft.topology
     facts = {"service": key}
-    if key == AUTH:
+    if key == AUTH and service.keeps_contract:
         facts |= {"admin_email": ADMIN_EMAIL, "admin_password_secret": admin_secret(topology)}
     environment = dict(service_environment(draft, key, service, coordinates=key == COORDINATOR))
     used = _used(topology, service)
@@ -101,20 +119,21 @@ def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]
     return _pods(
         draft,
         "service",
-        service.name,
-        environment=environment,
-        ports=_ports(topology.gateway.http_port, service.metrics_port),
+        service,
+        contract=environment,
         facts=facts,
-        after=(*node_names(draft), *chain.from_iterable(used.values()), *_called(draft, key, service)),
-        section=service.section,
+        after=(*_broker_nodes(draft, service), *chain.from_iterable(used.values()), *_called(draft, key, service)),
         start_cost_cpu_s=_COORDINATOR_START_COST_CPU_S if key == COORDINATOR else _START_COST_CPU_S,
     )
 
 
 def _called(draft: Draft, key: str, service: Service) -> tuple[str, ...]:
-    """Pods of the services it calls. None for the coordinator: the others need it first to become ready."""
-    called = () if key == COORDINATOR else service.depends_on
+    """Pods of the services it calls, unless they call it, too. None for the coordinator: the others need it first."""
     services, replicas = draft.topology.services, draft.environment.replicas
+    calls = {name: one.depends_on for name, one in services.items()}
+    called = [name for name in service.depends_on if key not in with_dependencies([name], calls)]
+    if key == COORDINATOR and service.keeps_contract:
+        return ()
     return tuple(pod for name in called for pod in pod_names(services[name].name, replicas))
 
 
@@ -133,21 +152,24 @@ def _used(topology: Topology, service: Service) -> dict[ServerKind, tuple[str, .
 def _pods(
     draft: Draft,
     kind: ServerKind,
-    deployment: str,
+    owner: Gateway | Service,
     *,
-    environment: Mapping[str, str],
-    ports: tuple[PortSpec, ...],
+    contract: Mapping[str, str],
     facts: Mapping[str, str],
     after: tuple[str, ...],
-    section: str,
     start_cost_cpu_s: float = _START_COST_CPU_S,
 ) -> tuple[ServerSpec, ...]:
     """The pods of one Deployment, one per replica. Only stand-ins get a restricted security context."""
+    deployment = owner.name
     real: ResolvedImage | None = draft.images.get(deployment)
-    limits = _limits(draft)
+    limits = _limits(draft, owner)
+    ports = tuple(PortSpec(name, number) for name, number in programs.ports(draft.topology, owner).items())
+    given, environment = with_own_variables(draft, owner, contract)
+    own = _program(draft.topology, owner, given)
     namespace = draft.environment.namespace
     replicas = draft.environment.replicas
     program = GATEWAY_NAME if kind == "gateway" else deployment
+    names = pod_names(deployment, replicas)
     return tuple(
         ServerSpec(
             name=name,
@@ -158,23 +180,45 @@ def _pods(
             address=draft.next_address(),
             aliases=(*draft.names(deployment, namespace), pod_fqdn(draft, deployment, number)),
             image=real or draft.images[COMPONENT],
-            command=() if real else ("python3", "-m", "sim.services", program),
-            replaces_entrypoint=real is None,
+            command=(*owner.command, *owner.args) if real else ("python3", "-m", "sim.services", program),
+            replaces_entrypoint=real is None or bool(owner.command),
             confined=real is None,
             environment=environment,
             files=(),
             ports=ports,
             requests=limits,
             limits=limits,
-            section=section,
-            healthcheck=None if real else _alive(ports[0].number),
+            section=owner.section,
+            healthcheck=_healthcheck(owner) if real else _alive(ports[0].number),
+            ready_timeout_s=owner.readiness.timeout_s,
             start_cost_cpu_s=start_cost_cpu_s,
-            after=after,
+            # Two migrations at once would fail; that of a later replica finds nothing left to do.
+            after=(*after, names[0]) if number and programs.migration(owner) else after,
             facts=facts,
             labels=own_labels(deployment, GATEWAY if kind == "gateway" else MICROSERVICE),
+            program=own,
         )
-        for number, name in enumerate(pod_names(deployment, replicas))
+        for number, name in enumerate(names)
     )
+
+
+def _program(topology: Topology, owner: Gateway | Service, given: Mapping[str, str]) -> ProgramSpec | None:
+    """None where the contract says everything."""
+    templates, migration = programs.templates(topology, owner), programs.migration(owner)
+    check = None
+    if ready := programs.readiness(topology, owner):
+        names = {number: name for name, number in programs.ports(topology, owner).items()}
+        port = "http" if ready.http_path else names.get(ready.tcp_port or 0, "")
+        check = ReadinessCheck(port, ready.http_path or "", ready.command)
+    if not (templates or migration or check):
+        return None
+    return ProgramSpec(given, templates, check, migration, owner.keeps_contract)
+
+
+def _healthcheck(owner: Gateway | Service) -> Healthcheck | None:
+    """Compose can only run a command, and sim cannot know which HTTP client an image has."""
+    command = owner.readiness.command
+    return Healthcheck(command, owner.readiness.timeout_s, _COMMAND_INTERVAL_S) if command else None
 
 
 class ServicePod(NamedTuple):
@@ -192,7 +236,7 @@ def service_pods(draft: Draft) -> tuple[ServicePod, ...]:
         ServicePod(pod_fqdn(draft, owner.name, number), owner.metrics_port, _metrics_path(draft, owner))
         for owner in owners
         for number, pod in enumerate(pod_names(owner.name, draft.environment.replicas))
-        if draft.runs(pod)
+        if draft.runs(pod) and owner.serves_metrics
     )
 
 
@@ -206,14 +250,11 @@ def pod_fqdn(draft: Draft, deployment: str, number: int) -> str:
     return f"{deployment}-{number}.{deployment}.{namespace}.svc.{domain}"
 
 
-def _ports(http: int, metrics: int) -> tuple[PortSpec, ...]:
-    return (PortSpec("http", http), PortSpec("metrics", metrics))
-
-
-def _limits(draft: Draft) -> Limits:
+def _limits(draft: Draft, owner: Gateway | Service) -> Limits:
     """The limits of the environment's overlay (section 4), the only ones documented for services."""
     documented = draft.environment.limits
-    return Limits(documented.memory_bytes, documented.cpu_cores if draft.environment_limits else None)
+    memory_bytes = owner.memory_bytes or documented.memory_bytes
+    return Limits(memory_bytes, documented.cpu_cores if draft.environment_limits else None)
 
 
 def _alive(port: int) -> Healthcheck:

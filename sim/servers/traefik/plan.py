@@ -14,6 +14,7 @@ from sim.topology.plan.draft import Draft, pod_name, secret_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 from sim.topology.plan.monitored import dump_yaml, http_check
 from sim.topology.plan.pod_labels import operator_labels
+from sim.topology.programs import readiness
 
 KIND = "traefik"
 FAIL2BAN = "fail2ban"
@@ -141,8 +142,9 @@ def _routes(draft: Draft, ingress: Ingress) -> str:
         routers[f"{gateway.name}-{acme.RESOLVER}"] = router(SECURE, host, certResolver=acme.RESOLVER)
     pods = [pod_fqdn(draft, gateway.name, number) for number in range(draft.environment.replicas)]
     balancer: dict[str, Any] = {"servers": [{"url": f"http://{pod}:{gateway.http_port}"} for pod in pods]}
-    if ingress.health_checks:
-        balancer["healthCheck"] = {"path": gateway.health_path, **_HEALTH_CHECK}
+    own = readiness(draft.topology, gateway)
+    if ingress.health_checks and (path := own.http_path if own else gateway.health_path):
+        balancer["healthCheck"] = {"path": path, **_HEALTH_CHECK}
     found = middlewares(ingress)
     return dump_yaml(
         {

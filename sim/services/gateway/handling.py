@@ -27,10 +27,11 @@ from sim.services.gateway.exchange import Exchange
 from sim.services.gateway.fieldsets import narrowed, offered_fields, split_fields
 from sim.services.gateway.forwarding import Forwarder, ServiceRequest
 from sim.services.gateway.idempotency import checked_key, message_id
+from sim.services.gateway.proxying import Proxy
 from sim.services.gateway.rates import RateLimit
 from sim.services.gateway.refusals import Refusal
 from sim.services.gateway.revocations import Revocations
-from sim.services.gateway.routing import Match, Miss, Router
+from sim.services.gateway.routing import API_PREFIX, Match, Miss, Router
 from sim.services.gateway.targets import canonical_path, checked_query
 from sim.services.gateway.tokens import (
     InvalidToken,
@@ -58,8 +59,7 @@ class RequestAuthenticator:
 
     def admit(self, exchange: Exchange) -> Verified | None:
         """The caller, None if anonymous. Raises Refusal 401 or 429; an invalid token counts against the address."""
-        peer = exchange.scope.get("client")
-        exchange.client = self.clients.address(peer[0] if peer else "", exchange.headers.get(b"x-forwarded-for", ()))
+        self._locate(exchange)
         try:
             verified = self._verified(exchange)
         except InvalidToken as why:
@@ -71,6 +71,15 @@ class RequestAuthenticator:
             exchange.user_id = verified.identity.user_id
             self._count(exchange, f"u:{verified.identity.user_id}")
         return verified
+
+    def admit_unchecked(self, exchange: Exchange) -> None:
+        """For a service that checks tokens itself: the rate limit is per address. Raises Refusal 429."""
+        self._locate(exchange)
+        self._count(exchange, f"a:{network_of(exchange.client)}")
+
+    def _locate(self, exchange: Exchange) -> None:
+        peer = exchange.scope.get("client")
+        exchange.client = self.clients.address(peer[0] if peer else "", exchange.headers.get(b"x-forwarded-for", ()))
 
     def _verified(self, exchange: Exchange) -> Verified | None:
         values = exchange.headers.get(b"authorization")
@@ -99,12 +108,14 @@ class Api:
         routes: Mapping[str, Iterable[Route]],
         authenticator: RequestAuthenticator,
         forwarder: Forwarder,
+        proxy: Proxy,
         *,
         max_body_bytes: int,
     ) -> None:
         self._router = Router({key: tuple(table) for key, table in routes.items()})
         self._authenticator = authenticator
         self._forwarder = forwarder
+        self._proxy = proxy
         self._max_body_bytes = max_body_bytes
         self._offered = {route.name: offered_fields(route) for table in routes.values() for route in table}
 
@@ -112,6 +123,9 @@ class Api:
         """Raises Refusal, ClientGone."""
         method = exchange.method
         path = canonical_path(exchange.scope["raw_path"])
+        service, slash, below = path.removeprefix(API_PREFIX).partition("/")
+        if service in self._proxy:
+            return await self._proxied(exchange, service, slash + below, receive)
         match = self._router.match(method, path)
         if isinstance(match, Match):
             exchange.service, exchange.route, exchange.template = match.service, match.route.name, match.route.path
@@ -135,13 +149,24 @@ class Api:
             reply = await self._forwarder.ask(match.service, question)
         return _transformed(exchange, reply, fields, signed_in=verified is not None)
 
-    async def _body(self, exchange: Exchange, route: Route, receive: Receive) -> bytes:
-        body = await read_body(
+    async def _proxied(self, exchange: Exchange, service: str, below: str, receive: Receive) -> Answer:
+        exchange.service, exchange.route, exchange.template = service, f"{service}.http", "/*"
+        self._authenticator.admit_unchecked(exchange)
+        query = checked_query(exchange.scope["query_string"])
+        body = await self._read(exchange, receive) if exchange.has_body else b""
+        with while_connected(receive):
+            return await self._proxy.ask(exchange, below, query, body)
+
+    async def _read(self, exchange: Exchange, receive: Receive) -> bytes:
+        return await read_body(
             receive,
             exchange.header(b"content-length"),
             self._max_body_bytes,
             expects_continue=b"expect" in exchange.headers,
         )
+
+    async def _body(self, exchange: Exchange, route: Route, receive: Receive) -> bytes:
+        body = await self._read(exchange, receive)
         if route.takes is None:
             return b""
         if body:

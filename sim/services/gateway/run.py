@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache, partial
 from random import Random
@@ -36,6 +36,7 @@ from sim.services.gateway.metrics import GatewayMetrics
 from sim.services.gateway.openapi import document
 from sim.services.gateway.pages import DOCS_PATH, OPENAPI_PATH, docs, index, served_at
 from sim.services.gateway.protocol import BoundedProtocol
+from sim.services.gateway.proxying import Proxy
 from sim.services.gateway.published import published_routes
 from sim.services.gateway.rates import RateLimit
 from sim.services.gateway.revocations import Revocations
@@ -136,14 +137,15 @@ def assemble(settings: GatewaySettings, logs: Logs) -> Assembled:
         rates,
     )
     routes = published_routes(settings.services)
-    api = Api(routes, authenticator, forwarder, max_body_bytes=settings.max_body_bytes)
+    proxy = Proxy(settings.http_services, timeout_s=settings.request_timeout_s, max_in_flight=settings.max_in_flight)
+    api = Api(routes, authenticator, forwarder, proxy, max_body_bytes=settings.max_body_bytes)
     health = Health(framework.service, framework.pod, link, caller, forwarder, broadcasts, revocations)
     for key, destination in destinations.items():
         metrics.watch(counts.in_flight, partial(_in_flight, destination), service=key)
     metrics.watch(counts.revoked, lambda: len(revocations))
     metrics.watch(counts.clients, lambda: len(rates))
     metrics.watch(metrics.dependency_up, lambda: float(link.is_up), dependency="rabbitmq")
-    app = App(api, _pages(health, routes), counts, logs, time.monotonic)
+    app = App(api, _pages(health, routes, settings.http_services), counts, logs, time.monotonic)
     return Assembled(link, health, app, metrics)
 
 
@@ -161,7 +163,7 @@ def _circuit(key: str, counts: GatewayMetrics, logs: Logs) -> Circuit:
     return Circuit(CircuitPolicy(), time.monotonic, changed)
 
 
-def _pages(health: Health, routes: Mapping[str, tuple[Route, ...]]) -> Mapping[str, Page]:
+def _pages(health: Health, routes: Mapping[str, tuple[Route, ...]], proxied: Iterable[str]) -> Mapping[str, Page]:
     """Documents are generated on first request, because most pods never get one."""
 
     @cache
@@ -170,7 +172,7 @@ def _pages(health: Health, routes: Mapping[str, tuple[Route, ...]]) -> Mapping[s
 
     shown = cache(lambda: docs(openapi()))
     described = cache(lambda: json_answer(200, openapi()))
-    listed = index(routes)
+    listed = index([*routes, *proxied])
     return {
         "/": lambda _: listed,
         DOCS_PATH: lambda exchange: served_at(shown(), exchange),

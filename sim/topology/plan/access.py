@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.errors import BadInput
 from sim.services.contract.events import EVENTS
@@ -16,6 +16,8 @@ from sim.services.contract.shop import ASKS
 from sim.topology.model import Broker, Topology
 from sim.topology.names import deployment_names
 from sim.topology.plan.draft import secret_name
+from sim.topology.program import Program
+from sim.topology.programs import contract_services, programs
 
 COORDINATOR = "messages-broker"
 """The service (its key) that declares the others' queues."""
@@ -113,13 +115,52 @@ def bucket_users(topology: Topology) -> tuple[BucketUser, ...]:
 
 def broker_users(topology: Topology, gateway_pod: str = ANY_POD) -> tuple[BrokerUser, ...]:
     """``gateway_pod``: a pattern for the end of a gateway pod's name."""
-    return (
+    contract = (
         _gateway(topology, gateway_pod),
         *(
             _coordinator(topology, service.name) if key == COORDINATOR else _service(topology, key, service.name)
             for key, service in topology.services.items()
         ),
     )
+    return tuple(
+        _with_own_queues(topology.broker, user, program)
+        for user, program in zip(contract, programs(topology).values(), strict=True)
+    )
+
+
+def has_coordinator(topology: Topology) -> bool:
+    """Whether a service declares the queues of the contract."""
+    return COORDINATOR in contract_services(topology)
+
+
+def _with_own_queues(broker: Broker, user: BrokerUser, program: Program) -> BrokerUser:
+    """Adds what the program's ``queues`` and ``exchanges`` need. One that does not keep the contract has only that.
+
+    Binding takes the right to write to the queue and to read from the exchange.
+    """
+    if not program.keeps_contract:
+        user = replace(user, configure=_NOTHING, write=_NOTHING, read=_NOTHING)
+    names = (*program.queues, *program.exchanges)
+    if not names:
+        return user
+    documented = {one.name for one in broker.exchanges}
+    declared = [name for name in names if name not in documented] if program.declares_queues else []
+    return replace(
+        user,
+        configure=_widened(user.configure, map(_pattern, declared)),
+        write=_widened(user.write, (_DEFAULT_EXCHANGE, *map(_pattern, names))),
+        read=_widened(user.read, map(_pattern, names)),
+    )
+
+
+def _pattern(name: str) -> str:
+    return ".*".join(map(literal, name.split("*")))
+
+
+def _widened(permission: str, patterns: Iterable[str]) -> str:
+    present = () if permission == _NOTHING else (permission.removeprefix("^(").removesuffix(")$"),)
+    alternatives = tuple(dict.fromkeys((*present, *patterns)))
+    return _any_of(alternatives) if alternatives else _NOTHING
 
 
 def _service(topology: Topology, key: str, deployment: str) -> BrokerUser:

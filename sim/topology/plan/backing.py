@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.topology.model import Topology
-from sim.topology.plan.access import COORDINATOR
+from sim.topology.plan.access import COORDINATOR, has_coordinator
 from sim.topology.plan.model import Departure, ServerSpec
 from sim.topology.plan.order import with_dependencies
 
@@ -33,7 +33,7 @@ def backing_servers(servers: Sequence[ServerSpec], services: Sequence[ServerSpec
 
 def replaces_coordinator(topology: Topology, names: Sequence[str]) -> bool:
     """True when the user's own program is the one that declares every service's queues."""
-    return COORDINATOR in topology.services and bool({COORDINATOR, topology.services[COORDINATOR].name} & set(names))
+    return has_coordinator(topology) and bool({COORDINATOR, topology.services[COORDINATOR].name} & set(names))
 
 
 def with_one_broker_node(topology: Topology) -> Topology:

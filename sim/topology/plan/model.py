@@ -57,6 +57,31 @@ class Healthcheck:
     interval_s: float
 
 
+@dataclass(frozen=True, slots=True)
+class ReadinessCheck:
+    """A GET of ``path`` on the port named ``port``, a connection to that port, or a command. None of them: it runs."""
+
+    port: str = ""
+    path: str = ""
+    command: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ProgramSpec:
+    """What the topology says about the gateway or a service beyond the services' contract.
+
+    ``templates`` are its own variables with their references, ``given`` the values of sim's: a program on this machine
+    gets the same variables with other addresses. ``readiness`` None is the contract's. ``migration`` runs to its end in
+    the pod before the server's container starts.
+    """
+
+    given: Mapping[str, str]
+    templates: Mapping[str, str]
+    readiness: ReadinessCheck | None = None
+    migration: tuple[str, ...] = ()
+    keeps_contract: bool = True
+
+
 SHARED_VOLUME: Mapping[str, str] = {"type": "tmpfs", "device": "tmpfs", "o": "size=16m,mode=0777"}
 """Options of the volume behind ``shared_path``. The containers of a pod run as different users, so all may write."""
 
@@ -112,6 +137,12 @@ class ServerSpec:
     after: tuple[str, ...] = ()
     facts: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
+    program: ProgramSpec | None = None
+
+    @property
+    def keeps_contract(self) -> bool:
+        """For the gateway and services: False for a program with a transport of its own."""
+        return self.program is None or self.program.keeps_contract
 
     @property
     def pod(self) -> str:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from sim.topology import programs
 from sim.topology.cluster import FluentBit, Jaeger, NetworkRule
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import cache_names, main_namespace
@@ -55,13 +56,13 @@ class _Group:
 
 @dataclass(frozen=True, slots=True)
 class _Flow:
-    """One rule with its ends resolved to pods; ``suffix`` keeps policy names unique when one rule has several flows."""
+    """One rule with its ends resolved to pods."""
 
-    rule: NetworkRule
+    name: str
+    section: str
     sources: tuple[_Group, ...]
     destinations: tuple[_Group, ...]
     ports: tuple[PortRule, ...]
-    suffix: str = ""
 
 
 def documented_policies(
@@ -81,7 +82,30 @@ def documented_policies(
     for rule in policies.rules:
         for flow in _flows(topology, main, rule, groups, store_metrics_port):
             found += _policies(flow, confined, _reason(topology, rule))
+    for flow in _flows_of_programs(topology, main, groups):
+        found += _policies(flow, confined, "it follows from the topology's description of a program")
     return tuple(found)
+
+
+def _flows_of_programs(topology: Topology, main: str, groups: Mapping[str, tuple[_Group, ...]]) -> Iterator[_Flow]:
+    """Connections to ports that the documented rules do not know: from a program's callers, and from Prometheus."""
+
+    def flow(name: str, sources: tuple[_Group, ...], target: str, numbers: Iterable[int]) -> Iterator[_Flow]:
+        if rules := tuple(PortRule(Protocol.TCP, number) for number in numbers):
+            yield _Flow(
+                f"allow-{name}", topology.security.network_policies.section, sources, _apps(main, [target]), rules
+            )
+
+    everyone = programs.programs(topology)
+    for key, program in everyone.items():
+        served = [port for name, port in programs.ports(topology, program).items() if name != "metrics"]
+        callers = [one.name for one in everyone.values() if key in programs.called(topology, one)]
+        yield from flow(f"calls-to-{program.name}", _apps(main, callers), program.name, served)
+        if program.serves_metrics and not program.keeps_contract:
+            yield from flow(f"scrape-of-{program.name}", groups["prometheus"], program.name, [program.metrics_port])
+    gateway = topology.gateway
+    if not gateway.keeps_contract:
+        yield from flow(f"entry-to-{gateway.name}", groups["ingress-controller"], gateway.name, [gateway.http_port])
 
 
 def one_way(policies: Iterable[NetworkPolicy], direction: Direction) -> tuple[NetworkPolicy, ...]:
@@ -190,10 +214,11 @@ def _flows(
             if service.database:
                 database = topology.databases[service.database].deployment
                 pair = (_Group(main, _app(service.name)),), (_Group(main, _app(database)),)
-                yield _Flow(rule, *pair, ports, f"-{key}")
+                yield _Flow(f"{rule.name}-{key}", rule.section, *pair, ports)
         return
     sources = tuple(group for name in rule.sources for group in groups[name])
-    yield _Flow(rule, sources, tuple(group for name in rule.destinations for group in groups[name]), ports)
+    destinations = tuple(group for name in rule.destinations for group in groups[name])
+    yield _Flow(rule.name, rule.section, sources, destinations, ports)
 
 
 def _policies(flow: _Flow, confined: Mapping[Direction, set[str]], added: str | None) -> Iterator[NetworkPolicy]:
@@ -212,14 +237,14 @@ def _policies(flow: _Flow, confined: Mapping[Direction, set[str]], added: str | 
                 peers = tuple(dict.fromkeys(other.peer(subject.namespace) for other in others))
                 rules = (Rule(peers, flow.ports),)
                 yield NetworkPolicy(
-                    name=f"{flow.rule.name}{flow.suffix}-{direction}",
+                    name=f"{flow.name}-{direction}",
                     namespace=subject.namespace,
                     pod_selector=subject.selector or EVERYTHING,
                     policy_types=(direction,),
                     ingress=rules if direction is Direction.INGRESS else (),
                     egress=rules if direction is Direction.EGRESS else (),
                     added=added,
-                    source=f"section {flow.rule.section}",
+                    source=f"section {flow.section}",
                 )
 
 

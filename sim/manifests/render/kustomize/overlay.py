@@ -20,6 +20,7 @@ from sim.servers.traefik.routing import routing_rule
 from sim.topology.model import Environment, EnvironmentName, Topology
 from sim.topology.plan.model import Limits, Plan
 from sim.topology.plan.pod_labels import CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
+from sim.topology.programs import programs
 
 _SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},{MICROSERVICE})"}
 _STORES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({CACHE},{DATABASE},{OBJECT_STORE})"}
@@ -113,6 +114,11 @@ def _patches(
     if requests_and_limits := resources(limits, limits):
         pod = {"template": {"spec": {"containers": [{"name": CONTAINER, "resources": requests_and_limits}]}}}
         found["patches/resource-limits.yaml"] = (_deployment(pod), {"target": _SERVICES})
+    for own in (own for own in programs(topology).values() if own.memory_bytes):
+        memory = Limits(own.memory_bytes)
+        pod = {"template": {"spec": {"containers": [{"name": CONTAINER, "resources": resources(memory, memory)}]}}}
+        target = {"kind": "Deployment", "name": own.name}
+        found[f"patches/memory-{own.name}.yaml"] = (_deployment(pod), {"target": target})
     if topology.ingress is not None:
         rule = routing_rule(topology.ingress, environment.ingress_host)
         host = {"op": "replace", "path": "/spec/routes/0/match", "value": rule}

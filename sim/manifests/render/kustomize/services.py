@@ -13,10 +13,12 @@ from sim.manifests.render.kustomize.objects import (
     recommended_labels,
     spread_constraints,
 )
+from sim.manifests.render.kustomize.own_programs import migration, own_probes
 from sim.services.contract.environment import BUCKET_URLS
 from sim.topology.model import Topology
 from sim.topology.plan.model import PLACEHOLDER, ServerSpec
 from sim.topology.plan.pod_labels import APP, COMPONENT, MICROSERVICE
+from sim.topology.programs import programs
 
 CONTAINER = "app"
 """Every service's container has this name, so that one patch applies to all."""
@@ -56,8 +58,13 @@ def shared_environment(environments: Sequence[Mapping[str, str]]) -> dict[str, s
 def service_objects(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> list[Object]:
     app, labels = server.app, _labels(server, topology)
     ports = [{"name": port.name, "port": port.number, "targetPort": port.name} for port in server.ports]
+    deployment = kubernetes_object(
+        "Deployment", "apps/v1", app, labels=labels, spec=_deployment(server, topology, shared)
+    )
+    if not ports:
+        return [deployment]
     return [
-        kubernetes_object("Deployment", "apps/v1", app, labels=labels, spec=_deployment(server, topology, shared)),
+        deployment,
         kubernetes_object(
             "Service",
             "v1",
@@ -87,7 +94,14 @@ def service_account(server: ServerSpec, topology: Topology) -> Object:
 
 def service_secret(server: ServerSpec, topology: Topology) -> Object | None:
     keys = {name: match[1] for name, value in server.environment.items() if (match := PLACEHOLDER.fullmatch(value))}
-    return external_secret(topology, _secret(server), keys) if keys else None
+    inside = {
+        name: value
+        for name, value in environment_of(server, topology).items()
+        if has_secret(value) and name not in keys
+    }
+    keys |= {f"sim_{secret}": secret for value in inside.values() for secret in PLACEHOLDER.findall(value)}
+    template = {name: PLACEHOLDER.sub(r"{{ .sim_\1 }}", value) for name, value in inside.items()}
+    return external_secret(topology, _secret(server), keys, template=template, merged=True) if keys else None
 
 
 def _labels(server: ServerSpec, topology: Topology) -> dict[str, str]:
@@ -108,6 +122,7 @@ def _deployment(server: ServerSpec, topology: Topology, shared: Mapping[str, str
     access = topology.security.access_control
     own = access is None or access.service_account_per_service
     spread = spread_constraints(topology.spread, server.app)
+    container = _container(server, topology, shared)
     return {
         "selector": {"matchLabels": {APP: server.app}},
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
@@ -118,7 +133,8 @@ def _deployment(server: ServerSpec, topology: Topology, shared: Mapping[str, str
                 "automountServiceAccountToken": _mounts_token(topology),
                 "securityContext": pod_security(_STAND_IN_USER if server.confined else None),
                 **({"topologySpreadConstraints": spread} if spread else {}),
-                "containers": [_container(server, topology, shared)],
+                **migration(server, container),
+                "containers": [container],
                 "volumes": [{"name": "tmp", "emptyDir": {}}],
             },
         },
@@ -127,18 +143,16 @@ def _deployment(server: ServerSpec, topology: Topology, shared: Mapping[str, str
 
 def _container(server: ServerSpec, topology: Topology, shared: Mapping[str, str]) -> Object:
     values = {name: value for name, value in environment_of(server, topology).items() if shared.get(name) != value}
-    http = server.ports[0].name
-    alive = {"httpGet": {"path": "/health/live", "port": http}, "periodSeconds": _PROBE_PERIOD_S, "timeoutSeconds": 3}
+    own = next(one for one in programs(topology).values() if one.name == server.app)
     return {
         "name": CONTAINER,
         "image": server.image.reference,
-        **({"command": list(server.command)} if server.command else {}),
+        **({"command" if server.replaces_entrypoint else "args": list(server.command)} if server.command else {}),
         "envFrom": [{"configMapRef": {"name": GLOBAL_CONFIG}}],
         "env": [_variable(server, name, value) for name, value in values.items()],
         "ports": [{"name": port.name, "containerPort": port.number} for port in server.ports],
-        "startupProbe": {**alive, "failureThreshold": _MOST_START_PERIODS},
-        "livenessProbe": alive,
-        "readinessProbe": {**alive, "httpGet": {"path": _health_path(server, topology), "port": http}},
+        **(_probes(own.health_path) if own.keeps_contract else {}),
+        **own_probes(server),
         "securityContext": container_security(read_only_root=server.confined),
         "volumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],  # noqa: S108 - in the container
     }
@@ -150,6 +164,10 @@ def _variable(server: ServerSpec, name: str, value: str) -> Object:
     return {"name": name, "value": value}
 
 
-def _health_path(server: ServerSpec, topology: Topology) -> str:
-    paths = {service.name: service.health_path for service in topology.services.values()}
-    return paths.get(server.app, topology.gateway.health_path)
+def _probes(health_path: str) -> Object:
+    alive = {"httpGet": {"path": "/health/live", "port": "http"}, "periodSeconds": _PROBE_PERIOD_S, "timeoutSeconds": 3}
+    return {
+        "startupProbe": {**alive, "failureThreshold": _MOST_START_PERIODS},
+        "livenessProbe": alive,
+        "readinessProbe": {**alive, "httpGet": {"path": health_path, "port": "http"}},
+    }

@@ -12,6 +12,7 @@ from sim.manifests.render.kustomize.messaging import broker_alias, broker_object
 from sim.manifests.render.kustomize.monitoring import board_objects, monitoring_objects
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object
 from sim.manifests.render.kustomize.overlay import overlay_files
+from sim.manifests.render.kustomize.own_programs import host_name_services
 from sim.manifests.render.kustomize.services import (
     GLOBAL_CONFIG,
     environment_of,
@@ -119,6 +120,7 @@ def _base(plan: Plan, topology: Topology, namespace: str) -> Files:
     }
     if topology.broker.namespace not in {each.namespace for each in topology.environments.values()}:
         files["services/rabbitmq.yaml"] = [broker_alias(plan, topology)]
+    files["services/host-names.yaml"] = host_name_services(plan, topology)
     return _with_kustomization(files)
 
 

@@ -1,0 +1,96 @@
+"""Builds the image of a service, or of the gateway, from the user's Dockerfile. The engine's cache makes it quick."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from docker.errors import DockerException
+from docker.utils import tar
+from requests.exceptions import RequestException
+
+from sim.backends.images.base_image import BaseImage
+from sim.backends.images.building import Builder, elapsed_text
+from sim.backends.images.candidate import base_pulls
+from sim.backends.images.custom import component_of
+from sim.backends.images.lock import load_lock
+from sim.backends.images.registry import Registries
+from sim.backends.images.resolution import ImageUnavailableError
+from sim.errors import BadInput, RigError
+from sim.topology.model import Gateway, Service
+from sim.topology.resolved_image import ResolvedImage
+from sim.verdict import Fidelity
+
+if TYPE_CHECKING:
+    import docker
+
+DEBIAN_ARGUMENT = "SIM_DEBIAN_IMAGE"
+"""A Dockerfile that declares this argument gets sim's Debian image, which needs no registry."""
+_ASKS_FOR_DEBIAN = re.compile(rf"^\s*ARG\s+{DEBIAN_ARGUMENT}\b", re.MULTILINE | re.IGNORECASE)
+_REPOSITORY = "sim-built"
+_OUTSIDE = ".sim.Dockerfile"
+
+
+def build_own(client: docker.DockerClient, program: Gateway | Service, say: Callable[[str], None]) -> ResolvedImage:
+    """Raises BadInput when there is no Dockerfile, RigError with the end of the log when the build fails."""
+    folder = Path(program.build or ".")
+    dockerfile = Path(os.path.normpath(folder / program.dockerfile))
+    try:
+        text = dockerfile.read_text(encoding="utf-8", errors="replace")
+        ignored = _ignored(folder)
+    except OSError as error:
+        raise BadInput(
+            f"{program.name} cannot be built: {error.filename}: {error.strerror}.",
+            next_step="correct `build` or `dockerfile` in the topology; `build` is relative to that file",
+        ) from error
+    say(f"{program.name}: building {dockerfile}")
+    began_s, builder, arguments = time.monotonic(), Builder(client, say), dict(program.build_args)
+    inside = dockerfile.is_relative_to(folder)
+    name = str(dockerfile.relative_to(folder)) if inside else _OUTSIDE
+    try:
+        if DEBIAN_ARGUMENT not in arguments and _ASKS_FOR_DEBIAN.search(text):
+            arguments[DEBIAN_ARGUMENT] = _debian(builder)
+        with tar(str(folder), exclude=ignored, dockerfile=(name, None if inside else text)) as context:
+            digest = builder.build(context, "", arguments, dockerfile=name, target=program.build_target)
+        version = digest.removeprefix("sha256:")[:12]
+        client.api.tag(digest, f"{_REPOSITORY}/{program.name}", version)
+    except ImageUnavailableError as error:
+        raise _not_built(program, error.reason, error.evidence) from error
+    except (DockerException, RequestException, OSError) as error:
+        raise _not_built(program, str(error)[:300]) from error
+    say(f"{program.name}: built in {elapsed_text(began_s)}")
+    reference = f"{_REPOSITORY}/{program.name}:{version}"
+    return ResolvedImage(
+        component=component_of(program.name),
+        documented=program.image or reference,
+        reference=reference,
+        digest=digest,
+        software=program.name,
+        version=version,
+        fidelity=Fidelity.DOCUMENTED,
+        reason="built from its user's Dockerfile",
+    )
+
+
+def _ignored(folder: Path) -> list[str]:
+    file = folder / ".dockerignore"
+    lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.is_file() else []
+    return [line for line in map(str.strip, lines) if line and not line.startswith("#")]
+
+
+def _debian(builder: Builder) -> str:
+    lock = load_lock()
+    pulls = [way.pull for way in base_pulls(lock)]
+    return BaseImage(lock, builder, Registries(builder.client, builder.say, False, pulls)).image()  # noqa: FBT003
+
+
+def _not_built(program: Gateway | Service, reason: str, evidence: str = "") -> RigError:
+    return RigError(
+        f"{program.name} could not be built: {reason}.",
+        evidence=evidence,
+        next_step=f"correct its Dockerfile, or build it yourself and add --image {program.name}=REFERENCE",
+    )

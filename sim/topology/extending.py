@@ -1,0 +1,40 @@
+"""``extends``: a file with only its differences from a packaged one, as a JSON merge patch (RFC 7386)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.topology.marked_yaml import Plain
+
+EXTENDS = "extends"
+
+BASES: Mapping[str, dict[str, Plain]] = {
+    "ecommerce": {},
+    "ecommerce-servers": {
+        "services": None,
+        "databases": None,
+        "objectStore": {"buckets": []},
+        "autoscaling": None,
+        "disruptionBudgets": None,
+    },
+}
+"""Name → how it differs from the packaged file."""
+
+
+def merged(base: Plain, patch: Plain) -> Plain:
+    """Mappings are merged key by key, a key without a value is removed, and any other value replaces the base's."""
+    if not isinstance(patch, dict):
+        return patch
+    found = dict(base) if isinstance(base, dict) else {}
+    for key, value in patch.items():
+        if value is None:
+            found.pop(key, None)
+        else:
+            found[key] = merged(found.get(key), value)
+    return found
+
+
+def extended(packaged: Plain, base: str, own: dict[str, Plain]) -> Plain:
+    """The whole topology's data, without the key ``extends``."""
+    whole = merged(merged(packaged, BASES[base]), {"services": {}, "databases": {}})
+    return merged(whole, {**own, EXTENDS: None})
