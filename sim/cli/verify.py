@@ -7,10 +7,11 @@ import secrets
 import shutil
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -143,9 +144,11 @@ def verify_manifests(**given: Any) -> int:
             )
         with _baseline(given["against"], sources) as baseline, _report_folder(given["reports"]) as folder:
             context = Verification(inventory, topology, environment, steps, folder, progress, live)
-            context.manifests, context.server = manifests, given["server"]
+            context.manifests, context.values, context.server = manifests, sources.values, given["server"]
             if topology is not None:
-                context.documented = cache(partial(_documented, given["topology_path"], topology, environment))
+                context.documented = _documented(
+                    given["topology_path"], topology, environment, soon=Step.DOCUMENTED in steps
+                )
             heading = Report(
                 tuple(map(str, sources.paths)),
                 datetime.now(UTC).isoformat(timespec="seconds"),
@@ -207,8 +210,13 @@ def _acceptances(path: Path | None) -> list[acceptance.Acceptance]:
         raise BadInput(f"{file}:{error.line}: {error.message}.", next_step=error.next_step) from error
 
 
-def _documented(topology_path: Path | None, topology: Topology, environment: str) -> ManifestSet:
-    return read_rendered(kustomize_files(topology_path)[0], Layout.of(topology).overlays[environment])
+def _documented(path: Path | None, topology: Topology, environment: str, *, soon: bool) -> Callable[[], ManifestSet]:
+    """What is needed ``soon`` is rendered while step 1 waits for its API server."""
+
+    def rendered() -> ManifestSet:
+        return read_rendered(kustomize_files(path)[0], Layout.of(topology).overlays[environment])
+
+    return ThreadPoolExecutor(1).submit(rendered).result if soon else cache(rendered)
 
 
 @contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Sequence
+from itertools import zip_longest
 from pathlib import Path
 
 import click
@@ -26,6 +27,8 @@ _ROWS = {"critical": 3, "error": 3, "unknown": 3, "better": 3}
 _EVIDENCE_LINES = 3
 _TABLE_ROWS = 3
 _MEASUREMENTS = 6
+_GAP = "  "
+_NARROWEST = 10
 
 
 class View:
@@ -110,35 +113,28 @@ class View:
             self._add(first.accepted, "    Accepted: ", "    ")
 
     def _differences(self, rows: Sequence[Alike], report: Report) -> None:
-        self._lines.append(click.style(f"Differences from the topology ({report.environment})", bold=True))
-        value = (self._columns - 4) // 5
-        widths = (value, self._columns - 5 - 3 * value, value, value)
-        self._cells("  ", ("what", "where", "documented", "found"), widths, dim=True)
         by_what: dict[tuple[str, str], list[Alike]] = {}
         for row in rows:
             by_what.setdefault((row.first.rule.name, what_differs(row.first)), []).append(row)
+        table = [(" ", ("what", "where", "documented", "found"), "")]
         for (_, what), own in by_what.items():
             most = self._most(own, _TABLE_ROWS + (len(own) == _TABLE_ROWS + 1))
             for row in own[:most]:
-                word = row.first.severity
-                where = row.subjects if len(row.results) > 1 else short_name(row.first.subject)
-                self._cells(
-                    _styled(SYMBOLS[word], word) + " ", (what, where, row.first.documented, row.first.found), widths
-                )
-                if report.against and row.first.place.file:
-                    self._lines.append(" " * (3 + value) + click.style(printable(str(row.first.place)), fg="cyan"))
+                first, word = row.first, row.first.severity
+                where = row.subjects if len(row.results) > 1 else short_name(first.subject)
+                place = str(first.place) if report.against or self._everything else ""
+                table.append((_styled(SYMBOLS[word], word), (what, where, first.documented, first.found), place))
             if left := sum(len(row.results) for row in own[most:]):
-                self._cells("  ", ("", f"and {left} more", "", ""), widths, dim=True)
+                table.append((" ", ("", f"and {left} more", "", ""), ""))
+        widths = _widths([cells for _, cells, _ in table], self._columns - len("x ") - 3 * len(_GAP))
+        self._lines.append(click.style(f"Differences from the topology ({report.environment})", bold=True))
+        for symbol, cells, place in table:
+            columns = [textwrap.wrap(one_line(cell), width) for cell, width in zip(cells, widths, strict=True)]
+            for at, parts in enumerate(zip_longest(*columns, fillvalue="")):
+                line = _GAP.join(map(str.ljust, parts, widths)).rstrip()
+                self._lines.append(f"{' ' if at else symbol} {click.style(line, dim=True) if symbol == ' ' else line}")
+            self._lines += ["    " + click.style(printable(place), fg="cyan")] * bool(place)
         self._lines.append("")
-
-    def _cells(self, first: str, cells: Sequence[str], widths: Sequence[int], *, dim: bool = False) -> None:
-        columns = [textwrap.wrap(one_line(cell), width) for cell, width in zip(cells, widths, strict=True)]
-        for at in range(max(map(len, columns))):
-            parts = (
-                (own[at] if at < len(own) else "").ljust(width) for own, width in zip(columns, widths, strict=True)
-            )
-            line = " ".join(parts).rstrip()
-            self._lines.append(("  " if at else first) + (click.style(line, dim=True) if dim else line))
 
     def _not_checked(self, report: Report) -> None:
         rows = (row for group in grouped(report.beyond) for row in group.rows)
@@ -171,3 +167,13 @@ class View:
 
 def _styled(text: str, word: str) -> str:
     return click.style(text, fg=_COLOURS[word], bold=True) if word in _COLOURS else click.style(text, dim=True)
+
+
+def _widths(rows: Sequence[Sequence[str]], room: int) -> list[int]:
+    """The columns' widths, narrowed until they fit: each time the column in which the fewest cells begin to wrap."""
+    lengths = [[len(one_line(cell)) for cell in column] for column in zip(*rows, strict=True)]
+    widths = [min(room, max(own)) for own in lengths]
+    while sum(widths) > room:
+        narrowable = (at for at, width in enumerate(widths) if width > _NARROWEST)
+        widths[min(narrowable, key=lambda at: sum(each >= widths[at] for each in lengths[at]) / widths[at] ** 3)] -= 1
+    return widths

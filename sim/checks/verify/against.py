@@ -76,7 +76,7 @@ def _failures(results: Sequence[Result]) -> dict[_Key, list[Result]]:
 def _key(result: Result) -> _Key:
     """The audit's findings have no aspect: their messages tell them apart, whatever numbers are in them."""
     aspect = result.aspect or (_NUMBER.sub("", result.message) if result.rule.step is Step.ACCEPTED else "")
-    return result.rule.name, _HASH.sub(r"\1", result.subject), aspect
+    return f"{result.rule.step} {result.rule.name}", _HASH.sub(r"\1", result.subject), aspect
 
 
 def _unfinished(results: Sequence[Result]) -> Collection[Step]:

@@ -47,9 +47,7 @@ def _add_case(suite: ET.Element, results: Sequence[Result], report: Report) -> s
     rule = results[0].rule
     case = ET.SubElement(suite, "testcase", classname=f"verify.{rule.step}", name=rule.name, time="0")
     if report.against:
-        failed, unknown = (
-            [each for each in own if each.rule.name == rule.name] for own in (report.failures, report.undecided)
-        )
+        failed, unknown = ([each for each in own if each.rule == rule] for own in (report.failures, report.undecided))
     else:
         failed, unknown = (
             [each for each in results if counted_status(each, strict=report.strict) is status]

@@ -28,7 +28,9 @@ class Alike:
         kinds = {subject.partition(" ")[0] for subject in subjects}
         if len(subjects) == 1:
             return self.first.subject
-        return counted(len(subjects), kinds.pop() if len(kinds) == 1 and " " in self.first.subject else "object")
+        if kinds == subjects:  # they are no objects, and have no kind to count them by
+            return ", ".join(sorted(subjects))
+        return counted(len(subjects), kinds.pop() if len(kinds) == 1 else "object")
 
     @property
     def names(self) -> list[str]:
@@ -86,9 +88,9 @@ def short_name(subject: str) -> str:
 
 def grouped(results: Iterable[Result]) -> list[Group]:
     """Worst first. Within a severity, what was measured on a cluster comes before what was only read."""
-    members: dict[tuple[str, str], list[Result]] = defaultdict(list)
+    members: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
     for each in results:
-        members[each.rule.name, word_of(each)].append(each)
+        members[each.rule.step, each.rule.name, word_of(each)].append(each)
 
     def order(group: Group) -> tuple[int, int]:
         first = group.results[0]

@@ -49,6 +49,7 @@ class Verification:
     manifests: ManifestSet = field(default_factory=lambda: ManifestSet((), ()))
     """What the inventory is made from. Files are named relative to ``base``."""
     base: Path = field(default_factory=Path.cwd)
+    values: tuple[Path, ...] = ()
     documented: Callable[[], ManifestSet] | None = None
     """The manifests that sim renders from the topology for the environment."""
     server: bool | None = None

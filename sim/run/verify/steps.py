@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
@@ -23,12 +24,17 @@ STEPS: Mapping[Step, Callable[[Verification], Iterable[Result]]] = {
 
 def run_steps(context: Verification) -> Iterator[StepRun]:
     """Runs the selected steps in their order, and then removes what they have started."""
-    with context.resources:
+    try:
         for step in context.steps:
             context.say(f"{step.number} {step.question}")
             began_s = time.monotonic()
             results = tuple(_results(step, context))
             yield StepRun(step, results, time.monotonic() - began_s)
+    finally:
+        try:
+            context.resources.close()
+        except SimError as error:
+            context.notes.append(f"not everything was removed: {error.what} Try: sim sweep")
 
 
 def _results(step: Step, context: Verification) -> Iterator[Result]:
@@ -40,3 +46,8 @@ def _results(step: Step, context: Verification) -> Iterator[Result]:
     except SimError as error:
         evidence = filter(None, [error.evidence])
         yield unfinished(step).unknown("", error.what, *evidence, mend=error.next_step, origin=Origin.SIM)
+    except Exception as error:  # noqa: BLE001 - a defect in one step must not cost the results of the others
+        saved = context.folder / f"{step}-traceback.txt"
+        saved.write_text(traceback.format_exc(), encoding="utf-8", errors="replace")
+        message = f"internal error in sim: {type(error).__name__}: {error}"
+        yield unfinished(step).unknown("", message, mend=f"report it with {saved}", origin=Origin.SIM)

@@ -97,6 +97,7 @@ def _old_context(context: Verification, sources: Sources) -> Verification:
         replace(context.options, keep=False),
         manifests=manifests,
         base=sources.base,
+        values=sources.values,
         documented=context.documented,
         server=context.server,
     )

@@ -20,12 +20,23 @@ from sim.checks.verify.result import Result
 from sim.manifests.discover.recognition import parse_image
 from sim.topology.names import deployment_names
 from sim.topology.policy.objects import NetworkPolicy
+from sim.verdict import Status
 
 
 def differences(
     sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence[NetworkPolicy]], *, whole: bool = True
 ) -> Iterator[Result]:
     """``policies`` are the documented ones and those found. Unless read ``whole``, absence is no proof."""
+    for each in _differences(sides, policies):
+        absent = each.found in {"none", "nothing"} or each.rule in {rules.OPEN, rules.BLOCKED}
+        if each.status is Status.FAIL and absent and not whole:
+            message = "what is absent may be in the manifests that could not be read"
+            yield each.rule.unknown(each.subject, message, aspect=each.aspect)
+        else:
+            yield each
+
+
+def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence[NetworkPolicy]]) -> Iterator[Result]:
     pairing = pair_workloads(sides.documented, sides.found)
     programs = set(deployment_names(sides.topology))
     planned = {service.name for service in sides.topology.services.values() if service.planned}
@@ -34,12 +45,7 @@ def differences(
     for part in pairing.missing:
         if part.server or part.workload.name in programs - planned:
             subject = f"{part.kind or 'service'} {part.workload.name}"
-            if whole:
-                yield compared(rules.MISSING, subject, "deployed", ("present", "none"))
-            else:
-                yield rules.MISSING.unknown(
-                    subject, "not found, but some manifests could not be read", aspect="deployed"
-                )
+            yield compared(rules.MISSING, subject, "deployed", ("present", "none"))
     for part in pairing.extra:
         if parse_image(part.container.image).name not in AROUND_IMAGES:
             place = sides.found.locate(part.workload.id)

@@ -23,7 +23,7 @@ _ENFORCE = "pod-security.kubernetes.io/enforce"
 _LEVELS = ("none", "privileged", "baseline", "restricted")
 # What it is → the kinds of objects that provide it, and the images that do.
 _AROUND = {
-    "ingress route": (("IngressRoute", "Ingress", "HTTPRoute"), ()),
+    "Ingress": (("IngressRoute", "Ingress", "HTTPRoute"), ()),
     "Prometheus": (("Prometheus",), ("prometheus",)),
     "Alertmanager": (("Alertmanager",), ("alertmanager",)),
 }

@@ -1,0 +1,184 @@
+"""Step 1's rules about accounts: what clients log in with, against what their servers are started with."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from urllib.parse import unquote
+
+from sim.checks.verify.result import Result, Rule, Severity, Step
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Container, HostReference, Place, Server, ServerKind, Value, Workload
+from sim.manifests.read.values import entries, mapping
+
+WRONG_PASSWORD = Rule(
+    "client-password-differs",
+    Step.ACCEPTED,
+    Severity.ERROR,
+    "A client has another password than its server",
+    "Let both read the same key of one Secret.",
+    "Clients have the password that their server is started with",
+)
+NO_PASSWORD = Rule(
+    "client-without-password",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A client has no password for a server that demands one",
+    "Give it the password from the server's Secret, or remove the variable if it does not use that server.",
+)
+UNKNOWN_ACCOUNT = Rule(
+    "client-account-unknown",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A client names a user or a database that nothing here creates",
+    "Use the names that the server is started with, or create them in an init script or a Job.",
+)
+ADMINISTRATOR = Rule(
+    "client-is-administrator",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A client logs in as its server's administrator",
+    "Create an account for each client, with the rights that it needs.",
+)
+WEAK_PASSWORD = Rule(
+    "server-password-weak",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A server has no password, or one that is tried first",
+    "Generate a password, and keep it in a Secret.",
+    "Servers have no default password",
+)
+_FIRST_GUESSES = frozenset(
+    {"", "root", "admin", "guest", "password", "secret", "minioadmin", "mysql", "redis", "123456"}
+)
+_ADDRESS_SUFFIX = re.compile(r"_?(?:HOSTS?|HOSTNAME|ADDR|ADDRESS|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
+_ACCOUNT_IN_URL = re.compile(r"://([^/:@\s]*):([^/@\s]*)@")
+_CREATES_ACCOUNTS = re.compile(
+    r"CREATE\s+(?:USER|DATABASE|SCHEMA)|ALTER\s+USER|add_user|change_password", re.IGNORECASE
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Login:
+    """A client's variables for one server; each is a name and a value."""
+
+    user: tuple[str, Value] | None
+    password: tuple[str, Value] | None
+    database: tuple[str, Value] | None
+
+
+def account_results(inventory: Inventory) -> Iterator[Result]:
+    servers = {server.workload.id: server for server in reversed(inventory.servers)}
+    scripts = "\n".join(filter(_CREATES_ACCOUNTS.search, _scripts(inventory)))
+    for server in inventory.servers:
+        yield from _weak_password(server, inventory)
+    for host in inventory.hosts:
+        server = servers.get(host.targets[0].id) if len(host.targets) == 1 else None
+        if server and server.workload is not host.workload and _is_its_port(host, server):
+            container = next(each for each in host.workload.containers if each.name == host.container)
+            yield from _login_results(host, container, server, scripts, inventory)
+
+
+def _scripts(inventory: Inventory) -> set[str]:
+    containers = [each for workload in inventory.workloads for each in workload.containers]
+    return {value.text or "" for each in containers for value in (*each.words, *each.files.values())}
+
+
+def _is_its_port(host: HostReference, server: Server) -> bool:
+    ports = host.service.ports if host.service else ()
+    return host.port is None or any(
+        each.number == host.port and each.target_in(server.workload) == server.port for each in ports
+    )
+
+
+def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
+    given, subject = server.credentials, server.workload.id
+    password = given.root_password if server.kind is ServerKind.MYSQL else given.password
+    # An image of the user's own may set a password; so may a configuration that discovery cannot read.
+    plain = server.recognized_by.startswith("image") and not server.container.files
+    if password is None and server.kind is ServerKind.REDIS and plain:
+        yield WEAK_PASSWORD.failed(
+            subject, "it asks for no password", place=_place(server.workload, server.container, "", inventory)
+        )
+    elif password is not None and password.text is not None:
+        name = next((name for name, each in server.container.variables.items() if each is password), "")
+        if password.text.lower() not in _FIRST_GUESSES:
+            yield WEAK_PASSWORD.passed(subject, "its password is no default")
+        elif name or password.source or plain:
+            anywhere = server.container.variables.get("MYSQL_ROOT_HOST", Value("")).text in {"", "%"}
+            evidence = ["that account may log in from any host"] * (server.kind is ServerKind.MYSQL and anywhere)
+            what = "empty" if not password.text else "a well-known one" if name else "the image's default"
+            place = _place(server.workload, server.container, name, inventory)
+            yield WEAK_PASSWORD.failed(subject, f"the password of its administrator is {what}", *evidence, place=place)
+
+
+def _login(host: HostReference, container: Container) -> _Login:
+    """``DB_HOST`` goes with ``DB_USERNAME`` and ``DB_PASSWORD``; a URL may have both in it."""
+    address = container.variables[host.variable]
+    if inside := _ACCOUNT_IN_URL.search(address.text or ""):
+        user, password = ((host.variable, Value(unquote(text), address.source)) for text in inside.groups())
+        return _Login(user if inside[1] else None, password, None)
+    prefix = _ADDRESS_SUFFIX.sub("", host.variable)
+
+    def beside(*suffixes: str) -> tuple[str, Value] | None:
+        names = (f"{prefix}_{suffix}" for suffix in suffixes)
+        return next(((name, container.variables[name]) for name in names if name in container.variables), None)
+
+    return _Login(
+        beside("USER", "USERNAME", "ACCESS_KEY"), beside("PASSWORD", "PASS", "SECRET_KEY"), beside("DATABASE", "NAME")
+    )
+
+
+def _login_results(
+    host: HostReference, container: Container, server: Server, scripts: str, inventory: Inventory
+) -> Iterator[Result]:
+    login, given, subject = _login(host, container), server.credentials, host.workload.id
+    user = login.user[1].text if login.user else None
+    is_root = server.kind is ServerKind.MYSQL and user == "root"
+    own = given.user.text if given.user else None
+    same_account = is_root or (user == own and (user is not None or (login.user is None and given.user is None)))
+
+    def failed(rule: Rule, variable: str, message: str, *evidence: str) -> Result:
+        place = _place(host.workload, container, variable, inventory)
+        return rule.failed(subject, message, *evidence, place=place, aspect=f"{variable} of {container.name}")
+
+    expected, name = given.root_password if is_root else given.password, server.workload.name
+    if login.password and expected and same_account and None not in {login.password[1].text, expected.text}:
+        variable, value = login.password
+        if value.text == expected.text:
+            yield WRONG_PASSWORD.passed(subject, f"{variable} matches", aspect=f"{variable} of {container.name}")
+        elif not (value.text and (value.text in scripts or "$" in value.text)):
+            sources = f"the client's is {_source(value)}; the server's is {_source(expected)}"
+            yield failed(
+                WRONG_PASSWORD, variable, f"{variable} is not the password that {name} is started with", sources
+            )
+    if login.password is None and expected and server.kind is ServerKind.REDIS and not _may_have(container, expected):
+        yield failed(
+            NO_PASSWORD, host.variable, f"{host.variable} names {name}, but no variable or file has its password"
+        )
+    if login.user and (is_root or (same_account and server.kind is not ServerKind.MYSQL)):
+        yield failed(ADMINISTRATOR, login.user[0], f"{login.user[0]} is the administrator of {name}")
+    if server.kind is ServerKind.MYSQL and server.recognized_by.startswith("image"):
+        for wanted, created in ((None if is_root else login.user, given.user), (login.database, given.database)):
+            text = wanted[1].text if wanted else None
+            if wanted and text and created and created.text not in {None, text} and text not in scripts:
+                yield failed(UNKNOWN_ACCOUNT, wanted[0], f"{wanted[0]} is {text}, but {name} creates {created.text}")
+
+
+def _may_have(container: Container, password: Value) -> bool:
+    values = (*container.variables.values(), *container.files.values(), *container.words)
+    from_secrets = any(mapping(each).get("secretRef") for each in entries(container.spec.get("envFrom")))
+    secret = (each for each in values if each.from_secret and (each.text is None or password.text is None))
+    return from_secrets or any(secret) or any(password.text and password.text in (each.text or "") for each in values)
+
+
+def _source(value: Value) -> str:
+    return f"from {value.source}" if value.source else "written in its manifest"
+
+
+def _place(workload: Workload, container: Container, variable: str, inventory: Inventory) -> Place:
+    names = [mapping(each).get("name") for each in entries(container.spec.get("env"))]
+    return inventory.locate(
+        workload.id, *container.path, *(("env", names.index(variable)) if variable in names else ())
+    )

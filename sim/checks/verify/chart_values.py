@@ -1,0 +1,76 @@
+"""Step 1's rule about Helm values that switch on something that the chart does not have."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from sim.checks.verify.result import Result, Rule, Severity, Step
+from sim.manifests.discover.model import Place
+from sim.manifests.read.charts import CHART_FILE
+from sim.manifests.read.manifest_set import Location, ManifestSet
+from sim.manifests.read.values import mapping
+from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.topology.policy.files import ManifestErrors, read_text
+
+WITHOUT_EFFECT = Rule(
+    "helm-value-without-effect",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "Helm values enable something that the chart does not have",
+    "Add the template or the dependency, or remove the value: whoever reads it takes that to be deployed.",
+)
+# Below the top, a key may be one of a map that a template iterates over. These are features by convention.
+_FEATURES = re.compile(
+    r"autoscaling|hpa|ingress|networkPolic(?:y|ies)|podDisruptionBudget|pdb|persistence|serviceMonitor|externalSecrets?"
+)
+_Path = tuple[str, ...]
+
+
+def chart_value_results(manifests: ManifestSet, values: Sequence[Path], base: Path) -> Iterator[Result]:
+    """The same values go to every chart, so they are judged only if there is one."""
+    charts = [part for part in {each.part for each in manifests.read} if (part / CHART_FILE).is_file()]
+    for chart in sorted(charts):
+        sources = [chart / CHART_FILE, *(each for each in (chart / "templates").rglob("*") if each.is_file())]
+        output = json.dumps([each.data for each in manifests.read if each.part == chart])
+        words = set(re.findall(r"[\w-]+", "\n".join(map(_text, sources))))
+        subcharts = {*re.findall(r"[\w-]+", _text(chart / CHART_FILE)), *(each.name for each in chart.glob("charts/*"))}
+        switches: dict[_Path, tuple[bool, Location]] = {}
+        for file in (chart / "values.yaml", *(values if len(charts) == 1 else ())):
+            document = next(
+                read_marked_documents(_text(file), max_values=100_000, max_depth=100, extended=True), MarkedDocument()
+            )
+            for path, enabled in _switches(document.data, ()):
+                switches[path] = enabled, Location(file.resolve(), document.position((*path, "enabled")).key.line)
+        for path, (enabled, location) in switches.items():
+            key = path[-1]
+            switched_off = any(not switches[path[:end]][0] for end in range(1, len(path)) if path[:end] in switches)
+            ours = path[0] not in {*subcharts, "global"} and (len(path) == 1 or _FEATURES.fullmatch(key))
+            if (
+                enabled
+                and ours
+                and not switched_off
+                and key not in words
+                and not re.search(rf"\b{re.escape(key)}\\?\"?:", output)
+            ):
+                name = ".".join(path)
+                place = Place(location.relative_to(base), location.line)
+                yield WITHOUT_EFFECT.failed(
+                    f"Chart {chart.name}",
+                    f"{name}.enabled is true, but no template reads {key}",
+                    place=place,
+                    aspect=name,
+                )
+
+
+def _switches(value: Plain, path: _Path) -> Iterator[tuple[_Path, bool]]:
+    for key, inner in mapping(value).items():
+        if key == "enabled" and path:
+            yield path, inner is True
+        yield from _switches(inner, (*path, key))
+
+
+def _text(file: Path) -> str:
+    return read_text(file, ManifestErrors(file)) or ""
