@@ -71,8 +71,8 @@ class _Login:
 def account_results(inventory: Inventory) -> Iterator[Result]:
     servers = {server.workload.id: server for server in reversed(inventory.servers)}
     scripts = "\n".join(filter(_CREATES_ACCOUNTS.search, _scripts(inventory)))
-    for server in inventory.servers:
-        yield from _weak_password(server, inventory)
+    for own in inventory.servers:
+        yield from _weak_password(own, inventory)
     for host in inventory.hosts:
         server = servers.get(host.targets[0].id) if len(host.targets) == 1 else None
         if server and server.workload is not host.workload and _is_its_port(host, server):

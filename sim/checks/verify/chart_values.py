@@ -26,6 +26,7 @@ WITHOUT_EFFECT = Rule(
 _FEATURES = re.compile(
     r"autoscaling|hpa|ingress|networkPolic(?:y|ies)|podDisruptionBudget|pdb|persistence|serviceMonitor|externalSecrets?"
 )
+_READ_KEY = re.compile(r"""[."]([\w-]+)""")  # .Values.ingress, or index .Values "ingress"
 _Path = tuple[str, ...]
 
 
@@ -35,7 +36,7 @@ def chart_value_results(manifests: ManifestSet, values: Sequence[Path], base: Pa
     for chart in sorted(charts):
         sources = [chart / CHART_FILE, *(each for each in (chart / "templates").rglob("*") if each.is_file())]
         output = json.dumps([each.data for each in manifests.read if each.part == chart])
-        words = set(re.findall(r"[\w-]+", "\n".join(map(_text, sources))))
+        words = set(_READ_KEY.findall("\n".join(map(_text, sources))))
         subcharts = {*re.findall(r"[\w-]+", _text(chart / CHART_FILE)), *(each.name for each in chart.glob("charts/*"))}
         switches: dict[_Path, tuple[bool, Location]] = {}
         for file in (chart / "values.yaml", *(values if len(charts) == 1 else ())):
