@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.api import CONFLICT, NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.errors import Refused
 
@@ -68,6 +68,18 @@ class Applier:
             parameters={"fieldManager": self._manager, "force": "true", **({"dryRun": "All"} if dry_run else {})},
             headers={"Content-Type": "application/apply-patch+yaml"},
         ).json()
+        return found
+
+    def create(self, wanted: Object) -> Object:
+        """As the first ``kubectl apply``, which unlike a server-side one takes a repeated variable or port."""
+        served = self.served(wanted["apiVersion"], wanted["kind"])
+        namespace = (namespace_of(wanted) or "default") if served.namespaced else ""
+        try:
+            found: Object = self._api.request("POST", served.resource.path(namespace), wanted).json()
+        except Refused as error:
+            if error.code != CONFLICT:
+                raise
+            return self.apply(wanted)
         return found
 
     def _discover(self, version: str) -> None:

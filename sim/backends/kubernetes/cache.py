@@ -78,7 +78,8 @@ class Cache:
                         break
                     store.update(change, found)
             except (Unreachable, Refused) as error:
-                _log.warning("watching %s: %s %s", store.resource.plural, error.what, error.evidence)
+                if not self._stopping.is_set():  # the cluster may be gone
+                    _log.warning("watching %s: %s %s", store.resource.plural, error.what, error.evidence)
                 self._stopping.wait(_RETRY_S)
 
 

@@ -4,15 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from typing import Protocol
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object
 from sim.backends.probing.model import Answer, Question
 from sim.servers.endpoint import Endpoint
+from sim.verdict import Fidelity
 
 STAND_IN = "sim/stand-in"
 """An image that every cluster runs: it answers 200 on its container's ports, and ignores its command."""
+
+
+@dataclass(frozen=True, slots=True)
+class Provided:
+    """What runs for an image reference. ``software`` and ``version`` are empty for the very image that was named."""
+
+    fidelity: Fidelity = Fidelity.DOCUMENTED
+    software: str = ""
+    version: str = ""
+    reason: str = ""
 
 
 class PodProber(Protocol):
@@ -35,8 +47,8 @@ class DrilledCluster(Protocol):
         """With the administrator's rights."""
         ...
 
-    def image_for(self, reference: str) -> str | None:
-        """What runs for that reference, in words, or None if nothing can. Builds it where that is needed."""
+    def image_for(self, reference: str) -> Provided | None:
+        """None if nothing can run for it. Raises RigError when an image that had to be built could not be."""
         ...
 
     def endpoint(self, address: str, port: int) -> Endpoint:

@@ -19,6 +19,7 @@ from sim.backends.containers.policy_enforcement import PolicyEnforcer
 from sim.backends.kubernetes import naming
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.documented_images import resolve_documented
+from sim.backends.kubernetes.drilled import Provided
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
 from sim.backends.kubernetes.network.in_force import policies_in_force
 from sim.backends.kubernetes.network.policies import pod_of
@@ -40,11 +41,14 @@ _IN_FORCE_S = 60.0
 
 
 @contextmanager
-def own_cluster(topology: str, progress: Progress) -> Iterator[OwnCluster]:
+def own_cluster(topology: str, progress: Progress, *, keep: bool = False) -> Iterator[OwnCluster]:
     """``topology`` is the topology file's text. If this process is killed, the watchdog removes the cluster."""
     client = connect()
     with start_cluster(client, ClusterSpec(f"verify-{secrets.token_hex(3)}", topology), progress) as running:
         yield OwnCluster(client, running, progress)
+        if keep:
+            running.keep = True
+            progress(f"kept: sim cluster status --stack {running.cluster.id}")
 
 
 class OwnCluster:
@@ -58,17 +62,17 @@ class OwnCluster:
     def api(self) -> KubernetesApi:
         return self._running.api
 
-    def image_for(self, reference: str) -> str | None:
+    def image_for(self, reference: str) -> Provided | None:
         """Nodes pull nothing but the images that sim knows, so any other must be in the local engine."""
         if built := resolve_documented(self._client, self._topology, reference, self._progress):
-            return f"{built.software} {built.version} ({built.fidelity.value.replace('-', ' ')})"
+            return Provided(built.fidelity, built.software, built.version, built.reason)
         try:
             self._client.api.inspect_image(reference)
         except APIError:  # also a reference that is none
             return None
         except (DockerException, RequestException) as error:
             raise no_answer(error) from error
-        return "the local engine's image"
+        return Provided()
 
     def endpoint(self, address: str, port: int) -> Endpoint:
         return Endpoint(address, port)

@@ -12,6 +12,8 @@ from sim.servers.messaging_protocol import OperationResult
 from sim.servers.mysql.admin import quoted_identifier
 
 HALVES = (1, 2)
+_INTERRUPTED = frozenset({"1053", "1317", "1927"})
+"""Shutdown in progress, query interrupted, connection killed: the COMMIT that gets one may have been done."""
 
 
 def faulty_migration(schema: str, table: str) -> tuple[str, ...]:
@@ -53,7 +55,8 @@ class MySqlLedgerStore:
                 connection.commit()
         except Refused as refusal:
             self.close()
-            return OperationResult(id, Outcome.FAILED, f"{refusal.what} {refusal.evidence}")
+            outcome = Outcome.INDETERMINATE if sent and refusal.code in _INTERRUPTED else Outcome.FAILED
+            return OperationResult(id, outcome, f"{refusal.what} {refusal.evidence}")
         except Unreachable as error:
             self.close()
             # Without a COMMIT the server cannot have stored the entry.

@@ -1,0 +1,75 @@
+"""Step 4: what each bucket allows without credentials, against the topology."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from http import HTTPStatus
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects
+from sim.checks.verify.result import Details, Result, Rule, Severity, Step
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Place
+from sim.topology.model import Topology
+
+OPEN_BUCKET = Rule(
+    "bucket-open",
+    Step.ISOLATED,
+    Severity.CRITICAL,
+    "A bucket is open without credentials",
+    "Remove its anonymous policy, and hand out pre-signed URLs.",
+    "Buckets are no more open than they should be",
+)
+
+
+def judge_buckets(
+    observations: Sequence[Observation], inventory: Inventory, topology: Topology | None
+) -> Iterator[Result]:
+    subjects, tried = Subjects(inventory), only(observations, ops.BUCKET)
+    documented = {each.name: each.policy for each in topology.object_store.buckets} if topology else {}
+    for server in dict.fromkeys(each.target for each in tried):
+        own = [each for each in tried if each.target == server]
+        controls = [each for each in own if each.detail.get("control")]
+        if broken := next((each for each in own if each.outcome is Outcome.INDETERMINATE), None):
+            yield OPEN_BUCKET.unknown(server, "Its buckets could not be tried.", broken.detail["message"])
+        elif not controls or not all(each.outcome is Outcome.OK and _is_closed(each) for each in controls):
+            yield OPEN_BUCKET.unknown(server, "A new bucket did not refuse strangers, so no other was judged.")
+        else:
+            for seen in (each for each in own if not each.detail["control"]):
+                yield _bucket(seen, documented.get(seen.detail["bucket"], ""), subjects)
+
+
+def _is_closed(seen: Observation) -> bool:
+    return all(status == HTTPStatus.FORBIDDEN for status in seen.detail["statuses"].values())
+
+
+def _bucket(seen: Observation, documented: str, subjects: Subjects) -> Result:
+    bucket, statuses = seen.detail["bucket"], seen.detail["statuses"]
+    allowed = [action for action, status in statuses.items() if status == HTTPStatus.OK]
+    evidence = "without credentials: " + ", ".join(f"{action} {status}" for action, status in statuses.items())
+    details: Details = {"aspect": bucket, "place": _opened_at(bucket, seen.target, subjects)}
+    message = f"Anybody can {' and '.join(allowed)} the objects of the bucket {bucket}"
+    if "write" in allowed or (allowed and documented == "private"):
+        return OPEN_BUCKET.failed(
+            seen.target, f"{message}{', which is to be private' * (documented == 'private')}.", evidence, **details
+        )
+    if allowed and not documented:
+        details["severity"] = Severity.WARNING
+        return OPEN_BUCKET.failed(seen.target, f"{message}.", evidence, **details)
+    if allowed:
+        return OPEN_BUCKET.passed(seen.target, f"{message}, which is to be public.", evidence, **details)
+    if seen.outcome is Outcome.OK and _is_closed(seen):
+        return OPEN_BUCKET.passed(seen.target, f"The bucket {bucket} is private.", evidence, **details)
+    return OPEN_BUCKET.unknown(seen.target, f"The bucket {bucket} gave no clear answer.", evidence, **details)
+
+
+def _opened_at(bucket: str, server: str, subjects: Subjects) -> Place:
+    """The command that sets its policy, if the manifests have one; else the server."""
+    sets_policy = re.compile(rf"\b(?:anonymous|policy)\b[^\n]*/{re.escape(bucket)}(?![\w.-])")
+    for name, workload in subjects.workloads.items():
+        for container in workload.containers:
+            if sets_policy.search(" ".join(word.text or "" for word in container.words)):
+                return subjects.place(name, *container.path, "args" if "args" in container.spec else "command")
+    return subjects.place(server)

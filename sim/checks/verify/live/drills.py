@@ -1,0 +1,83 @@
+"""What one drill did to one workload, read from the history with the checks of every ledger and fault."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from sim.checks import operations as ledger_ops
+from sim.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, check_durability
+from sim.checks.findings import Findings
+from sim.checks.outages import HEAL, INJECT
+from sim.checks.recovery import GOOD_WITHIN_S, recovery
+from sim.checks.verify.live import operations as ops
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.model import ServerKind
+
+ENTRIES: Mapping[ServerKind, str] = {
+    ServerKind.MYSQL: "rows",
+    ServerKind.RABBITMQ: "messages",
+    ServerKind.REDIS: "keys",
+    ServerKind.OBJECT_STORE: "objects",
+}
+"""What a ledger's entries are on each kind of server."""
+
+
+@dataclass(frozen=True, slots=True)
+class Drill:
+    """``seen``: its observations of that workload, and the ledger's control."""
+
+    name: str
+    injected: Observation
+    healed: Observation
+    seen: Sequence[Observation]
+
+    @property
+    def took_place(self) -> bool:
+        return self.injected.outcome is Outcome.OK
+
+    @property
+    def fewest_left(self) -> int:
+        """The fewest pods that had been ready and were not ending."""
+        return min((each.detail["left"] for each in only(self.seen, ops.SAMPLE)), default=0)
+
+    @property
+    def outage_s(self) -> float | None:
+        """By the ledger's writes, else by the samples. Infinite if it never ended; None without a baseline."""
+        asked = only(self.seen, ledger_ops.WRITE) or only(self.seen, ops.SAMPLE)
+        measured = recovery(asked, self.injected.t_s, self.healed.t_s)
+        if measured is None or asked[-1].t_s < self.injected.t_s:
+            return None
+        if measured.rto_s < GOOD_WITHIN_S and all(each.outcome is Outcome.OK for each in asked):
+            return 0.0  # only slower than before, as every answer is while pods start
+        return measured.rto_s if asked[-1].outcome is Outcome.OK or self.healed.outcome is Outcome.OK else math.inf
+
+    def durability(self, kind: ServerKind) -> Findings | None:
+        """None unless a ledger was written."""
+        if not only(self.seen, ledger_ops.WRITE):
+            return None
+        within_s = EVERYSEC_LOSS_S if kind is ServerKind.REDIS and self.name == ops.KILL else 0.0
+        findings = Findings()
+        check_durability(DurabilityPromise(ENTRIES[kind], "a ledger was emptied", within_s), self.seen, findings)
+        if not any(each.outcome is Outcome.OK for each in only(self.seen, ledger_ops.INVENTORY)):
+            # Nothing is known to be lost. That the server did not come back is a result of its own.
+            return Findings(inconclusive=[*findings.failures, *findings.inconclusive])
+        return findings
+
+
+def by_workload(observations: Sequence[Observation]) -> Mapping[str, Sequence[Observation]]:
+    found: dict[str, list[Observation]] = defaultdict(list)
+    for each in observations:
+        found[each.target].append(each)
+    return found
+
+
+def drills_in(observations: Sequence[Observation]) -> Iterator[Drill]:
+    """Of one workload, in their order. One that was broken off is left out."""
+    for name in ops.DRILLS:
+        seen = [each for each in observations if each.scenario in {name, ops.SURVIVES}]
+        phases = {each.detail["phase"]: each for each in only(seen, ledger_ops.FAULT)}
+        if phases.keys() == {INJECT, HEAL}:
+            yield Drill(name, phases[INJECT], phases[HEAL], seen)

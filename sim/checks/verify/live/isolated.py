@@ -1,0 +1,193 @@
+"""Step 4: the measured connections, against what the policies say and against the topology's rules."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from sim.backends.probing.model import Reach
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects, counted, listed
+from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.history import Observation, only
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import ServerKind, Workload
+from sim.topology.model import Topology
+
+AS_WRITTEN = Rule(
+    "policies-in-force",
+    Step.ISOLATED,
+    Severity.ERROR,
+    "Connections differ from what the policies say",
+    promise="Connections are as the policies say",
+)
+OWN_DATABASE = Rule(
+    "foreign-database-reached",
+    Step.ISOLATED,
+    Severity.CRITICAL,
+    "A database is open to pods that do not own it",
+    "Admit only the owning service to each database.",
+    "Each database is open to its own service alone",
+)
+SERVICE_TO_SERVICE = Rule(
+    "service-reaches-service",
+    Step.ISOLATED,
+    Severity.ERROR,
+    "Services reach each other without the broker",
+    "Admit only the gateway and the monitoring to a service.",
+    "No service reaches another",
+)
+GATEWAY = Rule(
+    "gateway-reached-from-inside",
+    Step.ISOLATED,
+    Severity.ERROR,
+    "The gateway is open to more than the ingress",
+    "Admit only the ingress controller's namespace to the gateway.",
+    "The gateway is closed to the platform's pods and to other namespaces",
+)
+OPEN_SERVER = Rule(
+    "server-open-to-cluster",
+    Step.ISOLATED,
+    Severity.WARNING,
+    "A server is open to every pod of the cluster",
+    "Admit only its clients.",
+    "Servers are closed to other namespaces",
+)
+
+ARRIVES = frozenset({Reach.CONNECTED.value, Reach.REFUSED.value})
+"""A refusal comes from the pod, so the packet was let through."""
+_NAME_LABELS = ("app", "app.kubernetes.io/name")
+
+
+def canary_doubt(observations: Sequence[Observation]) -> str:
+    """Why probes prove nothing; empty if they saw both an open and a closed connection."""
+    canary = next(iter(only(observations, ops.CANARY)), None)
+    if canary is None:
+        return "the canary was not tried"
+    if (canary.detail["before"], canary.detail["after"]) != (Reach.CONNECTED.value, Reach.DROPPED.value):
+        return f"the canary was {canary.detail['before']} while open, and {canary.detail['after']} while closed"
+    return ""
+
+
+def judge_isolated(
+    observations: Sequence[Observation], inventory: Inventory, topology: Topology | None
+) -> Iterator[Result]:
+    probes, subjects = only(observations, ops.PROBE), Subjects(inventory)
+    if doubt := canary_doubt(observations) or ("" if probes else "no pod with a port was running"):
+        yield AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
+        return
+    yield _as_written(probes, subjects)
+    by_target: dict[str, list[Observation]] = defaultdict(list)
+    for probe in probes:
+        by_target[probe.target].append(probe)
+    for ban in _bans(subjects, topology):
+        yield from ban.judge(by_target, subjects)
+
+
+def _as_written(probes: Sequence[Observation], subjects: Subjects) -> Result:
+    """The cluster enforces the policies, so a difference is never the fault of the manifests."""
+
+    def agrees(probe: Observation) -> bool:
+        return probe.detail["reach"] in (ARRIVES if probe.detail["allowed"] else {Reach.DROPPED.value})
+
+    if others := [each for each in probes if not agrees(each)]:
+        evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in others[:5]]
+        message = f"{len(others)} of {len(probes)} probes did not end as the policies say."
+        return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
+    opened = sum(bool(each.detail["allowed"]) for each in probes)
+    message = f"{opened} connections are open and {len(probes) - opened} closed, each as the policies say."
+    numbers = {"open": float(opened), "closed": float(len(probes) - opened)}
+    return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
+
+
+def _edge(probe: Observation, subjects: Subjects) -> str:
+    return f"{subjects.name(probe.detail['source'])} → {subjects.name(probe.target)}:{probe.detail['port']}"
+
+
+@dataclass(frozen=True, slots=True)
+class _Ban:
+    """No connection to ``targets`` for which ``forbids(source, target, port)``."""
+
+    rule: Rule
+    targets: Sequence[str]
+    forbids: Callable[[str, str, int], bool]
+
+    def judge(self, by_target: Mapping[str, Sequence[Observation]], subjects: Subjects) -> Iterator[Result]:
+        """One failure for each cause: a policy that admits too much, or a workload that no policy isolates."""
+        policies = {
+            f"{known.created_in}/{known.name}": str(known) for known, _ in subjects.inventory.of("NetworkPolicy")
+        }
+        by_cause: dict[str, list[Observation]] = defaultdict(list)
+        for target in self.targets:
+            tried = [p for p in by_target.get(target, ()) if self.forbids(p.detail["source"], target, p.detail["port"])]
+            reached = [each for each in tried if each.detail["reach"] in ARRIVES]
+            for probe in reached:
+                for cause in [policies.get(name, name) for name in probe.detail.get("admitted_by", ())] or [target]:
+                    by_cause[cause].append(probe)
+            if tried and all(each.detail["reach"] == Reach.DROPPED.value for each in tried):
+                message = f"{counted(len(tried), 'forbidden connection')} tried, and none got through."
+                yield self.rule.passed(target, message, place=subjects.place(target))
+            elif not reached and (tried or target not in by_target):
+                yield self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
+        for cause, probes in by_cause.items():
+            yield self._failure(cause, probes, subjects)
+
+    def _failure(self, cause: str, probes: Sequence[Observation], subjects: Subjects) -> Result:
+        sources, numbers = subjects.names(each.detail["source"] for each in probes), {"connections": float(len(probes))}
+        evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in probes[:3]]
+        if cause in subjects.workloads:
+            mend = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
+            message = f"No policy isolates it: it is reached from {sources}."
+            return self.rule.failed(cause, message, *evidence, place=subjects.place(cause), mend=mend, numbers=numbers)
+        message = f"It lets {sources} reach {subjects.names(each.target for each in probes)}."
+        evidence.append(
+            f"{counted(len(probes), 'connection')} in all, to ports {listed(str(p.detail['port']) for p in probes)}"
+        )
+        mend = f"Policies add up, so no other policy takes back what this one allows. {self.rule.mend}"
+        place = subjects.place(cause, "spec", "ingress")
+        return self.rule.failed(cause, message, *evidence, place=place, mend=mend, numbers=numbers)
+
+
+def _bans(subjects: Subjects, topology: Topology | None) -> Iterator[_Ban]:
+    servers = subjects.servers
+    databases = [name for name, each in servers.items() if each.kind is ServerKind.MYSQL] if topology else []
+    yield _Ban(
+        OPEN_SERVER,
+        sorted(name for name, each in servers.items() if name not in databases and each.workload.replicas),
+        lambda source, target, port: source == ops.STRANGER and port == servers[target].port,
+    )
+    if topology is None:
+        return
+    programs = {name: each for name, each in subjects.workloads.items() if name not in servers and each.replicas}
+    programs = {name: each for name, each in programs.items() if not each.runs_to_completion}
+    gateways = [name for name, each in programs.items() if topology.gateway.name in _names(each)]
+    services = {
+        name: one for name, each in programs.items() for one in topology.services.values() if one.name in _names(each)
+    }
+    clients = {*gateways, *services, ops.STRANGER}
+    named = {(str(host.workload.id), str(each.id)) for host in subjects.inventory.hosts for each in host.targets}
+
+    def owns(source: str, database: str) -> bool:
+        """By the topology where it has that database, else by the source's environment."""
+        names = _names(subjects.workloads[database])
+        if key := next((key for key, each in topology.databases.items() if each.deployment in names), None):
+            return source in services and services[source].database == key
+        return (source, database) in named
+
+    def calls(source: str, target: str) -> bool:
+        return any(topology.services[key].name == services[target].name for key in services[source].depends_on)
+
+    yield _Ban(
+        OWN_DATABASE,
+        sorted(name for name in databases if servers[name].workload.replicas),
+        lambda source, target, port: source in clients and port == servers[target].port and not owns(source, target),
+    )
+    yield _Ban(
+        SERVICE_TO_SERVICE, sorted(services), lambda source, target, _: source in services and not calls(source, target)
+    )
+    yield _Ban(GATEWAY, gateways, lambda source, _target, _port: source in {*services, *servers, ops.STRANGER})
+
+
+def _names(workload: Workload) -> set[str]:
+    return {workload.name, *(workload.labels[key] for key in _NAME_LABELS if key in workload.labels)}

@@ -1,0 +1,129 @@
+"""Step 4: whether each host name in a pod's environment resolves there, and takes a connection from there."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from sim.backends.probing.model import Reach
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.isolated import canary_doubt
+from sim.checks.verify.live.subjects import Subjects, container_named, counted, listed
+from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import HostReference, Place
+from sim.manifests.read.values import entries
+
+UNREACHABLE = Rule(
+    "host-unreachable",
+    Step.ISOLATED,
+    Severity.ERROR,
+    "A pod cannot reach a host that its environment names",
+    promise="Pods reach the hosts that their environments name",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Problem:
+    """``certain``: it is the fault of the manifests, even if more is deployed beside them. None: nothing is known."""
+
+    what: str
+    mend: str = ""
+    certain: bool | None = True
+
+
+def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """A variable of a ConfigMap or Secret that several pods take whole is reported once, there."""
+    if canary_doubt(observations):
+        return
+    subjects = Subjects(inventory)
+    tried: dict[str, list[Observation]] = defaultdict(list)
+    problems: dict[tuple[str, str, _Problem], list[HostReference]] = defaultdict(list)
+    for seen in only(observations, ops.HOST_NAME):
+        tried[seen.target].append(seen)
+        host = inventory.hosts[seen.detail["number"]]
+        if seen.outcome is not Outcome.OK:
+            subject = seen.target if _is_used(host) or host.source is None else str(host.source)
+            problems[subject, host.variable, _problem(seen, host, subjects)].append(host)
+    for (subject, variable, problem), hosts in problems.items():
+        yield _result(subject, variable, problem, hosts, subjects)
+    for workload, all_seen in tried.items():
+        if reached := [each.detail["variable"] for each in all_seen if each.outcome is Outcome.OK]:
+            message = f"{counted(len(reached), 'host')} resolved and reached: {listed(reached)}."
+            yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
+    if outside := [each.variable for each in inventory.hosts if not each.in_cluster]:
+        message = f"Hosts outside the cluster were not tried: {listed(outside)}."
+        yield UNREACHABLE.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+
+
+def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
+    if seen.detail["resolved"] == Reach.DROPPED.value:
+        return _Problem("DNS does not answer", "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP.")
+    if seen.detail["resolved"] == Reach.NAME_NOT_FOUND.value:
+        return _not_found(host, subjects)
+    if seen.detail["reach"] == Reach.DROPPED.value:
+        return _Problem("the policies drop the connection", "Allow it: egress of the pod, and ingress of its target.")
+    if seen.detail["reach"] != Reach.REFUSED.value:
+        return _Problem(f"it could not be tried ({seen.detail['reach'] or seen.detail['resolved']})", certain=None)
+    return _refused(seen, host)
+
+
+def _not_found(host: HostReference, subjects: Subjects) -> _Problem:
+    if host.service is not None:  # a headless Service has records only while its pods are ready
+        return _Problem("its Service has no ready pod", certain=None)
+    name, namespace, *_ = (*host.host.split("."), host.workload.namespace)
+    if others := [
+        each.id.created_in for each in subjects.inventory.services if each.id.name == name and each.workloads
+    ]:
+        return _Problem("the name does not resolve", f"Name the Service with its namespace: {name}.{others[0]}.")
+    mend = "Add a Service of that name, correct the name, or remove the variable."
+    return _Problem("the name does not resolve", mend, certain=namespace == host.workload.namespace)
+
+
+def _refused(seen: Observation, host: HostReference) -> _Problem:
+    service = host.service
+    ports = [each.number for each in service.ports] if service and not service.headless else []
+    if ports and host.port and host.port not in ports:
+        return _Problem("its Service has no such port", f"Use a port that the Service has: {listed(map(str, ports))}.")
+    if not host.targets:
+        return _Problem("its Service selects none of these pods", "Correct the Service's selector.", certain=False)
+    if not seen.detail["target_runs"]:
+        return _Problem("its target did not start", certain=None)
+    mend = "Set the Service's targetPort to the port on which the container listens."
+    return _Problem("the connection is refused", mend, certain=not seen.detail["target_is_stand_in"])
+
+
+def _own_variables(host: HostReference) -> list[str]:
+    container = container_named(host.workload, host.container)
+    return [str(at(each, "name")) for each in entries(container.spec.get("env"))] if container else []
+
+
+def _is_used(host: HostReference) -> bool:
+    """A pod may get a variable with a whole ConfigMap and never read it, unless it has others of the same prefix."""
+    prefix = host.variable.partition("_")[0]
+    return any(name.partition("_")[0] == prefix for name in _own_variables(host))
+
+
+def _result(
+    subject: str, variable: str, problem: _Problem, hosts: Sequence[HostReference], subjects: Subjects
+) -> Result:
+    host = hosts[0]
+    is_secret = host.source is not None and host.source.kind == "Secret"
+    named = "" if is_secret else f" ({listed(f'{h.host}:{h.port}' if h.port else h.host for h in hosts)})"
+    message = f"{variable}{named}: {problem.what}."
+    evidence = f"tried from {listed(each.workload.name for each in hosts)}"
+    details: Details = {"aspect": f"{variable}: {problem.what}", "place": _place(host, subjects), "mend": problem.mend}
+    if problem.certain is None:
+        return UNREACHABLE.unknown(subject, message, evidence, **details)
+    details["severity"] = Severity.ERROR if problem.certain and _is_used(host) else Severity.WARNING
+    return UNREACHABLE.failed(subject, message, evidence, **details)
+
+
+def _place(host: HostReference, subjects: Subjects) -> Place:
+    own, container = _own_variables(host), container_named(host.workload, host.container)
+    if container and host.variable in own:
+        return subjects.place(str(host.workload.id), *container.path, "env", own.index(host.variable))
+    return subjects.place(str(host.source), "data", host.variable)

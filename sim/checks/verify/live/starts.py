@@ -1,0 +1,162 @@
+"""Step 3: whether each workload became Ready, and each port of each Service leads to a program."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, is_busy, log_lines
+from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import FieldPath, Workload
+from sim.manifests.discover.recognition import parse_image
+from sim.verdict import Fidelity
+
+NOT_STARTED = Rule(
+    "does-not-start",
+    Step.STARTS,
+    Severity.ERROR,
+    "A workload does not start",
+    "Mend what its event or its log names.",
+    "Workloads start",
+)
+NOT_APPLIED = Rule(
+    "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Mend what the API server names."
+)
+DEAD_PORT = Rule(
+    "service-port-dead",
+    Step.STARTS,
+    Severity.ERROR,
+    "A Service's port leads to nothing that listens",
+    "Set its targetPort to the port on which the container listens.",
+    "Services lead to ports that listen",
+)
+
+_CAUSES: dict[str, tuple[str, FieldPath, str]] = {
+    "CreateContainerConfigError": (
+        "cannot be configured",
+        ("env",),
+        "Add the Secret, ConfigMap or key that is named, or correct the container's settings.",
+    ),
+    "CrashLoopBackOff": ("crashes", (), ""),
+    "OOMKilled": ("runs out of memory", ("resources", "limits", "memory"), "Raise its memory limit."),
+    "Unhealthy": ("fails its probe", ("readinessProbe",), "Correct the probe, or give the program more time to start."),
+    "NotListening": ("does not listen", ("ports",), ""),
+    "FailedMount": ("cannot mount a volume", ("volumes",), "Add the Secret or ConfigMap that the volume names."),
+    "FailedAttachVolume": ("waits for a volume", ("volumes",), "Give each pod a claim of its own, in a StatefulSet."),
+    "Unschedulable": ("fits on no node", (), "Add the claim that it names, or relax its affinity or requests."),
+    "FailedCreate": ("gets no pod", (), "Mend what the API server names."),
+    "BackoffLimitExceeded": ("fails", (), ""),
+}
+"""Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""
+_OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
+_OF_THE_NODES = ("privileged", "this node does not support", "node affinity", "anti-affinity", "Insufficient")
+_MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
+
+
+def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    subjects = Subjects(inventory)
+    for refusal in only(observations, ops.APPLY):
+        yield _refused(refusal, subjects)
+    started = only(observations, ops.START)
+    stand_ins = {each.target for each in started if each.detail["stand_ins"]}
+    for start in started:
+        yield _started(start, subjects) if start.outcome is Outcome.OK else _not_started(start, subjects, stand_ins)
+    for port in only(observations, ops.SERVICE_PORT):
+        yield _service_port(port, subjects)
+    if not started:
+        yield NOT_STARTED.unknown("", "No workload was started.")
+
+
+def _refused(seen: Observation, subjects: Subjects) -> Result:
+    place, words = subjects.place(seen.target), str(seen.detail["message"])
+    if seen.detail["no_kind"] and "." in (known := subjects.ids[seen.target]).group and "k8s.io" not in known.group:
+        message = "This cluster has no operator for its kind, so nothing was made of it."
+        return NOT_APPLIED.unknown(seen.target, message, words, place=place, origin=Origin.SIM, beyond_fidelity=True)
+    return NOT_APPLIED.failed(seen.target, "The API server refused it.", words, place=place)
+
+
+def _started(seen: Observation, subjects: Subjects) -> Result:
+    workload, detail = subjects.workloads[seen.target], seen.detail
+    details: Details = {"place": subjects.place(seen.target), "fidelity": Fidelity(detail["fidelity"])}
+    if detail["stand_ins"]:
+        message = "Its pod starts, with a stand-in for its image: nothing is known of its program."
+        details |= {
+            "origin": Origin.STAND_IN,
+            "beyond_fidelity": True,
+            "mend": "docker pull or docker build its image.",
+        }
+        return NOT_STARTED.unknown(seen.target, message, **details)
+    what = "Completed" if workload.runs_to_completion else f"{counted(detail['wanted'], 'pod')} Ready"
+    restarts = f", with {counted(detail['restarts'], 'restart')}" if detail["restarts"] else ""
+    message = f"{what} after {detail['after_s']:.0f} s{restarts}."
+    details["numbers"] = {"ready_s": detail["after_s"]}
+    return NOT_STARTED.passed(seen.target, message, **details)
+
+
+def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str]) -> Result:
+    workload, detail = subjects.workloads[seen.target], seen.detail
+    reason, words = str(detail["reason"]), str(detail["message"])
+    meaning, field, mend = _CAUSES.get(reason, ("does not become Ready", (), ""))
+    if probe := next((kind for kind in ("Liveness", "Startup") if f"{kind} probe" in words), ""):
+        field = (f"{probe.lower()}Probe",)
+    container = container_named(workload, detail["container"])
+    place = subjects.place(seen.target, *(container.path if container else workload.path), *field)
+    message, evidence = f"It {meaning} ({reason}).", (words, *log_lines(detail))
+    details: Details = {"place": place, "fidelity": Fidelity(detail["fidelity"]), "mend": mend or NOT_STARTED.mend}
+    if doubt := _doubt(seen, workload, subjects, stand_ins):
+        return NOT_STARTED.unknown(seen.target, f"It {meaning} here ({reason}), but {doubt}.", *evidence, **details)
+    return NOT_STARTED.failed(seen.target, message, *evidence, **details)
+
+
+def _doubt(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> str:
+    """Why the cause may be this cluster's and not that of the manifests; empty if it cannot be."""
+    detail, words = seen.detail, str(seen.detail["message"])
+    if detail["reason"] in {"Unschedulable", "CreateContainerConfigError"} and any(w in words for w in _OF_THE_NODES):
+        return "your nodes may be other than these three"
+    for known, data in subjects.inventory.of(*_MAKE_SECRETS):
+        made = at(data, "spec", "target", "name") or at(data, "spec", "secretName") or known.name
+        if known.created_in == workload.namespace and (f'"{made}"' in words or f"/{made}" in words):
+            return f"that Secret comes from {known}, whose operator is not here"
+    if detail["reason"] in _OF_THE_PROGRAM or not detail["definite"]:
+        return _doubt_of_program(seen, workload, subjects, stand_ins)
+    return ""
+
+
+def _doubt_of_program(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> str:
+    detail = seen.detail
+    if is_busy(detail) and not (detail["definite"] and detail["reason"] != "Unhealthy"):
+        return busy_note(detail)
+    if detail["stand_ins"]:
+        return "its pod has a stand-in for an image"
+    for host in (each for each in subjects.inventory.hosts if each.workload.id == workload.id):
+        if not host.in_cluster:
+            return f"{host.variable} names a host outside the cluster, which pods do not reach here"
+        if any(str(each.id) in stand_ins for each in host.targets):
+            return f"{host.variable} leads to a stand-in"
+    container = container_named(workload, detail["container"])
+    line, version = parse_image(container.image).line if container else "", detail["versions"].get(detail["container"])
+    if line and version and not f"{version}.".startswith(f"{line}."):
+        return f"it ran as version {version}, not {line}"
+    return ""
+
+
+def _service_port(seen: Observation, subjects: Subjects) -> Result:
+    service = next(each for each in subjects.inventory.services if str(each.id) == seen.target)
+    index, port = next((n, each) for n, each in enumerate(service.ports) if each.number == seen.detail["port"])
+    details: Details = {
+        "aspect": f"port {port.number}",
+        "place": subjects.place(seen.target, "spec", "ports", index, "targetPort"),
+        "fidelity": Fidelity.STAND_IN if seen.detail["stand_in"] else Fidelity.DOCUMENTED,
+    }
+    if seen.outcome is Outcome.OK:
+        return DEAD_PORT.passed(seen.target, f"Port {port.number} takes connections.", **details)
+    declared = sorted({number for each in service.workloads for one in each.containers for number in one.ports})
+    evidence = [str(seen.detail["message"]), f"its pods declare: {', '.join(map(str, declared)) or 'no port'}"]
+    if seen.detail["stand_in"] and isinstance(port.target, int):
+        evidence.append("a stand-in listens on the declared ports; the real program may listen on others")
+        details["severity"] = Severity.WARNING
+    message = f"Port {port.number} leads to port {port.target}, which takes no connection."
+    return DEAD_PORT.failed(seen.target, message, *evidence, **details)

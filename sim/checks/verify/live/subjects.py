@@ -1,0 +1,57 @@
+"""Finds the objects that observations name, and what all live checks say of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import NOWHERE, Container, Place, Workload
+
+BUSY_LOAD_PER_CORE = 2.5
+"""Above this load average, a time-out or a slow answer may be the machine's doing."""
+_MOST_NAMES = 4
+
+
+class Subjects:
+    def __init__(self, inventory: Inventory) -> None:
+        self.inventory = inventory
+        self.ids = {str(known): known for known in inventory.objects}
+        self.workloads = {str(each.id): each for each in inventory.workloads}
+        self.servers = {str(each.workload.id): each for each in reversed(inventory.servers)}
+
+    def place(self, subject: str, *path: str | int) -> Place:
+        return self.inventory.locate(self.ids[subject], *path) if subject in self.ids else NOWHERE
+
+    def name(self, subject: str) -> str:
+        return self.ids[subject].name if subject in self.ids else subject
+
+    def names(self, subjects: Iterable[str]) -> str:
+        return listed(map(self.name, subjects))
+
+
+def listed(names: Iterable[str]) -> str:
+    """``a, b, c, d and 9 more``."""
+    distinct = sorted(set(names))
+    more = f" and {len(distinct) - _MOST_NAMES} more" if len(distinct) > _MOST_NAMES else ""
+    return ", ".join(distinct[:_MOST_NAMES]) + more
+
+
+def counted(number: float, noun: str) -> str:
+    return f"{number:.0f} {noun}{'' if number == 1 else 's'}"
+
+
+def container_named(workload: Workload, name: str) -> Container | None:
+    return next((each for each in workload.containers if each.name == name), None)
+
+
+def is_busy(detail: Mapping[str, Any]) -> bool:
+    return float(detail.get("load_per_core", 0.0)) > BUSY_LOAD_PER_CORE
+
+
+def busy_note(detail: Mapping[str, Any]) -> str:
+    return f"this machine was busy ({detail['load_per_core']:g} processes for each core), which may be the cause"
+
+
+def log_lines(detail: Mapping[str, Any]) -> list[str]:
+    return [f"log: {line.strip()}" for line in str(detail.get("log", "")).splitlines()[-4:] if line.strip()]

@@ -1,0 +1,176 @@
+"""Step 5: acknowledged writes lost, time without service, and what does not come back."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+
+from sim.checks.recovery import lasted
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.drills import Drill, by_workload, drills_in
+from sim.checks.verify.live.durability import judge_ledger
+from sim.checks.verify.live.subjects import Subjects, busy_note, is_busy, log_lines
+from sim.checks.verify.result import Details, Result, Rule, Severity, Step
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.inventory import Inventory
+from sim.verdict import Fidelity
+
+SINGLE_POINT = Rule(
+    "single-point-of-failure",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "Single points of failure",
+    "Run two replicas or more, with a PodDisruptionBudget.",
+)
+INTERRUPTED = Rule(
+    "service-interrupted",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "A workload with several pods stops answering",
+    promise="Workloads with several pods keep answering",
+)
+NO_RETURN = Rule(
+    "does-not-recover",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A workload does not come back",
+    "Mend what its event or its log names.",
+    "Workloads come back by themselves",
+)
+DRAIN_BLOCKED = Rule(
+    "drain-blocked",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A node cannot be drained",
+    "Let its PodDisruptionBudget allow one eviction: maxUnavailable: 1, or more replicas than minAvailable.",
+)
+
+_NOTICED_S = 2.0
+"""While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
+_ALL_AT_ONCE = {
+    ops.DRAIN: "Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
+    ops.ROLLOUT: "Use the strategy RollingUpdate with maxUnavailable: 0.",
+}
+_WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
+_VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs the volume that the old one holds."
+
+
+def judge_survives(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    subjects = Subjects(inventory)
+    if not only(observations, ops.SUBJECT):
+        yield NO_RETURN.unknown("", "No workload was disrupted.")
+    for subject, seen in by_workload(observations).items():
+        before = next(iter(only(seen, ops.SUBJECT)), None)
+        drills = list(drills_in(seen))
+        if before is None or before.outcome is not Outcome.OK or not drills:
+            yield NO_RETURN.unknown(
+                subject, "It was not disrupted, since it was not running.", place=subjects.place(subject)
+            )
+            continue
+        if subject in subjects.servers:
+            yield from judge_ledger(before, seen, drills, subjects)
+        yield from _recoveries(before, drills, subjects)
+        done = [each for each in drills if each.took_place]
+        if before.detail["wanted"] > 1:
+            yield from (_with_several_pods(before, each, subjects) for each in done)
+        elif done:
+            yield _single_point(before, done, subjects)
+
+
+def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory) -> set[str]:
+    """The servers with one pod that lost writes when it was replaced."""
+    servers = {name: each for name, each in Subjects(inventory).servers.items() if each.workload.replicas == 1}
+    return {
+        subject
+        for subject, seen in by_workload(observations).items()
+        for drill in (drills_in(seen) if subject in servers else ())
+        if drill.name != ops.KILL and (found := drill.durability(servers[subject].kind)) and found.numbers.get("lost")
+    }
+
+
+def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects) -> Iterator[Result]:
+    subject, fidelity = before.target, Fidelity(before.detail["fidelity"])
+    back = [each.name for each in drills if each.took_place and each.healed.outcome is Outcome.OK]
+    if back:
+        message = f"It had all its pods again after: {', '.join(back)}."
+        yield NO_RETURN.passed(subject, message, place=subjects.place(subject), fidelity=fidelity)
+    for drill in drills:
+        details: Details = {"aspect": drill.name, "place": subjects.place(subject), "fidelity": fidelity}
+        refusal = drill.injected.detail["evidence"]
+        if drill.injected.detail["by_budget"]:
+            message = "Its pod is never evicted, although all its pods are ready."
+            yield DRAIN_BLOCKED.failed(subject, message, refusal, **details)
+        elif not drill.took_place:
+            yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
+        elif drill.healed.outcome is not Outcome.OK:
+            yield _not_back(subject, drill, details, subjects)
+
+
+def _not_back(subject: str, drill: Drill, details: Details, subjects: Subjects) -> Result:
+    cause = drill.healed.detail
+    what = "Its rollout does not finish" if drill.name == ops.ROLLOUT else f"It is not back ({drill.name})"
+    message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
+    if is_busy(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
+        return NO_RETURN.unknown(subject, message, *evidence, busy_note(cause), **details)
+    if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
+        details |= {"severity": Severity.WARNING, "mend": "Keep a node to spare, or set maxUnavailable to 1."}
+    elif cause["reason"] == "FailedAttachVolume":
+        details |= {"mend": _VOLUME_IN_USE, "place": subjects.place(subject, "spec", "strategy")}
+    elif cause["reason"] == "NoController":
+        details["mend"] = "Make it a Deployment or a StatefulSet."
+    return NO_RETURN.failed(subject, message, *evidence, **details)
+
+
+def _gap(outage_s: float | None) -> str:
+    if outage_s is None:
+        return "not measured"
+    if math.isinf(outage_s):
+        return "no service from then on"
+    return f"{lasted(outage_s * 1000)} without service" if outage_s else "no gap was seen"
+
+
+def _measured_by(before: Observation, drill: Drill) -> str:
+    if any(each.op == ops.LEDGER and each.outcome is Outcome.OK for each in drill.seen):
+        return "measured by acknowledged writes"
+    how = f"connections to the Service {before.detail['service']}" if before.detail["service"] else "ready pods"
+    starts = "; a stand-in starts sooner than a real program" * (before.detail["fidelity"] == Fidelity.STAND_IN.value)
+    return f"measured by {how}{starts}"
+
+
+def _single_point(before: Observation, drills: Sequence[Drill], subjects: Subjects) -> Result:
+    subject, gaps = before.target, {each.name: each.outage_s for each in drills}
+    longest_s = max((gap for gap in gaps.values() if gap is not None and math.isfinite(gap)), default=0.0)
+    message = "It has one pod" + (f": up to {lasted(longest_s * 1000)} without service." if longest_s else ".")
+    evidence = ["; ".join(f"{name}: {_gap(gap)}" for name, gap in gaps.items()), _measured_by(before, drills[0])]
+    details: Details = {
+        "place": subjects.place(subject, "spec", "replicas"),
+        "fidelity": Fidelity(before.detail["fidelity"]),
+        "numbers": {"outage_s": round(longest_s, 2)},
+    }
+    if subject in subjects.servers:
+        details["mend"] = "Replicate it, or accept this finding if its clients can wait that long."
+    return SINGLE_POINT.failed(subject, message, *evidence, **details)
+
+
+def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) -> Result:
+    subject, outage_s = before.target, drill.outage_s
+    evidence = (drill.injected.detail["evidence"], _measured_by(before, drill))
+    details: Details = {
+        "aspect": drill.name,
+        "place": subjects.place(subject),
+        "fidelity": Fidelity(before.detail["fidelity"]),
+    }
+    if outage_s is None:
+        return INTERRUPTED.unknown(subject, f"It did not answer before the drill ({drill.name}).", **details)
+    if math.isfinite(outage_s):
+        details["numbers"] = {"outage_s": round(outage_s, 2)}
+    what = f"{drill.name.capitalize()}: {_gap(outage_s)}"
+    if not drill.fewest_left:
+        details["mend"] = _ALL_AT_ONCE.get(drill.name, "")
+        return INTERRUPTED.failed(
+            subject, f"{what}; all {before.detail['wanted']} pods went at once.", *evidence, **details
+        )
+    if outage_s >= _NOTICED_S:
+        details["mend"] = "Have its other pods take over." if subject in subjects.servers else _WITH_PODS_LEFT
+        return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
+    return INTERRUPTED.passed(subject, f"{what}.", *evidence, **details)

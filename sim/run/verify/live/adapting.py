@@ -1,0 +1,132 @@
+"""Makes the user's objects fit a cluster on one machine, and says what it has changed. Pure."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import reduce
+from typing import Any
+
+from sim.backends.kubernetes.drilled import STAND_IN, Provided
+from sim.backends.kubernetes.resources import Object
+from sim.checks.verify.result import Replacement
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Container, Workload
+from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
+from sim.manifests.read.objects import ObjectId
+from sim.verdict import Fidelity
+
+_NOT_APPLIED = {
+    "HorizontalPodAutoscaler": "the fewest replicas that it allows run, since this machine's load is not yours",
+    "CronJob": "it would start at a time of its own",
+    "Application": "it would deploy what Git has, not these files",
+    "ApplicationSet": "it would deploy what Git has, not these files",
+    "ValidatingWebhookConfiguration": "the API server here calls no webhooks",
+    "MutatingWebhookConfiguration": "the API server here calls no webhooks",
+    "APIService": "the API server here reaches no pods",
+    "StorageClass": "claims get volumes of the cluster's default class",
+    "PersistentVolume": "claims get volumes of the cluster's default class",
+}
+_OF_ONE_VOLUME = ("storageClassName", "volumeName", "selector", "dataSource", "dataSourceRef")
+_SCALED = frozenset({"Deployment", "StatefulSet", "ReplicaSet"})
+_NO_IMAGE = "neither in the local engine nor built by sim: docker pull or docker build it to run its program"
+
+
+@dataclass(frozen=True, slots=True)
+class Supply:
+    """What the cluster has. ``images``: reference → what runs for it, None if nothing can.
+
+    ``chosen``: a workload's name or a reference → the user's image for it. ``node_labels``: those of some node.
+    """
+
+    images: Mapping[str, Provided | None]
+    chosen: Mapping[str, str] = field(default_factory=dict)
+    node_labels: frozenset[tuple[str, str]] = frozenset()
+
+
+@dataclass(slots=True)
+class Adapted:
+    """``provided``: workload → container → what runs in it; None for the stand-in."""
+
+    objects: dict[ObjectId, Object] = field(default_factory=dict)
+    provided: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
+    replacements: list[Replacement] = field(default_factory=list)
+
+    def note(self, subject: ObjectId, wanted: str, used: str, reason: str) -> None:
+        self.replacements.append(Replacement(str(subject), wanted, used, Fidelity.STAND_IN, reason))
+
+
+def wanted_image(workload: Workload, container: Container, chosen: Mapping[str, str]) -> str:
+    """A choice by the workload's name is for its first container."""
+    by_name = chosen.get(workload.name) if container is workload.containers[0] else None
+    return by_name or chosen.get(container.image) or container.image
+
+
+def adapt(inventory: Inventory, supply: Supply) -> Adapted:
+    adapted = Adapted()
+    written = {(known.created_in, known.name) for known, _ in inventory.of("Secret")}
+    for known, data in inventory.objects.items():
+        target = str(at(data, "spec", "target", "name") or known.name)
+        if known.kind in _NOT_APPLIED:
+            adapted.note(known, known.kind, "nothing", _NOT_APPLIED[known.kind])
+        elif known.kind == "ExternalSecret" and (known.created_in, target) in written:
+            adapted.note(known, known.kind, f"the Secret {target} as written", "the values of its store are not known")
+        else:
+            adapted.objects[known] = copy.deepcopy(dict(data))
+    for known, found in adapted.objects.items():
+        templates = at(found, "spec", "volumeClaimTemplates")
+        claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
+        for claim in claims:
+            _on_default_class(adapted, known, _below(claim, "spec"))
+    for workload in inventory.workloads:
+        if workload.id in adapted.objects:
+            _adapt_workload(adapted, inventory, workload, supply)
+    return adapted
+
+
+def _on_default_class(adapted: Adapted, known: ObjectId, claim: Object) -> None:
+    if dropped := [key for key in _OF_ONE_VOLUME if claim.pop(key, None) is not None]:
+        adapted.note(known, ", ".join(dropped), "the default storage class", "this cluster has no other volumes")
+
+
+def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, supply: Supply) -> None:
+    found = adapted.objects[workload.id]
+    if workload.id.kind in _SCALED:
+        _below(found, "spec")["replicas"] = workload.replicas
+    pod = _below(found, *workload.path)
+    selector = _below(pod, "nodeSelector")
+    for key in [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]:
+        adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)}", "any node", "no node here has that label")
+    adapted.provided[workload.id] = {}
+    for container in workload.containers:
+        spec = pod if workload.id.kind == RABBITMQ_CLUSTER else _below(found, *container.path)
+        image = wanted_image(workload, container, supply.chosen)
+        provided = adapted.provided[workload.id][container.name] = supply.images.get(image)
+        if not image:
+            continue  # the API server says what is wrong with that
+        spec["image"] = image if provided else STAND_IN
+        if provided is None:
+            adapted.note(workload.id, image, STAND_IN, _NO_IMAGE)
+            _declare_ports(spec, inventory, workload, container)
+        elif provided.fidelity is not Fidelity.DOCUMENTED:
+            used = f"{provided.software} {provided.version}"
+            adapted.replacements.append(Replacement(str(workload.id), image, used, provided.fidelity, provided.reason))
+
+
+def _declare_ports(spec: Object, inventory: Inventory, workload: Workload, container: Container) -> None:
+    """Ports need not be declared, but the stand-in listens only on those that are."""
+    if container is workload.containers[0] and not any(each.ports for each in workload.containers):
+        selecting = (each for each in inventory.services if workload.id in {one.id for one in each.workloads})
+        targets = {port.target for each in selecting for port in each.ports if port.protocol == "TCP"}
+        spec["ports"] = [{"containerPort": port} for port in sorted(p for p in targets if isinstance(p, int))]
+
+
+def _below(found: Any, *path: str | int) -> Object:
+    """The mapping at ``path``. Where the object has none, one that is part of nothing."""
+    try:
+        below = reduce(lambda value, key: value[key], path, found)
+    except (KeyError, IndexError, TypeError):
+        return {}
+    return below if isinstance(below, dict) else {}

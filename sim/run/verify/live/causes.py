@@ -1,0 +1,89 @@
+"""Why a workload lacks ready pods, from their states and events. Pure."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.run.verify.live.view import is_ending, is_ready, uid_of
+
+_WAITING_FOR_GOOD = frozenset(
+    {"CreateContainerConfigError", "CreateContainerError", "InvalidImageName", "ErrImagePull", "ImagePullBackOff"}
+)
+_OF_VOLUMES = frozenset({"FailedMount", "FailedAttachVolume"})
+_CRASHES = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Cause:
+    """``reason`` is Kubernetes' word for it. ``previous``: the log to read is that of the container's last run.
+
+    ``seen_at_s`` (since the epoch) is the latest time at which it was certainly still so: infinite for what only a
+    change of the manifests ends, the start of the run that crashed, and 0 for what time may heal.
+    """
+
+    reason: str
+    message: str
+    seen_at_s: float = 0.0
+    pod: str = ""
+    container: str = ""
+    previous: bool = False
+
+
+def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> Cause:
+    """The most definite cause. ``controller`` may be empty; ``warnings`` are events, the latest first."""
+    unready = [pod for pod in pods if not is_ready(pod) and not is_ending(pod)]
+    found = [cause for pod in unready for cause in _of_pod(pod, _about(pod, warnings))]
+    for condition in controller.get("status", {}).get("conditions", ()):
+        if condition["type"] in {"ReplicaFailure", "Failed"} and condition["status"] == "True":
+            crashed = next((each for each in found if each.container), Cause("", ""))
+            message = "; ".join(filter(None, (condition.get("message"), crashed.message)))
+            return Cause(condition["reason"], message, math.inf, crashed.pod, crashed.container, crashed.previous)
+    if not unready and controller:
+        refusals = (each for each in _about(controller, warnings) if each["reason"] == "FailedCreate")
+        found += [Cause("FailedCreate", each["message"], math.inf) for each in refusals]
+    ending = [name_of(pod) for pod in pods if is_ending(pod)]
+    if ending:  # its successor may be waiting for its volume or its place
+        return Cause("Terminating", f"{', '.join(ending)} has not ended yet")
+    return max(found, key=lambda cause: cause.seen_at_s, default=Cause("NoPod", "no pod was created"))
+
+
+def _about(found: Object, events: Sequence[Object]) -> list[Object]:
+    return [each for each in events if each["involvedObject"].get("uid") == uid_of(found)]
+
+
+def _of_pod(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
+    status, name = pod["status"], name_of(pod)
+    for condition in status.get("conditions", ()):
+        if condition["type"] == "PodScheduled" and condition.get("reason") == "Unschedulable":
+            yield Cause("Unschedulable", condition.get("message", ""), math.inf, name)
+    containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
+    if not status.get("podIP"):  # a pod gets its address once it has its volumes
+        for event in (each for each in warnings if each["reason"] in _OF_VOLUMES):
+            yield Cause(event["reason"], event["message"], math.inf, name)
+    probe = next((each["message"] for each in warnings if each["reason"] == "Unhealthy"), "")
+    for container in containers:
+        if not container["ready"]:
+            yield from _of_container(name, container, probe, has_failed=status.get("phase") == "Failed")
+    yield Cause("NotReady", f"the pod is {status.get('phase', 'Pending')}", pod=name)
+
+
+def _of_container(pod: str, container: Object, probe: str, *, has_failed: bool) -> Iterator[Cause]:
+    state, name = container["state"], container["name"]
+    waiting = state.get("waiting", {})
+    if waiting.get("reason") in _WAITING_FOR_GOOD:
+        yield Cause(waiting["reason"], waiting.get("message", ""), math.inf, pod, name)
+    ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
+    if ended and not (state.get("terminated") and ended["exitCode"] == 0 and not container["restartCount"]):
+        by_probe = probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in {0, 137, 143}
+        reason = "OOMKilled" if ended.get("reason") == "OOMKilled" else "Unhealthy" if by_probe else "CrashLoopBackOff"
+        how = f"container {name} ended with exit code {ended['exitCode']}, restarts: {container['restartCount']}"
+        message = "; ".join(filter(None, (how, ended.get("message"), probe if by_probe else "")))
+        repeated = (container["restartCount"] >= _CRASHES or has_failed) and ended.get("startedAt")
+        began_s = datetime.fromisoformat(ended["startedAt"]).timestamp() if repeated else 0.0
+        yield Cause(reason, message, began_s, pod, name, previous="terminated" not in state)
+    elif "running" in state:
+        yield Cause("Unhealthy" if probe else "NotReady", probe or f"container {name} is not ready", 0.0, pod, name)

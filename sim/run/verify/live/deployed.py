@@ -1,0 +1,135 @@
+"""The user's workloads on a cluster, as the live steps share them."""
+
+from __future__ import annotations
+
+import math
+import socket
+import struct
+import time
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from sim.backends.kubernetes.drilled import DrilledCluster, Provided
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import PODS
+from sim.errors import Refused
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server, Workload
+from sim.manifests.read.objects import ObjectId
+from sim.run.verify.live.causes import Cause, cause_of
+from sim.run.verify.live.recording import Recorder
+from sim.run.verify.live.view import Backend, View
+from sim.verdict import Fidelity, furthest
+
+_POLL_S = 0.25
+_QUIET_S = 120.0
+"""A wait ends when no workload has arrived for this long, beyond what their probes allow."""
+_CONFIRMED_S = 15.0
+"""For how long a cause must stay: operators make Secrets late, and the scheduler tries again only after 10 s."""
+_MOST_PATIENCE = 3.0
+_CONNECT_TIMEOUT_S = 1.0
+_LOG_LINES = 8
+_RESET_ON_CLOSE = struct.pack("ii", 1, 0)
+
+
+@dataclass(slots=True)
+class Deployed:
+    """``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adapting.Adapted`."""
+
+    cluster: DrilledCluster
+    view: View
+    recorder: Recorder
+    inventory: Inventory
+    provided: Mapping[ObjectId, Mapping[str, Provided | None]]
+    say: Callable[[str], None]
+
+    @property
+    def workloads(self) -> list[Workload]:
+        """Those that were applied and want a pod."""
+        return [each for each in self.inventory.workloads if each.id in self.provided and each.replicas]
+
+    def running(self) -> list[Workload]:
+        return [each for each in self.workloads if not each.runs_to_completion and self.view.is_complete(each)]
+
+    def real_servers(self) -> list[Server]:
+        """The recognised servers whose program runs, not the stand-in."""
+        runs = (each for each in self.inventory.servers if each.workload.replicas)
+        return [each for each in runs if self.provided.get(each.workload.id, {}).get(each.container.name)]
+
+    def has_stand_in(self, workload: Workload) -> bool:
+        return any(self.provided[workload.id][each.name] is None for each in workload.containers if not each.init)
+
+    def fidelity(self, workload: Workload) -> Fidelity:
+        return furthest(each.fidelity if each else Fidelity.STAND_IN for each in self.provided[workload.id].values())
+
+    def refusal(self, backend: Backend) -> str:
+        """Why that port takes no connection; empty if it does."""
+        endpoint = self.cluster.endpoint(backend.address, backend.port)
+        try:
+            with socket.create_connection((endpoint.host, endpoint.port), _CONNECT_TIMEOUT_S) as connection:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_ON_CLOSE)
+        except OSError as error:
+            return error.strerror or str(error)
+        return ""
+
+    def cause(self, workload: Workload) -> Cause:
+        view = self.view
+        return cause_of(view.controller(workload), view.pods(workload), view.warnings(workload.namespace))
+
+    def described(self, workload: Workload, cause: Cause) -> dict[str, Any]:
+        """A cause as the details of an observation, with the end of its container's log."""
+        return {
+            "reason": cause.reason,
+            "message": cause.message,
+            "container": cause.container,
+            "definite": cause.seen_at_s > 0,
+            "log": self._log(workload.namespace, cause),
+            "load_per_core": round(self.cluster.load_per_core(), 1),
+        }
+
+    def _log(self, namespace: str, cause: Cause) -> str:
+        for previous in (cause.previous, not cause.previous) if cause.container else ():
+            asked = {"container": cause.container, "tailLines": str(_LOG_LINES), "previous": str(previous).lower()}
+            try:
+                answer = self.cluster.api.request("GET", PODS.path(namespace, cause.pod, "log"), parameters=asked)
+            except Refused:
+                continue
+            return answer.content.decode(errors="replace").strip()
+        return ""
+
+    def wait_for(
+        self, workloads: Collection[Workload], has_arrived: Callable[[Workload], bool], doing: str
+    ) -> dict[ObjectId, Cause]:
+        """Waits until each has arrived, or waiting is of no use. Returns the causes of the others.
+
+        A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
+        """
+        clock, waiting = self.recorder.clock, list(workloads)
+        arrived_s = hopeful_s = clock.now_s()
+        arrived_at_s, said = time.time(), 0
+        while True:
+            before, waiting = len(waiting), [each for each in waiting if not has_arrived(each)]
+            if not waiting:
+                return {}
+            if len(waiting) < before:
+                arrived_s, hopeful_s, arrived_at_s = clock.now_s(), clock.now_s(), time.time()
+            if len(waiting) != said:
+                said, more = len(waiting), f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
+                self.say(f"{doing}: waiting for {waiting[0].name}{more}")
+            if any(self.cause(each).seen_at_s < arrived_at_s for each in waiting):
+                hopeful_s = clock.now_s()
+            elif all(has_condition(self.view.controller(each), "Failed") for each in waiting):
+                hopeful_s = -math.inf  # Jobs that have given up
+            patience = min(max(1.0, self.cluster.load_per_core() / 2), _MOST_PATIENCE)
+            allowed_s = _QUIET_S * patience + max(map(_probes_allow_s, waiting))
+            if clock.now_s() - hopeful_s > _CONFIRMED_S * patience or clock.now_s() - arrived_s > allowed_s:
+                return {each.id: self.cause(each) for each in waiting}
+            clock.sleep_s(_POLL_S)
+
+
+def _probes_allow_s(workload: Workload) -> float:
+    """The time for which its pods wait on purpose, one after the other."""
+    probes = (each.spec.get(kind) for each in workload.containers for kind in ("startupProbe", "readinessProbe"))
+    delays = (probe.get("initialDelaySeconds") for probe in probes if isinstance(probe, dict))
+    return sum(delay for delay in delays if isinstance(delay, int)) * workload.replicas

@@ -1,0 +1,117 @@
+"""Step 4: probes every port of every workload from every other, the host names in environments, and the buckets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from sim.backends.kubernetes.drilled import PodProber
+from sim.backends.kubernetes.network.policies import namespace_from, pod_of, policy_of
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, name_of
+from sim.backends.probing.model import Answer, Edge, Question, Reach
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.buckets import judge_buckets
+from sim.checks.verify.live.isolated import judge_isolated
+from sim.checks.verify.live.needs import judge_needs
+from sim.checks.verify.result import Result
+from sim.manifests.discover.model import Workload
+from sim.run.verify.context import Verification
+from sim.run.verify.live.buckets import try_buckets
+from sim.run.verify.live.canary import PROBE_TIMEOUT_S, canary_pods, full_name, probe_twice, try_canary
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.needs import try_host_names
+from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.starting import deployed
+from sim.run.verify.live.view import has_ended, is_ending, is_ready
+from sim.topology.policy.objects import Cluster, Protocol
+from sim.topology.policy.verdict import Oracle, oracle_of
+
+
+def isolated(context: Verification) -> Iterator[Result]:
+    platform = context.once(deployed)
+    recorder = platform.recorder.of(ops.ISOLATED)
+    platform.say("trying the buckets")
+    try_buckets(platform, recorder)
+    yield from judge_buckets(recorder.observations(ops.ISOLATED), context.inventory, context.topology)
+
+    platform.say("probing between the pods")
+    with canary_pods(platform) as (stranger, canary):
+        # A pod that is not ready has its address and its policies too, and may be unready because of them.
+        pods = {str(each.id): pod for each in platform.workloads if (pod := _probed_pod(platform, each))}
+        with platform.cluster.prober([*pods.values(), stranger, canary]) as prober:
+            try_canary(platform, recorder, prober, stranger, canary)
+            policies = _Policies(platform, [*pods.values(), stranger])
+            _probe_all(platform, recorder, prober, pods | {ops.STRANGER: stranger}, policies)
+            try_host_names(platform, recorder, prober, pods, context.inventory.hosts)
+    seen = recorder.observations(ops.ISOLATED)
+    yield from judge_isolated(seen, context.inventory, context.topology)
+    yield from judge_needs(seen, context.inventory)
+
+
+def _probed_pod(platform: Deployed, workload: Workload) -> Object | None:
+    """One for all: they have the same labels."""
+    pods = [] if workload.runs_to_completion else platform.view.pods(workload)
+    placed = [pod for pod in pods if pod["status"].get("podIP") and not is_ending(pod) and not has_ended(pod)]
+    return max(placed, key=is_ready, default=None)
+
+
+class _Policies:
+    """What the API server's policies say of these pods."""
+
+    def __init__(self, platform: Deployed, pods: Sequence[Object]) -> None:
+        api = platform.cluster.api
+        cluster = Cluster(
+            tuple(map(namespace_from, api.items(NAMESPACES))),
+            tuple(replace(pod_of(pod, pod["status"]["podIP"]), name=name_of(pod)) for pod in pods),
+            tuple(policy_of(each)[0] for each in api.items(NETWORK_POLICIES)),
+        )
+        self._together = oracle_of(cluster)
+        self._alone: dict[str, Oracle] = {
+            policy.full_name: oracle_of(cluster.with_policies([policy]))
+            for policy in cluster.policies
+            if policy.ingress
+        }
+
+    def allows(self, edge: Edge) -> bool:
+        return self._together.decide(edge.source, edge.target, edge.protocol, edge.port).allowed
+
+    def said_of(self, edge: Edge) -> dict[str, object]:
+        """``admitted_by``: every policy that lets it in. ``denied``: the directions in which it is not allowed."""
+        ends = (edge.source, edge.target, edge.protocol, edge.port)
+        decision = self._together.decide(*ends)
+        if not decision.allowed:
+            refusing = {"egress": decision.egress, "ingress": decision.ingress}
+            return {"allowed": False, "denied": [side for side, ruling in refusing.items() if not ruling.allowed]}
+        isolating = (name for name in decision.ingress.isolated_by if name in self._alone)
+        return {"allowed": True, "admitted_by": [n for n in isolating if self._alone[n].decide(*ends).ingress.rule]}
+
+
+def _probe_all(
+    platform: Deployed, recorder: Recorder, prober: PodProber, pods: Mapping[str, Object], policies: _Policies
+) -> None:
+    edges = {
+        Edge(full_name(pods[source]), full_name(pods[str(target.id)]), Protocol.TCP, port): (source, str(target.id))
+        for target in platform.workloads
+        if str(target.id) in pods
+        for port in _ports(platform, target, pods[str(target.id)])
+        for source in pods
+        if source != str(target.id)
+    }
+    answers: dict[Edge, Answer] = dict(
+        zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True)
+    )
+    doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
+    answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
+    for edge, (source, target) in edges.items():
+        reach = answers[edge].reach
+        detail = {"source": source, "port": edge.port, "reach": reach.value, **policies.said_of(edge)}
+        recorder.record(ops.PROBE, target, outcome_of(reach is not Reach.PROBER_FAILED), actor="prober", **detail)
+
+
+def _ports(platform: Deployed, workload: Workload, pod: Object) -> list[int]:
+    """The TCP ports that it declares, that Services lead to, and that its server listens on."""
+    declared = (each.port for each in pod_of(pod, "").ports if each.protocol is Protocol.TCP)
+    selecting = (each for each in platform.inventory.services if workload.id in {one.id for one in each.workloads})
+    targeted = (port.target_in(workload) for each in selecting for port in each.ports if port.protocol == "TCP")
+    served = (each.port for each in platform.inventory.servers if each.workload.id == workload.id)
+    return sorted({*declared, *filter(None, targeted), *served})

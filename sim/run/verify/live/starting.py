@@ -1,0 +1,219 @@
+"""Step 3: applies the manifests, waits for each workload, and tries each port of each Service."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+
+from sim.backends.kubernetes.api import NOT_FOUND
+from sim.backends.kubernetes.applying import Applier, in_order
+from sim.backends.kubernetes.cache import Cache
+from sim.backends.kubernetes.drilled import DrilledCluster, Provided
+from sim.backends.kubernetes.resources import NAMESPACES, NODES, SECRETS, Object, name_of, namespace_of
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.starts import judge_starts
+from sim.checks.verify.result import Result
+from sim.clock import SystemClock
+from sim.errors import Refused
+from sim.history import History, Outcome
+from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.read.kinds import is_cluster_wide
+from sim.manifests.read.objects import ObjectId
+from sim.run.verify.cluster import empty_cluster
+from sim.run.verify.context import Verification
+from sim.run.verify.live.adapting import Supply, adapt, wanted_image
+from sim.run.verify.live.causes import Cause
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.view import Backend, View
+from sim.support.waiting import poll
+
+_AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
+_STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0
+_ESTABLISHED_S = 10.0
+
+
+def starts(context: Verification) -> Iterable[Result]:
+    platform = context.once(deployed)
+    return judge_starts(platform.recorder.observations(ops.STARTS), context.inventory)
+
+
+@contextmanager
+def deployed(context: Verification) -> Iterator[Deployed]:
+    """For ``context.once``: everything is applied, and each workload is ready or has its cause in the history."""
+    cluster, clock = context.once(empty_cluster), SystemClock()
+    adapted = adapt(context.inventory, _supply(context, cluster))
+    context.replacements += adapted.replacements
+    with ExitStack() as undo:
+        history, stopping = undo.enter_context(closing(History(context.folder / "history.jsonl"))), threading.Event()
+        undo.callback(stopping.set)
+        view = View(Cache(cluster.api, stopping))
+        view.wait_until_synced()
+        recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS)
+        platform = Deployed(cluster, view, recorder, context.inventory, adapted.provided, context.say)
+        _crowd_one_node(cluster)
+        _Start(context, platform, adapted.objects).run()
+        _try_services(platform)
+        yield platform
+
+
+def _supply(context: Verification, cluster: DrilledCluster) -> Supply:
+    chosen, images = context.options.images, dict[str, Provided | None]()
+    workloads = (each for each in context.inventory.workloads if each.id.kind != "CronJob")
+    for image in sorted({wanted_image(each, one, chosen) for each in workloads for one in each.containers} - {""}):
+        context.say(f"looking for the image {image}")
+        images[image] = cluster.image_for(image)
+    labels = (label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
+    return Supply(images, chosen, frozenset(labels))
+
+
+def _crowd_one_node(cluster: DrilledCluster) -> None:
+    """Pods share a node unless their manifests keep them apart, so one drain tries them all, and at their worst."""
+    for node in cluster.api.items(NODES)[1:]:
+        cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": [*node["spec"].get("taints", ()), _AVOIDED]}})
+
+
+@dataclass(slots=True)
+class _Start:
+    """Programs start once the servers are there. Otherwise their back-off, or a Job's luck, decides the result."""
+
+    context: Verification
+    platform: Deployed
+    objects: Mapping[ObjectId, Object]
+    refused: set[ObjectId] = field(default_factory=set)
+    applied_s: dict[ObjectId, float] = field(default_factory=dict)
+    ready_s: dict[ObjectId, float] = field(default_factory=dict)
+
+    def run(self) -> None:
+        platform = self.platform
+        servers = {each.workload.id: each.workload for each in platform.real_servers()}
+        later = {each.id for each in platform.workloads if each.id not in servers and any(self._images(each))}
+        self.context.say(f"applying {len(self.objects)} objects")
+        self._create_namespaces()
+        self._apply(self.objects.keys() - later)
+        if later:
+            platform.wait_for(self._accepted(servers.values()), self._is_up, "starting the servers")
+            self._apply(later)
+        causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
+        self._read_secrets()
+        for workload in self._accepted(platform.workloads):
+            self._record(workload, causes.get(workload.id))
+        platform.provided = {known: each for known, each in platform.provided.items() if known not in self.refused}
+
+    def _images(self, workload: Workload) -> Iterable[Provided | None]:
+        return self.platform.provided[workload.id].values()
+
+    def _accepted(self, workloads: Iterable[Workload]) -> list[Workload]:
+        return [each for each in workloads if each.id not in self.refused]
+
+    def _create_namespaces(self) -> None:
+        """As ``helm --create-namespace`` does; the first step reports those that the manifests lack."""
+        api = self.platform.cluster.api
+        used = {known.created_in for known in self.objects if not is_cluster_wide(known.kind)}
+        own = {known.name for known in self.objects if known.kind == "Namespace"}
+        for name in sorted(used - own - set(map(name_of, api.items(NAMESPACES)))):
+            try:
+                api.create(NAMESPACES, {"metadata": {"name": name}})
+            except Refused:
+                continue  # no valid name: each object in it is refused with a reason
+
+    def _apply(self, chosen: Iterable[ObjectId]) -> None:
+        applier, recorder = Applier(self.platform.cluster.api, "sim"), self.platform.recorder
+        known_as = {id(self.objects[known]): known for known in sorted(chosen, key=str)}
+        defined = {
+            (each["spec"].get("names") or {}).get("kind")
+            for each in self.objects.values()
+            if each["kind"] == "CustomResourceDefinition" and isinstance(each.get("spec"), dict)
+        }
+        for wanted in in_order(self.objects[known] for known in known_as.values()):
+            known = known_as[id(wanted)]
+            self.applied_s[known] = recorder.clock.now_s()
+            try:
+                # A new kind is served, and a new namespace has the ServiceAccount for a bare pod, a moment later.
+                deadline_s = _ESTABLISHED_S if known.kind in {*defined, "Pod"} else 0.0
+                poll(partial(applier.create, wanted), recorder.clock, deadline_s=deadline_s, retry=Refused)
+            except Refused as error:
+                self.refused.add(known)
+                no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
+                recorder.record(ops.APPLY, str(known), Outcome.FAILED, message=error.evidence, no_kind=no_kind)
+
+    def _is_up(self, workload: Workload) -> bool:
+        platform = self.platform
+        if platform.view.is_complete(workload) and not self._closed_port(workload):
+            self.ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
+            return True
+        return False
+
+    def _closed_port(self, workload: Workload) -> str:
+        """A server without a readiness probe is Ready long before it listens."""
+        ports = [each.port for each in self.platform.real_servers() if each.workload.id == workload.id]
+        for pod in self.platform.view.ready_pods(workload):
+            for port in ports:
+                if refusal := self.platform.refusal(Backend(name_of(pod), pod["status"]["podIP"], port)):
+                    return f"the pod is Ready, but port {port} takes no connection: {refusal}"
+        return ""
+
+    def _read_secrets(self) -> None:
+        """Operators have made some since."""
+        namespaces = {each.namespace for each in self.platform.workloads}
+        found = [each for each in self.platform.cluster.api.items(SECRETS) if namespace_of(each) in namespaces]
+        self.platform.inventory = self.platform.inventory.with_objects(found)
+        self.context.secrets |= self.platform.inventory.secrets
+        self.platform.recorder = self.platform.recorder.of(ops.STARTS)
+
+    def _record(self, workload: Workload, cause: Cause | None) -> None:
+        platform, provided = self.platform, self.platform.provided[workload.id]
+        pods = platform.view.pods(workload)
+        if cause is not None and platform.view.is_complete(workload) and (closed := self._closed_port(workload)):
+            cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
+        states = [each for pod in pods for each in pod["status"].get("containerStatuses", ())]
+        ready_s = self.ready_s.get(workload.id, platform.recorder.clock.now_s())
+        platform.recorder.record(
+            ops.START,
+            str(workload.id),
+            outcome_of(cause is None),
+            wanted=platform.view.wanted(workload),
+            after_s=round(ready_s - self.applied_s[workload.id], 1),
+            restarts=sum(each["restartCount"] for each in states),
+            fidelity=platform.fidelity(workload).value,
+            stand_ins=[name for name, each in provided.items() if each is None],
+            versions={name: each.version for name, each in provided.items() if each and each.version},
+            **(platform.described(workload, cause) if cause else {}),
+        )
+
+
+def _try_services(platform: Deployed) -> None:
+    """A program without a readiness probe may listen a little after its pod is Ready."""
+    running = {each.id for each in platform.running()}
+    asked = [
+        (service, port)
+        for service in platform.inventory.services
+        if not service.headless and any(each.id in running for each in service.workloads)
+        for port in service.ports
+        if port.protocol == "TCP"
+    ]
+    stand_ins = [any(platform.has_stand_in(w) for w in service.workloads if w.id in running) for service, _ in asked]
+    refusals = dict.fromkeys(range(len(asked)), "not tried")
+
+    def still_refusing() -> list[int]:
+        refusals.update({n: _refusal(platform, *asked[n]) for n, refusal in refusals.items() if refusal})
+        return [n for n, refusal in refusals.items() if refusal]
+
+    platform.say("connecting to each Service")
+    wait = partial(poll, still_refusing, platform.recorder.clock, poll_s=0.5)
+    wait(deadline_s=_STAND_IN_LISTENS_S, satisfied=lambda left: not left)
+    wait(deadline_s=_PROGRAM_LISTENS_S, satisfied=lambda left: all(stand_ins[n] for n in left))
+    for (service, port), refusal, stand_in in zip(asked, refusals.values(), stand_ins, strict=True):
+        outcome = outcome_of(not refusal)
+        platform.recorder.record(
+            ops.SERVICE_PORT, str(service.id), outcome, port=port.number, message=refusal, stand_in=stand_in
+        )
+
+
+def _refusal(platform: Deployed, service: Service, port: ServicePort) -> str:
+    backends = platform.view.backends(service, port)
+    refusals = (f"port {each.port} of its pod: {refusal}" for each in backends if (refusal := platform.refusal(each)))
+    return next(refusals, "") if backends else "it has no endpoint for that port"

@@ -1,0 +1,196 @@
+"""Step 5: disrupts all workloads at once, four times, while ledgers are written and Services are sampled."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TypeVar
+
+from sim.actions.load.pacing import Progress
+from sim.actions.load.writing import Entries, writing
+from sim.checks import operations as ledger_ops
+from sim.checks.outages import HEAL, INJECT
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
+from sim.checks.verify.result import Result
+from sim.history import Outcome
+from sim.manifests.discover.model import Server, Workload
+from sim.manifests.read.objects import ObjectId
+from sim.run.verify.context import Verification
+from sim.run.verify.live import disruptions
+from sim.run.verify.live.causes import Cause
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.disruptions import Hit, Hits
+from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger
+from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.sampling import answering_port, sampling
+from sim.run.verify.live.starting import deployed
+from sim.support.waiting import poll
+
+_WRITES_PER_S = 5.0
+_BEFORE, _AFTER = 15, 3
+"""How many answers each workload gives before a disruption, and after it has recovered."""
+_BASELINE_S = 60.0
+_AT_ONCE = 16
+_T = TypeVar("_T")
+
+
+def survives(context: Verification) -> Iterator[Result]:
+    platform = context.once(deployed)
+    drills = _Drills(platform)
+    try:
+        drills.run()
+    finally:
+        platform.recorder.history.flush()
+    yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), context.inventory)
+
+
+@dataclass(slots=True)
+class _Drills:
+    platform: Deployed
+    ledgers: dict[ObjectId, Server] = field(default_factory=dict)
+
+    def run(self) -> None:
+        """A start can take a minute, so no workload is disrupted in a way that would show nothing new."""
+        platform = self.platform
+        self._prepare()
+        servers = {each.workload.id for each in platform.real_servers()}
+        self._drill(ops.KILL, [each for each in platform.running() if each.id in servers], disruptions.kill)
+
+        evictable = [each for each in platform.running() if each.id.kind != "DaemonSet"]
+        node, on_node = disruptions.busiest_node(platform, evictable)
+        drained = self._drill(ops.DRAIN, on_node, partial(disruptions.drain, node=node))
+
+        # The eviction of a workload's only pod was its deletion.
+        deleted = {each.id for each in on_node if each.replicas == 1 and not drained[each.id].refusal}
+        self._drill(ops.DELETE, [each for each in platform.running() if each.id not in deleted], disruptions.delete)
+
+        lost = lost_with_its_pod(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
+        keeping = [each for each in platform.running() if str(each.id) not in lost]
+        self._drill(ops.ROLLOUT, [w for w in keeping if disruptions.can_roll_out(platform, w)], disruptions.roll_out)
+
+    def _prepare(self) -> None:
+        platform, recorder = self.platform, self.platform.recorder.of(ops.SURVIVES)
+        platform.say("trying the ledgers")
+        running = {each.id for each in platform.running()}
+        for workload in (each for each in platform.workloads if not each.runs_to_completion):
+            port = answering_port(platform, workload)
+            recorder.record(
+                ops.SUBJECT,
+                str(workload.id),
+                outcome_of(workload.id in running),
+                wanted=platform.view.wanted(workload),
+                fidelity=platform.fidelity(workload).value,
+                service=port[0].id.name if port else "",
+                real_server=any(each.workload.id == workload.id for each in platform.real_servers()),
+            )
+        first = {each.workload.id: each for each in reversed(platform.real_servers()) if each.workload.id in running}
+        usable = _at_once(partial(try_ledger, platform, recorder), list(first.values()))
+        self.ledgers = {known: server for (known, server), works in zip(first.items(), usable, strict=True) if works}
+
+    def _drill(
+        self, name: str, workloads: Sequence[Workload], disrupt: Callable[[Deployed, Sequence[Workload]], Hits]
+    ) -> Hits:
+        if not workloads:
+            return {}
+        platform, recorder = self.platform, self.platform.recorder.of(name)
+        platform.say(f"{name}: {len(workloads)} workloads")
+        with ExitStack() as load:
+            answers = {each.id: self._load(load, recorder, each) for each in workloads}
+            load.callback(_stop_all, answers)
+            poll(
+                lambda: all(len(one.confirmed_sent_s) >= _BEFORE for each in answers.values() for one in each),
+                recorder.clock,
+                deadline_s=_BASELINE_S,
+            )
+            hits = disrupt(platform, workloads)
+            recovery = _Recovery(platform, hits, answers)
+            causes = platform.wait_for(workloads, recovery.is_done, name)
+        for workload in workloads:
+            recovery.record(recorder, workload, causes.get(workload.id))
+            if name == ops.ROLLOUT and workload.id in causes:
+                disruptions.roll_back(platform, workload)
+        serving = [each.id for each in workloads if platform.view.ready_pods(each)]
+        _at_once(partial(self._inventory, recorder), [self.ledgers[each] for each in serving if each in self.ledgers])
+        return hits
+
+    def _load(self, load: ExitStack, recorder: Recorder, workload: Workload) -> list[Progress]:
+        """A ledger's own connection shows whether its server answers; bare connections would only fill its log."""
+        platform, server = self.platform, self.ledgers.get(workload.id)
+        port = None if server else answering_port(platform, workload)
+        running = [load.enter_context(sampling(platform, recorder, workload, port))]
+        if server is not None:
+            name = _ledger_name(recorder.part)
+            entries = Entries(ledger_ops.WRITE, str(workload.id), name, _WRITES_PER_S)
+            running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
+        return running
+
+    def _inventory(self, recorder: Recorder, server: Server) -> None:
+        with closing(open_ledger(self.platform, server, _ledger_name(recorder.part))) as store:
+            take_inventory(recorder, str(server.workload.id), store)
+
+
+@dataclass(slots=True)
+class _Recovery:
+    """``whole_s``: when a workload had all its pods again."""
+
+    platform: Deployed
+    hits: Hits
+    answers: Mapping[ObjectId, Sequence[Progress]]
+    whole_s: dict[ObjectId, float] = field(default_factory=dict)
+
+    def is_done(self, workload: Workload) -> bool:
+        if not self.hits[workload.id].is_over():
+            return False
+        if not self.platform.view.is_complete(workload):
+            return _stays_gone(self.platform, workload)
+        since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
+        return all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id])
+
+    def record(self, recorder: Recorder, workload: Workload, cause: Cause | None) -> None:
+        """In the form of every fault's history: its injection, and its healing."""
+        hit: Hit = self.hits[workload.id]
+        record = partial(recorder.record_at, op=ledger_ops.FAULT, target=str(workload.id), actor="fault")
+        record(
+            hit.began_s,
+            outcome=outcome_of(not hit.refusal),
+            name=recorder.part,
+            phase=INJECT,
+            evidence=hit.refusal or hit.evidence,
+            by_budget=hit.by_budget,
+        )
+        if _stays_gone(self.platform, workload):
+            cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
+        elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
+            cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
+        if cause is None:
+            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL)
+        else:
+            detail = {"evidence": cause.message, **self.platform.described(workload, cause)}
+            record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
+
+
+def _stays_gone(platform: Deployed, workload: Workload) -> bool:
+    return workload.id.kind == "Pod" and not platform.view.pods(workload)
+
+
+def _ledger_name(drill: str) -> str:
+    return drill.rpartition(" ")[2]
+
+
+def _stop_all(answers: Mapping[ObjectId, Sequence[Progress]]) -> None:
+    """Each may be in a write that has to time out, so all are told before the first is waited for."""
+    for each in answers.values():
+        for progress in each:
+            progress.stop.set()
+
+
+def _at_once(work: Callable[[Server], _T], servers: Sequence[Server]) -> list[_T]:
+    pool = ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger")
+    try:
+        return list(pool.map(work, servers))
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)  # Ctrl-C does not wait for a server's time-out

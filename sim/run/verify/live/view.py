@@ -1,0 +1,135 @@
+"""What the cluster has made of the user's workloads and Services, kept up to date by watches."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from sim.backends.kubernetes.cache import Cache
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import (
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    EVENTS,
+    JOBS,
+    PODS,
+    STATEFUL_SETS,
+    Object,
+    name_of,
+    namespace_of,
+)
+from sim.errors import RigError
+from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
+
+CONTROLLERS = {each.kind: each for each in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}
+_SYNCED_S = 60.0
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Backend:
+    """Where a connection to a Service goes."""
+
+    pod: str
+    address: str
+    port: int
+
+
+def controller_of(workload: Workload) -> tuple[str, str]:
+    """Kind and name of what owns its pods."""
+    if workload.id.kind == RABBITMQ_CLUSTER:
+        return "StatefulSet", f"{workload.name}-server"
+    return workload.id.kind, workload.name
+
+
+def uid_of(found: Object) -> str:
+    return str(found["metadata"]["uid"])
+
+
+def is_ending(pod: Object) -> bool:
+    return "deletionTimestamp" in pod["metadata"]
+
+
+def is_ready(pod: Object) -> bool:
+    return not is_ending(pod) and has_condition(pod, "Ready")
+
+
+def has_ended(pod: Object) -> bool:
+    return pod["status"].get("phase") in {"Succeeded", "Failed"}
+
+
+class View:
+    def __init__(self, cache: Cache) -> None:
+        self._cache = cache
+
+    def wait_until_synced(self) -> None:
+        for store in [self._cache.store(each) for each in (PODS, ENDPOINT_SLICES, EVENTS, *CONTROLLERS.values())]:
+            if not store.synced.wait(_SYNCED_S):
+                raise RigError(f"The API server did not list its {store.resource.plural}.", next_step="sim doctor")
+
+    def controller(self, workload: Workload) -> Object:
+        """Empty for a bare pod, and while there is none."""
+        kind, name = controller_of(workload)
+        return (kind in CONTROLLERS and self._cache.store(CONTROLLERS[kind]).get(workload.namespace, name)) or {}
+
+    def wanted(self, workload: Workload) -> int:
+        if workload.id.kind == "DaemonSet":
+            return int(self.controller(workload).get("status", {}).get("desiredNumberScheduled") or 1)
+        return workload.replicas
+
+    def pods(self, workload: Workload) -> list[Object]:
+        """By name, with those that are ending or have ended."""
+        owner, everywhere = controller_of(workload), self._cache.store(PODS).objects()
+        own = (pod for pod in everywhere if namespace_of(pod) == workload.namespace and _owner(pod) == owner)
+        return sorted(own, key=name_of)
+
+    def ready_pods(self, workload: Workload) -> list[Object]:
+        return [pod for pod in self.pods(workload) if is_ready(pod)]
+
+    def is_complete(self, workload: Workload) -> bool:
+        """Whether it has all its pods ready, or has done its work."""
+        if workload.id.kind == "Job":
+            return has_condition(self.controller(workload), "Complete")
+        if workload.runs_to_completion and any(
+            pod["status"].get("phase") == "Succeeded" for pod in self.pods(workload)
+        ):
+            return True
+        return len(self.ready_pods(workload)) >= self.wanted(workload)
+
+    def backends(self, service: Service, port: ServicePort) -> list[Backend]:
+        """As kube-proxy chooses: the ready endpoints, or else those that still serve while they terminate."""
+        found = list(self._endpoints(service, port))
+        for condition in ("ready", "serving"):
+            if usable := sorted(backend for backend, conditions in found if conditions.get(condition)):
+                return usable
+        return []
+
+    def _endpoints(self, service: Service, port: ServicePort) -> Iterator[tuple[Backend, Object]]:
+        for found in self._cache.store(ENDPOINT_SLICES).objects():
+            of = (found["metadata"].get("labels") or {}).get("kubernetes.io/service-name")
+            if (namespace_of(found), of) != (service.id.created_in, service.id.name):
+                continue
+            for number in [each["port"] for each in found.get("ports") or () if each.get("name", "") == port.name]:
+                for each in found.get("endpoints") or ():
+                    # Manifests can name any address as an endpoint. Only those of this cluster's pods are used.
+                    name, address = each.get("targetRef", {}).get("name", ""), each["addresses"][0]
+                    pod = self._cache.store(PODS).get(namespace_of(found), name)
+                    if pod is not None and pod["status"].get("podIP") == address:
+                        yield Backend(name, address, number), each.get("conditions", {})
+
+    def warnings(self, namespace: str) -> list[Object]:
+        """The namespace's Warning events, the latest first."""
+        events = self._cache.store(EVENTS).objects()
+        found = (each for each in events if each.get("type") == "Warning" and namespace_of(each) == namespace)
+        return sorted(found, key=lambda each: -int(each["metadata"]["resourceVersion"]))
+
+
+def _owner(pod: Object) -> tuple[str, str]:
+    metadata = pod["metadata"]
+    owner = next((each for each in metadata.get("ownerReferences", ()) if each.get("controller")), None)
+    if owner is None:
+        return "Pod", name_of(pod)
+    if owner["kind"] == "ReplicaSet" and (revision := (metadata.get("labels") or {}).get("pod-template-hash")):
+        return "Deployment", owner["name"].removesuffix(f"-{revision}")
+    return owner["kind"], owner["name"]
