@@ -34,6 +34,7 @@ from sim.report.verify.document import stored_steps
 from sim.report.verify.model import Report
 from sim.report.write import find_run, new_run_directory, point_latest
 from sim.run.verify.context import LiveOptions, Verification
+from sim.run.verify.live.http_load import target_of
 from sim.run.verify.sources import Sources, at_revision, likely_environment, read_rendered
 from sim.run.verify.verification import Baseline, verify
 from sim.support.decoding import UndecodableError, decode_text
@@ -137,6 +138,8 @@ def verify_manifests(**given: Any) -> int:
                 evidence="; ".join(manifests.notes),
                 next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
             )
+        if live.url:
+            target_of(live.url, inventory)  # refused now, not after the drills
         environment = ""
         if topology is not None:
             environment = chosen_environment(
@@ -193,6 +196,8 @@ def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool
 def _refuse_contradictions(given: dict[str, Any]) -> None:
     if given["no_topology"] and (given["topology_path"] or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
+    if given["locustfile"] and not given["url"]:
+        raise BadInput("--locustfile needs a Service to run against.", next_step="--url http://SERVICE")
     for option in _COPIES:
         if given[option] is not None and not given[option].parent.is_dir():
             raise BadInput(f"--{option} {given[option]}: its folder does not exist.", next_step="create it")

@@ -21,6 +21,7 @@ GATEWAY, ORDERS, AUTH = (deployment(name) for name in ("api-gateway", "orders-se
 DATABASE = deployment("orders-service-mysql", "mysql:8.0")
 WIDE = made("NetworkPolicy", "same-namespace", "networking.k8s.io/v1")
 SHOP = inventory_of(GATEWAY, ORDERS, AUTH, DATABASE, WIDE)
+PARTS = {str(each.id): each.name for each in SHOP.workloads}
 CANARY = seen(ops.CANARY, "canary", before="connected", after="dropped")
 
 
@@ -39,12 +40,12 @@ def probe(source: Object | str, target: Object, reach: str, **detail: Any) -> Ob
     ],
 )
 def test_without_probes_and_a_canary_nothing_passes(history: list[Observation]) -> None:
-    assert [each.status for each in judge_isolated(history, SHOP, TOPOLOGY)] == [Status.UNKNOWN]
+    assert [each.status for each in judge_isolated(history, SHOP, TOPOLOGY, PARTS)] == [Status.UNKNOWN]
 
 
 def test_a_database_passes_when_only_its_owner_gets_through() -> None:
     history = [CANARY, probe(ORDERS, DATABASE, "connected"), probe(AUTH, DATABASE, "dropped")]
-    results = list(judge_isolated(history, SHOP, TOPOLOGY))
+    results = list(judge_isolated(history, SHOP, TOPOLOGY, PARTS))
     assert outcomes(results, "foreign-database-reached") == [("PASS", "orders-service-mysql")]
     assert outcomes(results, "gateway-reached-from-inside") == [("UNKNOWN", "api-gateway")]
 
@@ -52,7 +53,7 @@ def test_a_database_passes_when_only_its_owner_gets_through() -> None:
 def test_the_policy_that_admits_too_much_is_the_subject() -> None:
     edges = ((AUTH, DATABASE), (AUTH, ORDERS), (ORDERS, AUTH), (ORDERS, GATEWAY))
     history = [CANARY, *(probe(*edge, "connected", admitted_by=["shop/same-namespace"]) for edge in edges)]
-    failures = [each for each in judge_isolated(history, SHOP, TOPOLOGY) if each.status is Status.FAIL]
+    failures = [each for each in judge_isolated(history, SHOP, TOPOLOGY, PARTS) if each.status is Status.FAIL]
     assert {each.subject for each in failures} == {subject(WIDE)}
     rules = ["foreign-database-reached", "service-reaches-service", "gateway-reached-from-inside"]
     assert [each.rule.name for each in failures] == rules
@@ -60,13 +61,13 @@ def test_the_policy_that_admits_too_much_is_the_subject() -> None:
 
 def test_without_a_topology_only_servers_open_to_strangers_are_named() -> None:
     history = [CANARY, probe(AUTH, ORDERS, "connected"), probe(ops.STRANGER, DATABASE, "connected")]
-    failures = [each for each in judge_isolated(history, SHOP, None) if each.status is Status.FAIL]
+    failures = [each for each in judge_isolated(history, SHOP, None, {}) if each.status is Status.FAIL]
     assert [(each.rule.name, each.subject) for each in failures] == [("server-open-to-cluster", subject(DATABASE))]
 
 
 @pytest.mark.parametrize("reach", ["dropped", "prober failed"])
 def test_a_probe_that_contradicts_the_policies_is_the_clusters_fault(reach: str) -> None:
-    results = judge_isolated([CANARY, probe(ORDERS, DATABASE, reach, allowed=True)], SHOP, None)
+    results = judge_isolated([CANARY, probe(ORDERS, DATABASE, reach, allowed=True)], SHOP, None, {})
     assert outcomes(results, "policies-in-force") == [("UNKNOWN", "")]
 
 

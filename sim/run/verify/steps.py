@@ -10,15 +10,18 @@ from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
 from sim.errors import SimError
 from sim.run.verify.as_documented import as_documented
 from sim.run.verify.context import Verification
+from sim.run.verify.live.isolating import isolated
+from sim.run.verify.live.rates import fast_enough
+from sim.run.verify.live.starting import starts
+from sim.run.verify.live.surviving import survives
 
 STEPS: Mapping[Step, Callable[[Verification], Iterable[Result]]] = {
     # Step.ACCEPTED
     Step.DOCUMENTED: as_documented,
-    #
-    # Step.STARTS
-    # Step.ISOLATED
-    # Step.SURVIVES
-    # Step.FAST
+    Step.STARTS: starts,
+    Step.ISOLATED: isolated,
+    Step.SURVIVES: survives,
+    Step.FAST: fast_enough,
 }
 
 

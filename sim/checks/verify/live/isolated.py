@@ -12,7 +12,7 @@ from sim.checks.verify.live.subjects import Subjects, counted, listed
 from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import ServerKind, Workload
+from sim.manifests.discover.model import ServerKind
 from sim.topology.model import Topology
 
 AS_WRITTEN = Rule(
@@ -57,7 +57,6 @@ OPEN_SERVER = Rule(
 
 ARRIVES = frozenset({Reach.CONNECTED.value, Reach.REFUSED.value})
 """A refusal comes from the pod, so the packet was let through."""
-_NAME_LABELS = ("app", "app.kubernetes.io/name")
 
 
 def canary_doubt(observations: Sequence[Observation]) -> str:
@@ -71,8 +70,9 @@ def canary_doubt(observations: Sequence[Observation]) -> str:
 
 
 def judge_isolated(
-    observations: Sequence[Observation], inventory: Inventory, topology: Topology | None
+    observations: Sequence[Observation], inventory: Inventory, topology: Topology | None, parts: Mapping[str, str]
 ) -> Iterator[Result]:
+    """``parts``: a workload → the name of the topology's workload whose part it plays."""
     probes, subjects = only(observations, ops.PROBE), Subjects(inventory)
     if doubt := canary_doubt(observations) or ("" if probes else "no pod with a port was running"):
         yield AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
@@ -81,7 +81,7 @@ def judge_isolated(
     by_target: dict[str, list[Observation]] = defaultdict(list)
     for probe in probes:
         by_target[probe.target].append(probe)
-    for ban in _bans(subjects, topology):
+    for ban in _bans(subjects, topology, parts):
         yield from ban.judge(by_target, subjects)
 
 
@@ -149,7 +149,7 @@ class _Ban:
         return self.rule.failed(cause, message, *evidence, place=place, mend=mend, numbers=numbers)
 
 
-def _bans(subjects: Subjects, topology: Topology | None) -> Iterator[_Ban]:
+def _bans(subjects: Subjects, topology: Topology | None, parts: Mapping[str, str]) -> Iterator[_Ban]:
     servers = subjects.servers
     databases = [name for name, each in servers.items() if each.kind is ServerKind.MYSQL] if topology else []
     yield _Ban(
@@ -159,19 +159,17 @@ def _bans(subjects: Subjects, topology: Topology | None) -> Iterator[_Ban]:
     )
     if topology is None:
         return
-    programs = {name: each for name, each in subjects.workloads.items() if name not in servers and each.replicas}
-    programs = {name: each for name, each in programs.items() if not each.runs_to_completion}
-    gateways = [name for name, each in programs.items() if topology.gateway.name in _names(each)]
-    services = {
-        name: one for name, each in programs.items() for one in topology.services.values() if one.name in _names(each)
-    }
+    wanted = {name: part for name, part in parts.items() if subjects.workloads[name].replicas}
+    gateways = [name for name, part in wanted.items() if part == topology.gateway.name]
+    services = {name: each for name, part in wanted.items() for each in topology.services.values() if each.name == part}
     clients = {*gateways, *services, ops.STRANGER}
     named = {(str(host.workload.id), str(each.id)) for host in subjects.inventory.hosts for each in host.targets}
 
     def owns(source: str, database: str) -> bool:
         """By the topology where it has that database, else by the source's environment."""
-        names = _names(subjects.workloads[database])
-        if key := next((key for key, each in topology.databases.items() if each.deployment in names), None):
+        if key := next(
+            (key for key, each in topology.databases.items() if each.deployment == parts.get(database)), None
+        ):
             return source in services and services[source].database == key
         return (source, database) in named
 
@@ -187,7 +185,3 @@ def _bans(subjects: Subjects, topology: Topology | None) -> Iterator[_Ban]:
         SERVICE_TO_SERVICE, sorted(services), lambda source, target, _: source in services and not calls(source, target)
     )
     yield _Ban(GATEWAY, gateways, lambda source, _target, _port: source in {*services, *servers, ops.STRANGER})
-
-
-def _names(workload: Workload) -> set[str]:
-    return {workload.name, *(workload.labels[key] for key in _NAME_LABELS if key in workload.labels)}

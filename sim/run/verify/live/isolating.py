@@ -9,11 +9,13 @@ from sim.backends.kubernetes.drilled import PodProber
 from sim.backends.kubernetes.network.policies import namespace_from, pod_of, policy_of
 from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, name_of
 from sim.backends.probing.model import Answer, Edge, Question, Reach
+from sim.checks.verify.documented.pairing import pair_workloads
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.needs import judge_needs
 from sim.checks.verify.result import Result
+from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.run.verify.context import Verification
 from sim.run.verify.live.buckets import try_buckets
@@ -44,8 +46,15 @@ def isolated(context: Verification) -> Iterator[Result]:
             _probe_all(platform, recorder, prober, pods | {ops.STRANGER: stranger}, policies)
             try_host_names(platform, recorder, prober, pods, context.inventory.hosts)
     seen = recorder.observations(ops.ISOLATED)
-    yield from judge_isolated(seen, context.inventory, context.topology)
+    yield from judge_isolated(seen, context.inventory, context.topology, _parts(context))
     yield from judge_needs(seen, context.inventory)
+
+
+def _parts(context: Verification) -> dict[str, str]:
+    if context.documented is None:
+        return {}
+    pairs = pair_workloads(discover(context.documented().objects), context.inventory).pairs
+    return {str(pair.found.workload.id): pair.documented.workload.name for pair in pairs}
 
 
 def _probed_pod(platform: Deployed, workload: Workload) -> Object | None:
