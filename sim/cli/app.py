@@ -15,17 +15,19 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from types import FrameType
-from typing import NoReturn
+from typing import Any, NoReturn
 
 import click
 
 from sim import __version__
 from sim.cli.commands import COMMANDS, GROUPS
 from sim.cli.fitting import fitted
-from sim.cli.spinner import spinner
+from sim.cli.spinner import heartbeat, spinner
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, SimError
 
 _QUERIES = frozenset({"status", "env", "ls"})
+_ENDLESS = frozenset({"dashboard", "dev", "shell", "logs", "docs", "cluster"})
+"""These may run until the user ends them, so their silence needs no explanation."""
 
 
 class _Commands(click.Group):
@@ -41,6 +43,15 @@ class _Commands(click.Group):
         with spinner("loading"):
             command: click.Command = getattr(importlib.import_module(module), attribute)
         return command
+
+    def invoke(self, ctx: click.Context) -> Any:
+        try:
+            return super().invoke(ctx)
+        except SimError as error:
+            from sim.cli.options import hint  # noqa: PLC0415 - not for --help
+
+            error.next_step = hint(error.next_step)
+            raise
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         """Prints the table; click itself would load every command to read its help."""
@@ -68,7 +79,11 @@ def main() -> NoReturn:
     """Runs the command line and exits with the documented exit code."""
     signal.signal(signal.SIGTERM, _as_interrupt)
     try:
-        with _without_garbage_collection() if _QUERIES & set(sys.argv[1:2]) else nullcontext():
+        command = " ".join(sys.argv[1:2])
+        with (
+            _without_garbage_collection() if command in _QUERIES else nullcontext(),
+            heartbeat("" if command in _ENDLESS else f"running sim {command}"),
+        ):
             result = cli.main(standalone_mode=False)
     except click.exceptions.Abort:
         sys.exit(_interrupted())

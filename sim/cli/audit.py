@@ -50,7 +50,7 @@ def audit(
     DIR is what is deployed as one: a kustomize overlay, a folder of manifests or a file. Without DIR it is the
     documented platform, as 'sim render kustomize' writes it. Exit code 1 means that errors were found.
     """
-    if directory is not None and topology_path is not None:
+    if directory is not None and options.names_topology():
         raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")
     found = (
         audit_rendered(topology_path, environment)[0] if directory is None else audit_manifests(directory, Path.cwd())

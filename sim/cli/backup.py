@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import time
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -98,7 +99,8 @@ def backup(
     )
     click.echo(f"Kept in      {place.name}; {_coverage(manifest)}")
     if not logs_only:
-        click.echo(f"Restore it   sim restore {folder.resolve() / manifest.id if folder else manifest.id}")
+        named = shlex.quote(str(folder.resolve() / manifest.id if folder else manifest.id))
+        click.echo(options.hint(f"Restore it   sim restore {named}"))
 
 
 def _find(stack: str, names: Sequence[str], folder: Path | None) -> tuple[Sequence[DumpClient], Place]:
@@ -145,7 +147,7 @@ def _print_list(backups: Sequence[Manifest], *, as_json: bool) -> None:
     for one in backups:
         click.echo(_line(one))
     if not backups:
-        click.echo("No backups yet: sim backup")
+        click.echo(options.hint("No backups yet: sim backup"))
 
 
 def _line(one: Manifest) -> str:

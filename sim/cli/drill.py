@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import shutil
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
 import click
 from rich.console import Console
 
-from sim.backends.preparing import StackOptions
+from sim.backends.preparing import StackOptions, read_topology_file
 from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.run_view import DRILLS, run_output
@@ -23,16 +24,19 @@ from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, r
 from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
-from sim.run.pipeline import RunRequest, run_scenarios
+from sim.run.pipeline import RunRequest, run_scenarios, running_topology
 from sim.run.selection import select
 from sim.scenario import Scenario
-from sim.scenarios import SCENARIOS
+from sim.scenarios import SCENARIOS, scenarios_for
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
+from sim.topology.programs import GATEWAY_KEY
 from sim.verdict import Status
 
 _RUNS_READ = 20
+_OF_A_SERVICE = "service-"
 _HEADINGS = {
+    "Your services": (_OF_A_SERVICE,),
     "To begin with": ("broker-leader ", "mysql-commits ", "shop-gateway "),
     "RabbitMQ and its clients": ("broker-", "consumer-"),
     "MySQL, Redis, object store": ("mysql-", "cache-", "object-store-"),
@@ -44,7 +48,13 @@ _HEADINGS = {
 
 @click.command()
 @click.argument("name", required=False, metavar="[NAME]")
-@click.option("--on", "stack", metavar="STACK", help="Drill a stack that is up (sim up), instead of one of its own.")
+@click.option(
+    "--on",
+    "stack",
+    metavar="STACK",
+    callback=options.note_stack,
+    help="Drill a stack that is up (sim up), instead of one of its own.",
+)
 @click.option("--yes", is_flag=True, help="Do not ask before breaking something on a stack that is up.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a drill's random choices.")
 @click.option(
@@ -74,20 +84,23 @@ def drill(
     topology_path: Path | None,
 ) -> None:
     """Inject a fault and watch its effect on clients. Without NAME: list the drills."""
-    if name is None:
-        _list(reports)
-        return
-    chosen = _chosen(name)
-    if stack and (runtime == "fake" or topology_path):
+    if stack and (runtime == "fake" or options.names_topology()):
         what = "--runtime fake" if runtime == "fake" else "--topology"
         raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"leave out {what} or --on")
+    if name is None:
+        _list(reports, _drills(topology_path, stack))
+        return
+    # The drill of a service of the user's is known from the topology alone, and needs none of the other services.
+    key = _short(name).removeprefix(_OF_A_SERVICE) if _short(name).startswith(_OF_A_SERVICE) else ""
+    chosen = _chosen(name, _drills(topology_path, stack) if key else _drills(None, None))
+    only = (GATEWAY_KEY, _short(chosen.name).removeprefix(_OF_A_SERVICE)) if key and not stack else ()
     if stack and not yes:
         _ask(chosen, stack)
     say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))
     with run_output(announces=False) as output:
         request = RunRequest(
-            choose=lambda _: (chosen,),
-            options=StackOptions(topology_path, ""),
+            choose=lambda topology: (scenarios_for(topology)[chosen.name],),
+            options=StackOptions(topology_path, "", only),
             reports=reports,
             seed=seed,
             runtime=runtime,
@@ -103,12 +116,14 @@ def drill(
     context.exit(exit_code(record.verdict))
 
 
-def _list(reports: Path) -> None:
+def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
     """Lists the drills by what they break, each with its duration and its claim, cut to the terminal's width."""
-    left = {_short(name): scenario for name, scenario in _drills().items()}
+    left = {_short(name): scenario for name, scenario in drills.items()}
     measured_s = _last_durations_s(reports)
     width = max(map(len, left))
     for heading, beginnings in _HEADINGS.items():
+        if not any(f"{name} ".startswith(beginnings) for name in left):
+            continue
         click.echo(f"{click.style(heading.ljust(width + 2), bold=True)} {'about':>6}")
         for name in [name for name in left if f"{name} ".startswith(beginnings)]:
             scenario = left.pop(name)
@@ -135,8 +150,12 @@ def _duration(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
-def _drills() -> dict[str, Scenario]:
-    return {name: scenario for name, scenario in SCENARIOS.items() if scenario.group == DRILLS}
+def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario]:
+    """Those of the stack's topology, or of the file's."""
+    known = SCENARIOS
+    if stack or topology_path:
+        known = scenarios_for((running_topology(stack)[0] if stack else read_topology_file(topology_path)).topology)
+    return {name: scenario for name, scenario in known.items() if scenario.group == DRILLS}
 
 
 def _short(name: str) -> str:
@@ -147,9 +166,9 @@ def _columns() -> int:
     return shutil.get_terminal_size((80, 24)).columns
 
 
-def _chosen(name: str) -> Scenario:
+def _chosen(name: str, drills: Mapping[str, Scenario]) -> Scenario:
     """The selected drill. Raises BadInput with similar names, or for a pattern that matches several."""
-    found = select(_drills(), (name if "/" in name else f"{DRILLS}/{name}",))
+    found = select(drills, (name if "/" in name else f"{DRILLS}/{name}",))
     if len(found) > 1:
         raise BadInput(
             f"{name!r} means {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import textwrap
 from typing import TextIO
+
+_COMMAND = re.compile(r"\bsim [a-z][^,;:()]*")
+_UNBROKEN = "\0"
 
 
 def fitted(text: str, stream: TextIO, indent: str = "  ") -> str:
@@ -12,9 +16,12 @@ def fitted(text: str, stream: TextIO, indent: str = "  ") -> str:
     if not stream.isatty():
         return text
     columns = shutil.get_terminal_size().columns
-    return "\n".join(
-        textwrap.fill(line, columns, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)
-        if len(line) > columns
-        else line
-        for line in text.split("\n")
-    )
+    return "\n".join(_filled(line, columns, indent) if len(line) > columns else line for line in text.split("\n"))
+
+
+def _filled(line: str, columns: int, indent: str) -> str:
+    """A command that is suggested stays on one line, so that it can be pasted."""
+    if line.startswith("Try:"):
+        line = _COMMAND.sub(lambda found: found[0].replace(" ", _UNBROKEN), line)
+    filled = textwrap.fill(line, columns, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False)
+    return filled.replace(_UNBROKEN, " ")

@@ -74,7 +74,7 @@ def logs(
     if follow:
         _print(filter(wanted, later), servers)
     elif trace and trace_stores(found.plan):
-        click.echo(f"How long each part took: sim trace {trace}", err=True)
+        click.echo(options.hint(f"How long each part took: sim trace {trace}"), err=True)
 
 
 def _age_s(text: str) -> float:

@@ -10,8 +10,11 @@ from typing import Any, TypeVar
 import click
 
 from sim.errors import BadInput
+from sim.support.hints import for_stack
+from sim.support.project import STACK_VARIABLE, default_stack, find_project
 
 Command = TypeVar("Command", bound=Callable[..., Any])
+_NAMED_STACK = "sim.stack"
 _STACK_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
 
 
@@ -20,9 +23,16 @@ def topology_option(command: Command) -> Command:
         "--topology",
         "topology_path",
         type=click.Path(path_type=Path),
+        default=lambda: find_project().topology,
         metavar="FILE",
-        help="A topology of your own, in place of the documented one.",
+        help="A topology of your own. Default: the project's (sim.toml), or the documented one.",
     )(command)
+
+
+def names_topology() -> bool:
+    """Whether ``--topology`` is on the command line. The project's topology contradicts no other option."""
+    source = click.get_current_context().get_parameter_source("topology_path")
+    return source is click.core.ParameterSource.COMMANDLINE
 
 
 def environment_option(command: Command) -> Command:
@@ -92,15 +102,34 @@ def named_images(given: Sequence[str]) -> Mapping[str, str]:
 
 
 def stack_option(command: Command) -> Command:
-    return click.option("--stack", metavar="ID", help="Which stack, when several are up. Default: the only one.")(
-        command
-    )
+    return click.option(
+        "--stack",
+        metavar="ID",
+        callback=note_stack,
+        help=f"Which stack. Default: {STACK_VARIABLE}, the project's (sim.toml), or the only one.",
+    )(command)
+
+
+def note_stack(context: click.Context, _option: click.Parameter, stack: str | None) -> str | None:
+    """Keeps the named stack for :func:`hint`."""
+    context.meta[_NAMED_STACK] = stack
+    return stack
+
+
+def hint(text: str) -> str:
+    """``text`` with the ``--stack`` of this command in each command that it suggests."""
+    context = click.get_current_context(silent=True)
+    return for_stack(text, context.meta.get(_NAMED_STACK) if context else None)
 
 
 def new_stack_option(command: Command) -> Command:
-    return click.option("--stack", "name", default="", metavar="ID", help="Name the stack; several can be up at once.")(
-        command
-    )
+    return click.option(
+        "--stack",
+        "name",
+        default=default_stack,
+        metavar="ID",
+        help=f"Name the stack; several can be up at once. Default: {STACK_VARIABLE}, or the project's (sim.toml).",
+    )(command)
 
 
 def check_stack_name(name: str) -> None:

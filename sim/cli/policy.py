@@ -45,7 +45,7 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
     is every manifest below it, as for 'kubectl apply -R -f DIR', and each kustomization there that no other refers to
     is built; a Component never is. Nothing is fetched: remote bases and Helm charts are refused by name.
     """
-    if directory is not None and topology_path is not None:
+    if directory is not None and options.names_topology():
         raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")
     manifests = _documented(topology_path, environment) if directory is None else load_manifests(directory)
     expected = expected_table(manifests.cluster)

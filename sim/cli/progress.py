@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from rich.console import Console
@@ -13,7 +13,7 @@ from rich.live import Live
 from rich.text import Text
 
 from sim.backends.containers.startup import Phase
-from sim.cli.spinner import say
+from sim.cli.spinner import note_output, say, spinner
 from sim.scenario import Scenario
 
 _SYMBOLS: dict[Phase, tuple[str, str]] = {
@@ -36,14 +36,23 @@ def is_live(target: Console) -> bool:
 
 
 class PlainProgress:
-    """Prints a line when a server is ready, hangs or has failed."""
+    """Prints a line when a server is ready, hangs or has failed. ``show`` receives what it waits for."""
 
-    def __init__(self, names: tuple[str, ...], target: Console) -> None:
+    def __init__(self, names: tuple[str, ...], target: Console, show: Callable[[str], None] = lambda _: None) -> None:
         self._total = len(names)
         self._ready = 0
         self._target = target
+        self._show = show
+        self._starting: dict[str, None] = {}
 
     def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
+        if phase in {"creating", "starting"}:
+            self._starting[name] = None
+        else:
+            self._starting.pop(name, None)
+            note_output()
+        first, more = list(self._starting)[:1], len(self._starting) - 1
+        self._show(f"starting {first[0]}{f' and {more} more' if more else ''}" if first else "setting the servers up")
         if phase == "ready":
             self._ready += 1
             self._target.print(f"{elapsed_s:6.1f} s  ready  {name}  ({self._ready}/{self._total})", markup=False)
@@ -103,7 +112,8 @@ def startup_progress(names: tuple[str, ...]) -> Iterator[PlainProgress | LivePro
     """Shows the progress of one start-up in the way that suits standard error."""
     target = console()
     if not is_live(target):
-        yield PlainProgress(names, target)
+        with spinner("starting the servers") as waiting:
+            yield PlainProgress(names, target, waiting.show)
         return
     live_progress = LiveProgress(names, target)
     with Live(live_progress, console=target, refresh_per_second=8, transient=False) as live:

@@ -112,7 +112,7 @@ def _list(lines: Iterable[str]) -> None:
     for line in every[:_SHOWN]:
         click.echo(wrapped(line))
     if len(every) > _SHOWN:
-        click.echo(f"  and {len(every) - _SHOWN} more: sim reset --json")
+        click.echo(f"  and {len(every) - _SHOWN} more, which --json lists")
 
 
 def _described(done: Reset) -> str:

@@ -16,6 +16,7 @@ from sim.actions.seeding.generate import MOST_PRODUCTS, generate
 from sim.actions.seeding.shop import SERVICES, part_for
 from sim.cli import options
 from sim.cli.progress import console, is_live
+from sim.cli.spinner import spinner
 from sim.clock import SystemClock
 from sim.errors import BadInput
 from sim.servers.service.environment import AUTH
@@ -128,10 +129,11 @@ def _of_stack(stack: str | None, email: str | None, password: str | None) -> Gat
 
 @contextmanager
 def _progress(*, quiet: bool) -> Iterator[Progress]:
-    """A status line on a terminal; elsewhere nothing until the end."""
+    """A status line on a terminal; elsewhere the text of the heartbeat."""
     target = console()
     if quiet or not is_live(target):
-        yield lambda _what, _done, _total: None
+        with spinner("signing in") as shown:
+            yield lambda what, done, total: shown.show(f"{what} ({done}/{total})")
         return
     with target.status("signing in") as line:
         yield lambda what, done, total: line.update(f"{what} ({done}/{total})")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -53,7 +54,7 @@ def save(*, file: Path, stack: str | None) -> None:
         watchdog.release()
     click.echo(f"{file}: stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s")
     click.echo("The file holds the stack's passwords: only you can read it (mode 0600).")
-    click.echo(f"Restore it   sim snapshot restore {file}")
+    click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
 
 
 @snapshot.command()

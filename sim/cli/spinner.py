@@ -1,4 +1,4 @@
-"""Shows on a terminal that sim is still working: one line on standard error, with the seconds spent so far.
+"""Shows on standard error that sim is still working: a redrawn line on a terminal, a line now and then in a pipe.
 
 It imports only the standard library, so it can run while a command's modules are still being imported.
 """
@@ -19,10 +19,14 @@ _DELAY_S = 0.4
 """A command that ends sooner shows nothing."""
 _FRAME_S = 0.2
 _FRAMES = "|/-\\"
+HEARTBEAT_S = 8.0
+"""The longest silence in piped output; with a busy machine's delays it stays below ten seconds."""
 _ERASE_LINE = "\r\x1b[K"
 
 _lock = threading.Lock()
 _drawn = threading.Event()
+_shown: list[Spinner] = []
+_printed_s = [0.0]
 
 
 def is_animated() -> bool:
@@ -36,11 +40,43 @@ def say(line: str) -> None:
         _erase()
         sys.stderr.write(f"{line}\n")
         sys.stderr.flush()
+    note_output()
+
+
+def note_output() -> None:
+    """A line was printed, so the next heartbeat can wait."""
+    _printed_s[0] = time.monotonic()
+
+
+@contextmanager
+def heartbeat(usual: str, silence_s: float = HEARTBEAT_S) -> Iterator[None]:
+    """Where nothing is animated, print the newest spinner's text after each silence; without a spinner ``usual``."""
+    began_s, stopped = time.monotonic(), threading.Event()
+
+    def beat() -> None:
+        while not stopped.wait(_printed_s[0] + silence_s - time.monotonic()):
+            if time.monotonic() - _printed_s[0] >= silence_s:
+                text = next((shown.text for shown in _shown[-1:]), usual)
+                note_output()
+                with suppress(OSError, ValueError):  # a closed pipe must not end the command
+                    if text:
+                        say(f"{time.monotonic() - began_s:6.1f} s  still  {text}")
+
+    note_output()
+    thread = threading.Thread(target=beat, name="heartbeat", daemon=True)
+    if not is_animated():
+        thread.start()
+    try:
+        yield
+    finally:
+        stopped.set()
+        if thread.is_alive():
+            thread.join()
 
 
 class Spinner:
     def __init__(self, text: str) -> None:
-        self._text = text
+        self.text = text
         self._stopped = threading.Event()
 
     def start(self) -> None:
@@ -48,7 +84,7 @@ class Spinner:
             threading.Thread(target=self._animate, name="spinner", daemon=True).start()
 
     def show(self, text: str) -> None:
-        self._text = text
+        self.text = text
 
     def stop(self) -> None:
         """Erases the line. Calling it twice does no harm."""
@@ -60,7 +96,7 @@ class Spinner:
         began_s = time.monotonic()
         self._stopped.wait(_DELAY_S)
         for frame in itertools.cycle(_FRAMES):
-            line = f"{frame} {time.monotonic() - began_s:.0f} s {self._text}"
+            line = f"{frame} {time.monotonic() - began_s:.0f} s {self.text}"
             with _lock, suppress(OSError):  # a closed terminal must not end the command
                 if self._stopped.is_set():
                     return
@@ -75,9 +111,11 @@ def spinner(text: str) -> Iterator[Spinner]:
     """Shows ``text`` until the block ends. Inside it, print with :func:`say` only."""
     shown = Spinner(text)
     shown.start()
+    _shown.append(shown)
     try:
         yield shown
     finally:
+        _shown.remove(shown)
         shown.stop()
 
 

@@ -53,7 +53,7 @@ def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: b
     return [
         *lines,
         "◐ same software in another version or build · ○ a stand-in, other software",
-        f"Differs from the document in {ways}: sim status --json, or a run's report.",
+        f"Differs from the document in {ways}: sim status --stack {stack.id} --json",
     ]
 
 

@@ -89,7 +89,7 @@ def _print_trace(found: Trace, *, as_json: bool) -> None:
     click.echo(f"{duration_text(entry.duration_s)}, {len(found.spans)} spans, {len(found.services)} services")
     for line, failed in waterfall(found):
         click.echo(click.style(line, fg="red") if failed else line)
-    click.echo(f"Log lines: sim logs --trace {found.trace_id}")
+    click.echo(options.hint(f"Log lines: sim logs --trace {found.trace_id}"))
 
 
 def _print_signals(stack: LiveStack, failed: Trace) -> None:
@@ -102,7 +102,10 @@ def _print_signals(stack: LiveStack, failed: Trace) -> None:
     seen = any_prometheus(stack, lambda server: signals_around(server, topology, failed.began_s))
     alerts = [f"{alert.name} {alert.state}" for alert in seen.alerts]
     red = [f"{panel.board}: {panel.panel['title']}" for panel in seen.panels if panel.red]
-    for what, command, found in (("Alerts", "sim alerts", alerts), ("Red on the boards", "sim dashboard", red)):
+    for what, command, found in (
+        ("Alerts", options.hint("sim alerts"), alerts),
+        ("Red on the boards", options.hint("sim dashboard"), red),
+    ):
         click.echo(f"{what} meanwhile: {command}" if found else f"{what} meanwhile: none yet")
         for line in found:
             click.echo(f"  {line}")
@@ -131,4 +134,4 @@ def _print_lists(store: TraceServer, gateways: Sequence[str], *, as_json: bool) 
         click.echo(f"{name.capitalize()}{'' if traces else ': none'}")
         for one in traces:
             click.echo(click.style(summary(one), fg="red") if one.entry.error else summary(one))
-    click.echo(f"One of them: sim trace {newest[0].trace_id}")
+    click.echo(options.hint(f"One of them: sim trace {newest[0].trace_id}"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,10 +19,13 @@ from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.run.policy_options import check_policies, given_policies
 from sim.servers.kinds import KINDS
+from sim.servers.planning.connections import server_called
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.support.project import Project, find_project
 from sim.support.waiting import poll
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
+from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
     import docker
@@ -74,7 +78,7 @@ def up(
     keep_on_failure: bool,
     as_json: bool,
 ) -> None:
-    """Start the documented servers and leave them running."""
+    """Start the documented servers, or your project's (sim.toml), and leave them running."""
     with spinner("loading"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
         from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
@@ -85,11 +89,12 @@ def up(
         raise BadInput(
             "--audit counts what policies deny, and --no-policies takes them away.", next_step="leave one out"
         )
+    project = find_project()
     document = read_topology_file(topology_path, say)
     wanted = StackOptions(
         topology_path,
         environment,
-        options.split_names(*only),
+        options.split_names(*only) or project.services,
         environment_limits=limits == "environment",
         enforce_limits=limits != "none",
         name=name,
@@ -109,7 +114,7 @@ def up(
     if wanted.policies is not None:
         complete = complete_plan(document, chosen_environment(document.topology, environment))
         check_policies(wanted.policies, planned, complete, say)
-    requested = requested_ports(ports)
+    requested = requested_ports(ports or _project_ports(project, planned if only else None))
     fixed = fixed_ports(with_fixed_ports(planned, requested))
     client = connect()
     require_free(client, fixed, except_own=True)
@@ -131,6 +136,17 @@ def up(
     if audit:
         say(f"policies: audited, nothing is closed; what they would deny: sim policy denied --stack {stack.id}")
     context.exit(print_started(stack, as_json=as_json))
+
+
+def _project_ports(project: Project, part: Plan | None) -> tuple[str, ...]:
+    """As ``--port`` takes them. Where ``--only`` chose a ``part`` of the stack, those of its servers."""
+    found = []
+    for name, port in project.ports.items():
+        with suppress(BadInput):
+            if part is not None:
+                server_called(name.partition(":")[0], part)
+            found.append(f"{name}={port}")
+    return tuple(found)
 
 
 def print_started(stack: LiveStack, *, as_json: bool) -> int:

@@ -38,6 +38,7 @@ from sim.run.verify.live.http_load import target_of
 from sim.run.verify.sources import Sources, at_revision, likely_environment, read_rendered
 from sim.run.verify.verification import Baseline, verify
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.project import find_project
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.topology.problems import suggest
@@ -51,7 +52,7 @@ _WIDEST = 110
 
 
 @click.command("verify")
-@click.argument("paths", metavar="PATH...", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(path_type=Path))
 @click.option("-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable.")
 @click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release.")
 @click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace of objects that name none.")
@@ -120,9 +121,13 @@ def verify_manifests(**given: Any) -> int:
     5 survives    no acknowledged write is lost when pods and nodes go
     6 fast        the servers' rates, and an HTTP load test
 
+    Without PATH: those of the project (sim.toml).
     Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
     something got worse. See 'sim docs verify'.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
+    given["paths"] = given["paths"] or find_project().verify
+    if not given["paths"]:
+        raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
     _refuse_contradictions(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     acceptances = _acceptances(given["accepted"])
@@ -194,7 +199,7 @@ def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool
 
 
 def _refuse_contradictions(given: dict[str, Any]) -> None:
-    if given["no_topology"] and (given["topology_path"] or given["environment"]):
+    if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
     if given["locustfile"] and not given["url"]:
         raise BadInput("--locustfile needs a Service to run against.", next_step="--url http://SERVICE")

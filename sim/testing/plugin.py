@@ -87,9 +87,12 @@ def sim_faults(sim_platform: Platform) -> Faults:
 
 
 def _topology(config: pytest.Config) -> Path | None:
-    """The topology file named in the ini file, relative to pytest's root directory."""
+    """The topology file named in the ini file, relative to pytest's root directory; else the project's."""
+    from sim.support.project import find_project  # noqa: PLC0415
+
     given = str(config.getini("sim_topology"))
-    return config.rootpath / given if given else None
+    found = config.rootpath / given if given else find_project(config.rootpath).topology
+    return found and found.resolve()
 
 
 def _failure(error: SimError) -> BaseException:

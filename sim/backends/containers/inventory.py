@@ -5,10 +5,12 @@ Imports no driver and nothing that starts pods, so that ``sim ls`` and ``sim env
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import cluster_state, labels, state
 from sim.errors import BadInput, RigError
+from sim.support.project import default_stack
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
@@ -17,15 +19,15 @@ if TYPE_CHECKING:
 
 def meant_cluster(stack: str | None) -> str | None:
     """The cluster of that name; without a name, the only one while no stack is up."""
-    clusters = cluster_state.remembered()
+    clusters, stack = cluster_state.remembered(), stack or default_stack()
     if stack:
         return stack if stack in clusters else None
     return clusters[0] if len(clusters) == 1 and not state.remembered() else None
 
 
 def resolve_stack_id(stack: str | None) -> str:
-    """The named stack, or the only one. Raises BadInput when there is none, or several to choose from."""
-    known = state.remembered()
+    """The named stack, the project's, or the only one. Raises BadInput when there is none, or several."""
+    known, named, stack = state.remembered(), stack, stack or default_stack()
     if cluster := meant_cluster(stack):
         raise BadInput(
             f"{cluster!r} is a Kubernetes cluster, and this command is for stacks of plain containers.",
@@ -34,7 +36,8 @@ def resolve_stack_id(stack: str | None) -> str:
         )
     if stack:
         if stack not in known:
-            raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step="sim up")
+            start = f"sim up --stack {shlex.quote(stack)}" if named else "sim up"
+            raise BadInput(f"No stack {stack!r}.", evidence=f"known: {', '.join(known) or 'none'}", next_step=start)
         return stack
     if not known:
         raise BadInput("No stack is up.", next_step="sim up")

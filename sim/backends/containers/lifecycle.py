@@ -22,7 +22,8 @@ from sim.backends.containers.state import StackState
 from sim.backends.containers.subnets import choose_subnet
 from sim.backends.containers.sweeping import sweep
 from sim.backends.containers.watchdog import WatchdogHandle
-from sim.errors import BadInput, RigError, Unreachable
+from sim.errors import BadInput, RigError, SimError, Unreachable
+from sim.support.hints import for_stack
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan
 
@@ -78,7 +79,8 @@ def start_stack(
             stack = _create(client, spec, stack_id)
             if spec.before_start is not None:
                 spec.before_start(stack)
-            _start_servers(stack, progress)
+            with _with_usable_hint(stack_id, kept=keep_on_failure):
+                _start_servers(stack, progress)
             yield stack
         except BaseException:
             if stack is not None and keep_on_failure:
@@ -86,6 +88,20 @@ def start_stack(
             raise
         finally:
             _keep_or_remove(client, stack_id, watchdog, keep=stack is not None and stack.keep)
+
+
+@contextmanager
+def _with_usable_hint(stack_id: str, *, kept: bool) -> Iterator[None]:
+    """A command that looks into the stack needs its name, and fails once the stack is removed."""
+    try:
+        yield
+    except SimError as error:
+        named = for_stack(error.next_step, stack_id)
+        gone = named != error.next_step and not kept
+        error.next_step = (
+            "again with --keep-on-failure (for a run: --keep on-failure), to look inside" if gone else named
+        )
+        raise
 
 
 def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> LiveStack:

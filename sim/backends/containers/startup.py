@@ -219,5 +219,5 @@ class Starter:
 
 def _advice(server: ServerSpec, state: ServerState) -> str:
     if state.oom_killed or state.exit_code == 137:
-        return f"more memory than its limit of {server.limits.memory_bytes} bytes, or up without --limits environment"
-    return f"sim logs {server.name} (with --keep on-failure), sim doctor"
+        return f"more memory than its limit of {server.limits.memory_bytes} bytes in the topology, or --limits none"
+    return f"sim logs {server.name}"

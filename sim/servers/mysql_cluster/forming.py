@@ -32,7 +32,7 @@ def form(members: Sequence[Node], replicas: Sequence[Node], clock: Clock) -> Non
             member.join()
     for member in members:
         what = f"{member.spec.name} online in its group"
-        next_step = f"sim logs {member.spec.name} (with --keep on-failure)"
+        next_step = f"sim logs {member.spec.name}"
         wait_until(partial(_unless_online, member), what, clock, deadline_s=_ONLINE_DEADLINE_S, next_step=next_step)
     first.admin.rows(metadata_sql())
     for replica in replicas:
