@@ -4,23 +4,27 @@ from __future__ import annotations
 
 import json
 import tempfile
-from dataclasses import asdict
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 import click
 
-from sim.backends.preparing import read_topology_file
 from sim.cli import options
+from sim.cli.api_server import api_server, manifest_options
 from sim.cli.output_file import write_output
-from sim.cli.render import kustomize_files
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
-from sim.manifests.audit.audit import Audit, audit_manifests
+from sim.manifests.audit.audit import Audit, audit_manifests, audit_variants, with_findings
 from sim.manifests.audit.model import Severity
 from sim.manifests.audit.text import audit_text
-from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.read.paths import read_paths
 from sim.report.audit_junit import render_audit_junit
 from sim.report.audit_sarif import render_audit_sarif
 from sim.report.printable import printable
+from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 
@@ -28,61 +32,119 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 
 
 @click.command()
-@click.argument("directory", metavar="[DIR]", type=click.Path(path_type=Path), required=False)
+@click.argument("paths", metavar="[PATH]...", type=click.Path(path_type=Path), nargs=-1)
+@manifest_options
 @options.topology_option
 @options.environment_option
 @click.option("--strict", is_flag=True, help="Warnings fail, too.")
+@click.option("--all", "whole", is_flag=True, help="List every finding, not the first few of each rule.")
 @options.json_option
 @click.option("--sarif", type=_FILE, metavar="FILE", help="Write SARIF, too, which code hosts show beside the lines.")
 @click.option("--junit", type=_FILE, metavar="FILE", help="Write JUnit XML, too.")
 def audit(
     *,
-    directory: Path | None,
+    paths: Sequence[Path],
+    values: Sequence[Path],
+    release: str,
+    namespace: str,
+    server: bool | None,
     topology_path: Path | None,
     environment: EnvironmentName,
     strict: bool,
+    whole: bool,
     as_json: bool,
     sarif: Path | None,
     junit: Path | None,
 ) -> int:
-    """Look for what breaks clusters: budgets that block every drain, pods that their namespace refuses, and the like.
+    """Look for what breaks clusters: objects that an API server refuses, budgets that block every drain, and the like.
 
-    DIR is what is deployed as one: a kustomize overlay, a folder of manifests or a file. Without DIR it is the
-    documented platform, as 'sim render kustomize' writes it. Exit code 1 means that errors were found.
+    A PATH is a kustomization, a Helm chart, a folder of manifests or a file; several are deployed together. Without
+    PATH it is the documented platform, as 'sim render kustomize' writes it. Exit code 1 means that errors were found.
+    'sim docs audit-rules' explains each rule.
     """
-    if directory is not None and options.names_topology():
-        raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")
-    found = (
-        audit_rendered(topology_path, environment)[0] if directory is None else audit_manifests(directory, Path.cwd())
-    )
+    if paths and options.names_topology():
+        raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")
+    if values and not paths:
+        raise BadInput("Values are given, but no Helm chart.", next_step="name the chart's folder")
+    if paths:
+        manifests = read_paths(paths, ChartOptions(values, release), namespace=namespace)
+        found = audit_with_server(manifests, Path.cwd(), server=server)
+    else:
+        found = _audit_topology(topology_path, environment, server=server)
     if sarif is not None:
         write_output(sarif, render_audit_sarif(found))
     if junit is not None:
         write_output(junit, render_audit_junit(found))
-    click.echo(_document(found) if as_json else printable(audit_text(found)), nl=as_json)
+    click.echo(_document(found) if as_json else printable(audit_text(found, whole=whole)), nl=as_json)
     failed = found.findings if strict else found.count(Severity.ERROR)
     return EXIT_PLATFORM_FAILED if failed else EXIT_PASS
 
 
+def audit_with_server(manifests: ManifestSet, base: Path, *, server: bool | None) -> Audit:
+    """With None, an API server is asked if its image is present."""
+    with api_server(wanted=server if manifests.read else False) as (api, why_not):
+        if api is None:
+            return audit_variants(manifests, base, None, why_not)
+        from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415 - slow to load
+
+        return audit_variants(manifests, base, partial(dry_run, api))
+
+
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:
     """Audits what the topology is rendered as: the environment's overlay, and what Argo CD is given."""
+    with _rendered(topology_path, environment) as (root, overlay, applications):
+        return audit_manifests(overlay, root), audit_manifests(applications, root)
+
+
+def _audit_topology(topology_path: Path | None, environment: EnvironmentName, *, server: bool | None) -> Audit:
+    from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
+    from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
+
+    with _rendered(topology_path, environment) as (root, overlay, _):
+        found = audit_with_server(read_paths([overlay]), root, server=server)
+    file = read_topology_file(topology_path)
+    chosen = file.topology.environments[chosen_environment(file.topology, environment)]
+    return with_findings(found, list(budget_findings(file.topology, chosen, file.text, str(topology_path or PACKAGED))))
+
+
+@contextmanager
+def _rendered(topology_path: Path | None, environment: EnvironmentName) -> Iterator[tuple[Path, Path, Path]]:
+    """A temporary tree, its overlay for the environment, and its folder for Argo CD."""
+    from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
+    from sim.cli.render import kustomize_files  # noqa: PLC0415
+    from sim.manifests.render.kustomize.layout import Layout  # noqa: PLC0415
+
     topology = read_topology_file(topology_path).topology
     layout = Layout.of(topology)
-    folders = layout.overlays[chosen_environment(topology, environment)], layout.manifests["argocd"]
+    overlay = layout.overlays[chosen_environment(topology, environment)]
     files, _ = kustomize_files(topology_path)
     with tempfile.TemporaryDirectory(prefix="sim-audit-") as folder:
+        root = Path(folder).resolve()
         for name, text in files.items():
-            path = Path(folder, name)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, encoding="utf-8")
-        overlay, applications = (audit_manifests(Path(folder, each), Path(folder).resolve()) for each in folders)
-        return overlay, applications
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(text, encoding="utf-8")
+        yield root, root / overlay, root / layout.manifests["argocd"]
 
 
 def _document(found: Audit) -> str:
     findings = [
-        {**asdict(finding), "rule": finding.rule.name, "severity": finding.rule.severity} for finding in found.findings
+        {
+            "rule": each.rule.name,
+            "subject": each.subject,
+            "message": each.message,
+            "file": each.file,
+            "line": each.line,
+            "severity": each.rule.severity,
+        }
+        for each in found.findings
     ]
-    judged = [rule.name for rule in found.judged]
-    document = {"schema": 1, "objects": found.objects, "rules": judged, "findings": findings, "notes": found.notes}
+    document = {
+        "schema": 1,
+        "objects": found.objects,
+        "rules": [rule.name for rule in found.judged],
+        "not_checked": {rule.name: why for rule, why in found.not_checked.items()},
+        "server": found.server or None,
+        "findings": findings,
+        "notes": found.notes,
+    }
     return json.dumps(document, indent=2, ensure_ascii=False)

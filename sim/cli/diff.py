@@ -3,33 +3,76 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from collections.abc import Sequence
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import click
 
 from sim.cli import options
+from sim.cli.api_server import api_server, manifest_options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED
-from sim.manifests.diff.changes import compare_manifests
+from sim.manifests.diff.changes import ManifestChanges, compare_sets
 from sim.manifests.diff.text import changes_text
+from sim.manifests.diff.updates import refused_updates
+from sim.manifests.read.charts import CHART_FILE, ChartOptions
+from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.read.paths import read_paths
 from sim.report.printable import printable
 
 
 @click.command()
 @click.argument("old", type=click.Path(path_type=Path))
 @click.argument("new", type=click.Path(path_type=Path))
+@manifest_options
 @options.json_option
 @click.option("--exit-code", is_flag=True, help="Exit with 1 when anything differs.")
-def diff(*, old: Path, new: Path, as_json: bool, exit_code: bool) -> int:
-    """Compare two versions of Kubernetes manifests: folders, kustomizations or files.
+@click.option("--strict", is_flag=True, help="Exit with 1 when an update will be refused.")
+def diff(
+    *,
+    old: Path,
+    new: Path,
+    values: Sequence[Path],
+    release: str,
+    namespace: str,
+    server: bool | None,
+    as_json: bool,
+    exit_code: bool,
+    strict: bool,
+) -> int:
+    """Compare two versions of Kubernetes manifests: kustomizations, Helm charts, folders or files.
 
-    Shows the objects and fields that differ, as a cluster would see them, and what follows: connections that network
-    policies open or close, permissions granted or revoked, and how many pods a drain may evict. Values of Secrets are
-    not shown. Nothing is fetched, and no cluster is asked.
+    Shows the objects and fields that differ, as a cluster would see them, and what follows: updates that will be
+    refused, connections that network policies open or close, permissions granted or revoked, and how many pods a drain
+    may evict. Values of Secrets are not shown. No cluster of yours is asked.
     """
-    changes = compare_manifests(old, new)
+    charts = [(path / CHART_FILE).is_file() or path.name == CHART_FILE for path in (old, new)]
+    before, after = (  # one side may be an export of what the chart has deployed
+        read_paths([path], ChartOptions(values if chart or not any(charts) else (), release), namespace=namespace)
+        for path, chart in zip((old, new), charts, strict=True)
+    )
+    changes = compare_sets(before, after)
+    if any(change.new for change in changes.objects):
+        changes = _with_dry_run(changes, before, after, server=server)
     if as_json:
         click.echo(json.dumps({"schema": 1, **asdict(changes)}, indent=2, ensure_ascii=False))
     else:
         click.echo(printable(changes_text(changes)), nl=False)
-    return EXIT_PLATFORM_FAILED if exit_code and changes.objects else EXIT_PASS
+    return EXIT_PLATFORM_FAILED if (exit_code and changes.objects) or (strict and changes.refused) else EXIT_PASS
+
+
+def _with_dry_run(
+    changes: ManifestChanges, old: ManifestSet, new: ManifestSet, *, server: bool | None
+) -> ManifestChanges:
+    with api_server(wanted=server) as (api, why_not):
+        if api is None:
+            return replace(
+                changes, notes=(*changes.notes, f"updates not checked, but for a few immutable fields: {why_not}")
+            )
+        from sim.backends.kubernetes.dry_run.updates import dry_run_updates  # noqa: PLC0415 - slow to load
+
+        answers = dry_run_updates(api, old.objects, new.objects)
+    notes = (*changes.notes, f"not checked: {answers.gaps}") if answers.unchecked else changes.notes
+    return replace(
+        changes, refused=tuple(refused_updates(old.objects, new, answers)), server=answers.version, notes=notes
+    )

@@ -184,6 +184,15 @@ def commands(*, directory: Path) -> None:
     _write(directory / "commands.md", command_reference(cli), 0o644)
 
 
+@render.command("audit-rules")
+@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
+def audit_rules(*, directory: Path) -> None:
+    """Write audit-rules.md, the reason and the mend for each rule of 'sim audit'."""
+    from sim.manifests.audit.reference import render_audit_rules  # noqa: PLC0415 - only this command needs them
+
+    _write(directory / "audit-rules.md", render_audit_rules(), 0o644)
+
+
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
     from sim.backends.containers.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write

@@ -11,20 +11,23 @@ from sim.report.printable import one_line, printable
 
 def render_audit_junit(audit: Audit) -> str:
     failing = {finding.rule for finding in audit.findings if finding.rule.severity is Severity.ERROR}
-    counts = {"tests": str(len(audit.judged)), "failures": str(len(failing)), "errors": "0", "skipped": "0"}
+    rules, skipped = (*audit.judged, *audit.not_checked), len(audit.not_checked)
+    counts = {"tests": str(len(rules)), "failures": str(len(failing)), "errors": "0", "skipped": str(skipped)}
     root = ET.Element("testsuites", {"name": "sim audit", **counts})
     suite = ET.SubElement(root, "testsuite", {"name": printable(str(audit.root)), **counts})
-    for rule in audit.judged:
+    for rule in rules:
         case = ET.SubElement(
             suite, "testcase", {"classname": "manifests", "name": f"{rule.name}: {rule.title}", "time": "0"}
         )
         found = [
             one_line(f"{each.file}:{each.line}: {each.subject} {each.message}")
             for each in audit.findings
-            if each.rule is rule
+            if each.rule == rule
         ]
         if rule in failing:
             ET.SubElement(case, "failure", {"message": found[0]}).text = "\n".join(found)
+        elif rule in audit.not_checked:
+            ET.SubElement(case, "skipped", {"message": one_line(f"not checked: {audit.not_checked[rule]}")})
         elif found:
             ET.SubElement(case, "system-out").text = "\n".join(found)
     ET.indent(root)

@@ -15,10 +15,24 @@ def render_audit_sarif(audit: Audit) -> str:
     driver = {
         "name": "sim audit",
         "version": __version__,
-        "rules": [{"id": rule.name, "shortDescription": {"text": rule.title}} for rule in audit.judged],
+        "rules": [
+            {
+                "id": rule.name,
+                "shortDescription": {"text": rule.title},
+                "fullDescription": {"text": rule.reason},
+                "help": {"text": rule.mend},
+                "defaultConfiguration": {"level": str(rule.severity)},
+            }
+            for rule in (*audit.judged, *audit.not_checked)
+        ],
     }
+    not_checked = [
+        {"level": "note", "message": {"text": f"not checked: {why}"}, "associatedRule": {"id": rule.name}}
+        for rule, why in audit.not_checked.items()
+    ]
     run = {
         "tool": {"driver": driver},
+        "invocations": [{"executionSuccessful": True, "toolExecutionNotifications": not_checked}],
         "results": [_result(finding) for finding in audit.findings],
     }
     return json.dumps({"version": "2.1.0", "runs": [run]}, indent=2, ensure_ascii=False) + "\n"

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.manifests.audit.reference import render_audit_rules
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
@@ -46,3 +47,7 @@ def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> 
 
 def test_committed_scenario_table_is_up_to_date() -> None:
     assert (ROOT / "docs/reference/scenarios/README.md").read_text() == render_scenarios(SCENARIOS)
+
+
+def test_committed_audit_rules_are_up_to_date() -> None:
+    assert (ROOT / "docs/reference/audit-rules.md").read_text() == render_audit_rules()

@@ -13,6 +13,7 @@ from click.testing import CliRunner
 from sim.cli.audit import audit
 from sim.errors import BadInput
 from sim.manifests.audit.audit import RULES, Audit, audit_manifests
+from tests.unit.audit_mistakes import MISTAKES
 
 _RBAC = "rbac.authorization.k8s.io"
 _CLAIM = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
@@ -90,7 +91,7 @@ def _valid_objects() -> dict[str, dict]:
             "batch",
             spec={"minAvailable": 1, "selector": {"matchLabels": {"app": "batch"}}},
         ),
-        "quota": _object("v1", "ResourceQuota", "all", spec={"hard": {"requests.memory": "3Gi", "pods": "9"}}),
+        "quota": _object("v1", "ResourceQuota", "all", spec={"hard": {"requests.memory": "4Gi", "pods": "9"}}),
         "policy": _object(
             "networking.k8s.io/v1",
             "NetworkPolicy",
@@ -126,7 +127,8 @@ def _with_field(where: str, value: object) -> dict[str, dict]:
 
 def test_valid_manifests_have_no_findings(tmp_path: Path) -> None:
     found = _audit(tmp_path, _valid_objects())
-    assert (list(found.findings), found.objects, found.judged) == ([], len(_valid_objects()), RULES)
+    assert (list(found.findings), found.objects) == ([], len(_valid_objects()))
+    assert {rule.name for rule in {*RULES} - {*found.judged}} == {"manifest-refused", "server-warning"}
 
 
 _POD = "web/spec/template/spec"
@@ -183,9 +185,12 @@ def test_each_rule_finds_its_mistake(tmp_path: Path, rule: str, where: str, valu
 
 
 def test_every_rule_has_a_mistake_in_the_table_above() -> None:
-    """Except ``namespace-renamed``, which needs a kustomization and has a test of its own."""
+    """Or in ``MISTAKES``; except one that needs a kustomization, and one that needs an API server."""
     tried = next(mark.args[1] for mark in test_each_rule_finds_its_mistake.pytestmark if mark.name == "parametrize")
-    assert {rule.name for rule in RULES} == {rule for rule, *_ in tried} | {"namespace-renamed"}
+    assert {rule.name for rule in RULES} == {rule for rule, *_ in (*tried, *MISTAKES)} | {
+        "namespace-renamed",
+        "server-warning",
+    }
 
 
 def test_policy_that_selects_a_namespace_renamed_by_an_overlay_is_reported(tmp_path: Path) -> None:
@@ -231,10 +236,12 @@ def test_audit_exits_1_for_errors_or_strict_warnings_and_writes_sarif_and_junit(
     folder.mkdir()
     _audit(folder, _with_field("web/spec/template/spec/containers/0/image", "web"))
     run = CliRunner()
-    assert run.invoke(audit, ["manifests"], standalone_mode=False).return_value == 0
-    assert run.invoke(audit, ["manifests", "--strict"], standalone_mode=False).return_value == 1
+    assert run.invoke(audit, ["--no-server", "manifests"], standalone_mode=False).return_value == 0
+    assert run.invoke(audit, ["--no-server", "manifests", "--strict"], standalone_mode=False).return_value == 1
     _audit(folder, _with_field("budget/spec/minAvailable", 2))
-    done = run.invoke(audit, ["manifests", "--sarif", "a.sarif", "--junit", "a.xml"], standalone_mode=False)
+    done = run.invoke(
+        audit, ["--no-server", "manifests", "--sarif", "a.sarif", "--junit", "a.xml"], standalone_mode=False
+    )
     assert done.return_value == 1
     assert "manifests/budget.yaml:" in done.output
     (result,) = json.loads(Path("a.sarif").read_text())["runs"][0]["results"]
@@ -242,18 +249,21 @@ def test_audit_exits_1_for_errors_or_strict_warnings_and_writes_sarif_and_junit(
     assert result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] == "manifests/budget.yaml"
     suite = ET.parse("a.xml").getroot()  # noqa: S314 - our own file
     assert (suite.get("tests"), suite.get("failures")) == (str(len(RULES)), "1")
+    assert len(suite.findall(".//skipped")) == 2
 
 
 def test_report_file_that_cannot_be_written_is_bad_input(tmp_path: Path) -> None:
     _audit(tmp_path, _valid_objects())
-    done = CliRunner().invoke(audit, [str(tmp_path), "--sarif", "/nowhere/a.sarif"], standalone_mode=False)
+    done = CliRunner().invoke(
+        audit, [str(tmp_path), "--no-server", "--sarif", "/nowhere/a.sarif"], standalone_mode=False
+    )
     assert isinstance(done.exception, BadInput)
 
 
 def test_rendered_manifests_of_every_environment_have_no_errors() -> None:
     """``sim audit`` examines them if it is given no folder."""
     for environment in ("development", "staging", "production"):
-        done = CliRunner().invoke(audit, ["--env", environment, "--json"], standalone_mode=False)
+        done = CliRunner().invoke(audit, ["--no-server", "--env", environment, "--json"], standalone_mode=False)
         assert done.return_value == 0, done.output
         assert json.loads(done.output)["objects"] > 100
 

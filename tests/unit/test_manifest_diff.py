@@ -265,10 +265,10 @@ def test_diff_exits_1_for_changes_only_with_the_exit_code_option(tmp_path: Path)
     _compare(tmp_path, [_deployment()], [_deployment(image="web:2")])
     old, new = str(tmp_path / "old.yaml"), str(tmp_path / "new.yaml")
     run = CliRunner()
-    assert run.invoke(diff, [old, new], standalone_mode=False).return_value == 0
-    assert run.invoke(diff, [old, new, "--exit-code"], standalone_mode=False).return_value == 1
-    assert run.invoke(diff, [old, old, "--exit-code"], standalone_mode=False).return_value == 0
-    document = json.loads(run.invoke(diff, [old, new, "--json"]).output)
+    assert run.invoke(diff, ["--no-server", old, new], standalone_mode=False).return_value == 0
+    assert run.invoke(diff, ["--no-server", old, new, "--exit-code"], standalone_mode=False).return_value == 1
+    assert run.invoke(diff, ["--no-server", old, old, "--exit-code"], standalone_mode=False).return_value == 0
+    document = json.loads(run.invoke(diff, ["--no-server", old, new, "--json"]).output)
     assert document["objects"][0]["fields"][0]["new"] == "web:2"
-    missing = run.invoke(diff, [old, str(tmp_path / "none")], standalone_mode=False)
+    missing = run.invoke(diff, ["--no-server", old, str(tmp_path / "none")], standalone_mode=False)
     assert isinstance(missing.exception, BadInput)

@@ -1,101 +1,113 @@
-"""Checks a folder of manifests against every rule."""
+"""Checks manifests against every rule, and adds what an API server answers."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.audit import availability, pod_security, policies, references, versions
-from sim.manifests.audit.locations import Locations
-from sim.manifests.audit.model import Audited, Rule, Severity
-from sim.manifests.read.objects import objects_of
-from sim.topology.policy.loading import read_manifests
-from sim.topology.policy.name_resolution import notes_on_names
-from sim.topology.policy.tree import ManifestTree, read_tree
+from sim.manifests.audit.answers import ServerAnswers
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.model import Audit, Finding, Remark, Rule, Severity
+from sim.manifests.audit.refusals import with_answers
+from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
+from sim.manifests.audit.rules.table import RULES
+from sim.manifests.read.manifest_set import ManifestSet, Unread
+from sim.manifests.read.paths import read_paths
+from sim.manifests.read.variants import variants
 
-# These rules are checked while the manifests are read, so they need no check function.
-REFUSED = Rule("manifest-refused", Severity.ERROR, "An API server refuses a manifest", lambda _: iter(()))
-RULES = (
-    REFUSED,
-    *versions.RULES,
-    *references.RULES,
-    *availability.RULES,
-    *pod_security.RULES,
-    *policies.RULES,
-)
+__all__ = ["REFUSED", "RULES", "Audit", "Finding", "audit_manifests", "audit_set", "audit_variants", "with_findings"]
 
-
-@dataclass(frozen=True, slots=True)
-class Finding:
-    """``subject`` is the object; empty in a file that cannot be read. ``file`` is relative to ``base`` if below it."""
-
-    rule: Rule
-    subject: str
-    message: str
-    file: str
-    line: int
-
-
-@dataclass(frozen=True, slots=True)
-class Audit:
-    """``kinds`` counts the objects.
-
-    ``judged`` are the rules that were checked: only the first if a manifest is invalid.
-    """
-
-    root: Path
-    base: Path
-    kinds: Mapping[str, int]
-    judged: Sequence[Rule]
-    findings: Sequence[Finding]
-    notes: Sequence[str]
-
-    @property
-    def objects(self) -> int:
-        return sum(self.kinds.values())
-
-    def count(self, severity: Severity) -> int:
-        return sum(finding.rule.severity is severity for finding in self.findings)
+NOT_ASKED = "no API server was asked"
+_RANKS = {rule: rank for rank, rule in enumerate(RULES)}
 
 
 def audit_manifests(root: Path, base: Path) -> Audit:
-    """Audit ``root``, and name files relative to ``base``.
+    """Audit one path without an API server. Raises BadInput as ``audit_variants`` does."""
+    return audit_variants(read_paths([root]), base)
 
-    Raises BadInput for a folder without manifests or of several deployments, and for kustomizations that cannot be
-    built here.
+
+def audit_variants(
+    found: ManifestSet, base: Path, ask: Callable[[ManifestSet], ServerAnswers] | None = None, why_not: str = NOT_ASKED
+) -> Audit:
+    """Like ``audit_set``, but overlays and charts in a folder that exclude each other are audited one by one.
+
+    Raises BadInput if there is nothing to audit, or if plain folders exclude each other.
     """
-    tree = read_tree(root)
-    tree.errors.raise_any()
-    try:
-        manifests, objects = read_manifests(tree), objects_of(tree)
-    except BadInput:
-        if not tree.errors.found or tree.errors.next_step:  # not the manifests, but the folder is wrong
-            raise
-        return Audit(tree.root, base, {}, (REFUSED,), tuple(_refused(tree, base)), ())
-    if not objects:
-        raise BadInput(f"{tree.root}: no Kubernetes objects.", next_step="name a folder of manifests")
-    locations = Locations(tree)
-    audited = Audited(objects, manifests, locations.namespaces)
-    findings = []
-    for rule in RULES:
-        for remark in rule.check(audited):
-            file, line = locations.find(remark.subject, remark.near)
-            findings.append(Finding(rule, str(remark.subject), remark.message, _shown(file, base), line))
-    findings.sort(
-        key=lambda each: (each.rule.severity is Severity.WARNING, RULES.index(each.rule), each.file, each.line)
+    if not found.read and not found.unread:
+        raise BadInput(
+            f"{', '.join(map(str, found.paths))}: no Kubernetes objects.",
+            evidence="; ".join(found.notes),
+            next_step="name a folder of manifests",
+        )
+    audits = [audit_set(each, base, ask(each) if ask and each.read else None, why_not) for each in variants(found)]
+    findings = sorted(dict.fromkeys(finding for each in audits for finding in each.findings), key=_order)
+    failed = {finding.rule for finding in findings}
+    not_checked = {rule: why for each in audits for rule, why in each.not_checked.items() if rule not in failed}
+    return replace(
+        audits[0],
+        kinds=Counter(known.kind for known in found.objects),
+        judged=tuple(rule for rule in RULES if rule not in not_checked),
+        findings=findings,
+        notes=tuple(dict.fromkeys(note for each in audits for note in each.notes)),
+        not_checked=not_checked,
     )
-    notes = (*manifests.left_out, *notes_on_names(manifests.cluster))
-    return Audit(tree.root, base, Counter(known.kind for known in objects), RULES, findings, notes)
 
 
-def _shown(file: Path, base: Path) -> str:
-    return str(file.relative_to(base) if file.is_relative_to(base) else file)
+def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = None, why_not: str = NOT_ASKED) -> Audit:
+    """Audit one deployment, and name files relative to ``base``. ``why_not`` says why there are no ``answers``."""
+    audited = Audited(found)
+    remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
+    if answers is not None:
+        remarks = with_answers(remarks, answers, audited)
+    findings = [_unread(each, base) for each in found.unread]
+    findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
+    failed = {finding.rule for finding in findings}
+    not_checked = {rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed}
+    notes = list(found.notes)
+    if answers is None and REFUSED in failed and found.read:
+        notes.append(f"an API server may refuse more: {why_not}")
+    if answers is not None and answers.unchecked and REFUSED in failed:
+        notes.append(answers.gaps)
+    if found.failures and found.read:
+        notes.append("the other rules saw only what could be read: what they call missing may be in the rest")
+    return Audit(
+        found.paths[0],
+        base,
+        Counter(known.kind for known in found.objects),
+        tuple(rule for rule in RULES if rule not in not_checked),
+        sorted(dict.fromkeys(findings), key=_order),
+        notes,
+        not_checked,
+        answers.version if answers else "",
+    )
 
 
-def _refused(tree: ManifestTree, base: Path) -> Iterator[Finding]:
-    folder = tree.root if tree.root.is_dir() else tree.root.parent
-    for file, mark, message in sorted(set(tree.errors.found)):
-        yield Finding(REFUSED, "", message, _shown((folder / file).resolve(), base), max(1, mark.line))
+def with_findings(audit: Audit, more: Sequence[Finding]) -> Audit:
+    return replace(audit, findings=sorted([*audit.findings, *more], key=_order))
+
+
+def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[Rule, str]]:
+    if not found.read:
+        yield from ((rule, "no object could be read") for rule in RULES)
+    elif answers is None:
+        yield from ((rule, why_not) for rule in (REFUSED, SERVER_WARNING))
+    elif answers.unchecked:
+        yield REFUSED, answers.gaps
+
+
+def _unread(unread: Unread, base: Path) -> Finding:
+    message = f"{unread.message.removesuffix('.')}. Try: {unread.next_step}" if unread.next_step else unread.message
+    return Finding(RULE_OF_CAUSE[unread.cause], "", message, unread.location.relative_to(base), unread.location.line)
+
+
+def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Finding:
+    location = found.locate(remark.subject, *remark.path)
+    rule = replace(rule, severity=Severity.WARNING) if remark.doubtful else rule
+    return Finding(rule, str(remark.subject), remark.message, location.relative_to(base), location.line, remark.subject)
+
+
+def _order(finding: Finding) -> tuple[bool, int, str, int]:
+    return finding.rule.severity is Severity.WARNING, _RANKS[finding.rule], finding.file, finding.line

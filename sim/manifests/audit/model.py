@@ -1,19 +1,18 @@
-"""The input and the findings of an audit."""
+"""The rules and the findings of an audit."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
 
-from sim.manifests.read.budgets import fewest_replicas
-from sim.manifests.read.objects import ObjectId, Objects
-from sim.manifests.read.values import entries, labels, mapping
-from sim.topology.marked_yaml import Plain
-from sim.topology.policy.loading import Manifests
-from sim.topology.policy.objects import LabelSelector
-from sim.topology.policy.workloads import WORKLOADS
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+
+if TYPE_CHECKING:
+    from sim.manifests.audit.audited import Audited
 
 
 class Severity(StrEnum):
@@ -25,86 +24,63 @@ class Severity(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """``near`` is text in the object's manifest, to find the line."""
+    """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors."""
 
     subject: ObjectId
     message: str
-    near: str = ""
+    path: FieldPath = ()
+    doubtful: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """``title`` says what is wrong."""
+    """``title`` says what is wrong, ``reason`` what follows from that, ``mend`` what to change.
+
+    A rule without ``check`` gets its findings from reading the manifests, or from an API server.
+    """
 
     name: str
-    severity: Severity
-    title: str
-    check: Callable[[Audited], Iterator[Remark]]
+    severity: Severity = field(compare=False)
+    title: str = field(compare=False)
+    reason: str = field(compare=False, repr=False)
+    mend: str = field(compare=False, repr=False)
+    check: Callable[[Audited], Iterable[Remark]] | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class PodTemplate:
-    """The pods of one workload. ``replicas`` are those that it usually has."""
+class Finding:
+    """``rule`` has this finding's severity. ``file`` is relative to the audit's ``base`` if it is below it.
 
-    owner: ObjectId
-    replicas: int
-    labels: Mapping[str, str]
-    spec: Mapping[str, Plain]
+    ``subject`` is the text of ``object``; a file that cannot be read has neither.
+    """
+
+    rule: Rule
+    subject: str
+    message: str
+    file: str
+    line: int
+    object: ObjectId | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Audit:
+    """``kinds`` counts the objects. ``server`` is the version of the API server, if one was asked.
+
+    A rule is either in ``judged``, or in ``not_checked`` with the reason. Only one in ``judged`` has findings.
+    """
+
+    root: Path
+    base: Path
+    kinds: Mapping[str, int]
+    judged: Sequence[Rule]
+    findings: Sequence[Finding]
+    notes: Sequence[str]
+    not_checked: Mapping[Rule, str] = field(default_factory=dict)
+    server: str = ""
 
     @property
-    def namespace(self) -> str:
-        return self.owner.created_in
+    def objects(self) -> int:
+        return sum(self.kinds.values())
 
-    @property
-    def containers(self) -> Sequence[Mapping[str, Plain]]:
-        return [mapping(each) for key in ("initContainers", "containers") for each in entries(self.spec.get(key))]
-
-    @property
-    def running_containers(self) -> Sequence[Mapping[str, Plain]]:
-        """The containers that run as long as the pod."""
-        initial = map(mapping, entries(self.spec.get("initContainers")))
-        return [
-            *(each for each in initial if each.get("restartPolicy") == "Always"),
-            *map(mapping, entries(self.spec.get("containers"))),
-        ]
-
-
-@dataclass(frozen=True)
-class Audited:
-    """``written_namespaces`` are those in the source files, before kustomize changed any."""
-
-    objects: Objects
-    manifests: Manifests
-    written_namespaces: frozenset[str]
-
-    def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Mapping[str, Plain]]]:
-        return ((known, data) for known, data in self.objects.items() if known.kind in kinds)
-
-    def names(self, *kinds: str) -> set[tuple[str, str]]:
-        """Namespace and name of each object of these kinds."""
-        return {(known.created_in, known.name) for known, _ in self.of(*kinds)}
-
-    def made_by_operator(self, namespace: str, pods: LabelSelector) -> bool:
-        """Whether a label has the name of a custom resource in that namespace: its operator makes such pods."""
-        wanted = {value for _, value in pods.match_labels}
-        return any(
-            known.name in wanted and "." in known.group and not known.group.endswith("k8s.io")
-            for known in self.objects
-            if known.created_in == namespace
-        )
-
-    @cached_property
-    def templates(self) -> Sequence[PodTemplate]:
-        scaled = fewest_replicas(self.objects)
-        found = []
-        for known, data in self.of(*WORKLOADS):
-            template: Plain = dict(data)
-            for part in WORKLOADS[known.kind].template:
-                template = mapping(template).get(part)
-            metadata, spec = mapping(mapping(template).get("metadata")), mapping(mapping(template).get("spec"))
-            written = mapping(data.get("spec")).get("replicas", 1) if WORKLOADS[known.kind].replicated else 1
-            replicas = scaled.get(
-                (known.created_in, known.kind, known.name), written if isinstance(written, int) else 1
-            )
-            found.append(PodTemplate(known, replicas, labels(metadata.get("labels")), spec))
-        return found
+    def count(self, severity: Severity) -> int:
+        return sum(finding.rule.severity is severity for finding in self.findings)

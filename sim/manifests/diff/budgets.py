@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.manifests.read.budgets import Budget, budgets_of
+from sim.manifests.discover.workloads import read_workloads
+from sim.manifests.pods import Pods
+from sim.manifests.read.budgets import Budget
 from sim.manifests.read.objects import Objects
-from sim.topology.policy.workloads import Workload
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,12 +19,12 @@ class BudgetChange:
     new: Budget | None
 
 
-def budget_changes(
-    old: Objects, new: Objects, old_workloads: Sequence[Workload], new_workloads: Sequence[Workload]
-) -> tuple[BudgetChange, ...]:
-    before, after = (
-        {f"{known.namespace or 'default'}/{known.name}": budget for known, budget in budgets_of(*version).items()}
-        for version in ((old, old_workloads), (new, new_workloads))
-    )
+def budget_changes(old: Objects, new: Objects) -> tuple[BudgetChange, ...]:
+    before, after = map(_budgets, (old, new))
     changes = (BudgetChange(name, before.get(name), after.get(name)) for name in sorted({**before, **after}))
     return tuple(change for change in changes if change.old != change.new)
+
+
+def _budgets(objects: Objects) -> dict[str, Budget]:
+    budgets = Pods(objects, list(read_workloads(objects))).budgets()
+    return {f"{known.created_in}/{known.name}": budget for known, budget in budgets.items()}

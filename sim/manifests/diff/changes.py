@@ -6,15 +6,20 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from sim.manifests.diff.budgets import BudgetChange, budget_changes
 from sim.manifests.diff.connections import ConnectionChanges, connection_changes
 from sim.manifests.diff.fields import FieldChange, changed_fields
 from sim.manifests.diff.permissions import Grant, permission_changes
-from sim.manifests.read.objects import ObjectId, ObjectPair, read_objects
-from sim.topology.policy.loading import read_manifests
-from sim.topology.policy.tree import read_tree
+from sim.manifests.diff.updates import RefusedUpdate, refused_updates
+from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet
+from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.paths import read_paths
+from sim.topology.policy.files import ManifestErrors
+from sim.topology.policy.loading import DEPLOYED_AS_ONE, Manifests, manifests_of
+from sim.topology.problems import Mark
 
 # Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
 _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")
@@ -40,39 +45,57 @@ class ManifestChanges:
     revoked: tuple[Grant, ...]
     budgets: tuple[BudgetChange, ...]
     notes: tuple[str, ...] = ()
+    refused: tuple[RefusedUpdate, ...] = ()
+    server: str = ""
+    """The version of the API server that ``refused`` comes from, if one was asked."""
 
 
 def compare_manifests(old: Path, new: Path) -> ManifestChanges:
-    """Compare two folders of manifests, or files. Raises BadInput with all errors of the first that has any."""
-    trees = read_tree(old), read_tree(new)
-    before, after = map(read_manifests, trees)
-    pair = read_objects(*trees)
-    objects = tuple(_object_changes(pair))
-    granted, revoked = permission_changes(pair.old, pair.new)
+    """Compare two paths without an API server. Raises BadInput as ``compare_sets`` does."""
+    return compare_sets(read_paths([old]), read_paths([new]))
+
+
+def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
+    """Raises BadInput with all errors of the first version that has any: what is unread would look removed."""
+    before, after = _connected(old), _connected(new)
+    objects = tuple(_object_changes(old.objects, new.objects))
+    granted, revoked = permission_changes(old.objects, new.objects)
     return ManifestChanges(
         objects,
-        pair.same + len(pair.new) - sum(change.new is not None for change in objects),
+        len(new.objects) - sum(change.new is not None for change in objects),
         connection_changes(before, after),
         granted,
         revoked,
-        budget_changes(pair.old, pair.new, before.workloads, after.workloads),
-        tuple(dict.fromkeys((*before.left_out, *after.left_out))),
+        budget_changes(old.objects, new.objects),
+        tuple(dict.fromkeys((*old.notes, *before.left_out, *new.notes, *after.left_out))),
+        tuple(refused_updates(old.objects, new, None)),
     )
 
 
-def _object_changes(pair: ObjectPair) -> Iterator[ObjectChange]:
-    renamed = _renamed(pair.old.keys() - pair.new.keys(), pair.new.keys() - pair.old.keys())
+def _connected(version: ManifestSet) -> Manifests:
+    errors = ManifestErrors(version.paths[0])
+    for each in version.unread:
+        errors.add(each.location.file, Mark(each.location.line, 1), each.message)
+        errors.next_step = DEPLOYED_AS_ONE if each.cause is Cause.DUPLICATE else errors.next_step or each.next_step
+    return manifests_of(((each.top, partial(_place, each)) for each in version.manifests.values()), errors)
+
+
+def _place(manifest: Manifest, path: FieldPath) -> tuple[Path, int]:
+    location = manifest.locate(*path)
+    return location.file, location.line
+
+
+def _object_changes(old: Objects, new: Objects) -> Iterator[ObjectChange]:
+    renamed = _renamed(old.keys() - new.keys(), new.keys() - old.keys())
     replaced = set(renamed.values())
-    for known in sorted({*pair.old, *pair.new} - replaced):
+    for known in sorted({*old, *new} - replaced):
         successor = renamed.get(known, known)
-        if known not in pair.old:
+        if known not in old:
             yield ObjectChange(None, known)
-        elif successor not in pair.new:
+        elif successor not in new:
             yield ObjectChange(known, None)
-        else:
-            fields = changed_fields(pair.old[known], pair.new[successor])
-            if fields:
-                yield ObjectChange(known, successor, fields)
+        elif old[known] != new[successor] and (fields := changed_fields(old[known], new[successor])):
+            yield ObjectChange(known, successor, fields)
 
 
 def _renamed(gone: Collection[ObjectId], added: Collection[ObjectId]) -> dict[ObjectId, ObjectId]:

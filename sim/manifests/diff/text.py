@@ -12,6 +12,7 @@ from sim.manifests.diff.changes import ManifestChanges, ObjectChange
 from sim.manifests.diff.connections import Connection
 from sim.manifests.diff.fields import FieldChange
 from sim.manifests.diff.permissions import ANY, ROLE, Grant
+from sim.manifests.diff.updates import RefusedUpdate
 from sim.manifests.read.budgets import Budget
 from sim.manifests.read.objects import ObjectId
 from sim.support.wrapping import wrapped
@@ -25,6 +26,7 @@ _MANY, _FEW = 6, 3
 
 def changes_text(changes: ManifestChanges) -> str:
     sections = (
+        ("Updates that will be refused", _refused(changes.refused)),
         ("Objects", _objects(changes.objects)),
         ("Connections opened", _connections(changes.connections.opened, changes.connections.places)),
         ("Connections closed", _connections(changes.connections.closed, changes.connections.places)),
@@ -45,7 +47,16 @@ def _summary(changes: ManifestChanges) -> str:
     new = sum(change.old is None for change in changes.objects)
     gone = sum(change.new is None for change in changes.objects)
     changed = len(changes.objects) - new - gone
-    return f"{changed} changed, {new} new, {gone} removed, {changes.unchanged} unchanged"
+    refused = len({each.object for each in changes.refused})
+    verdict = f"; {refused} refused" if refused else ""
+    verdict += f"; API server {changes.server}" if changes.server else ""
+    return f"{changed} changed, {new} new, {gone} removed, {changes.unchanged} unchanged{verdict}"
+
+
+def _refused(refused: Iterable[RefusedUpdate]) -> Iterator[str]:
+    for each in refused:
+        yield wrapped(f"! {each.object}: {each.message}")
+        yield f"      {each.file}:{each.line}"
 
 
 def _objects(changes: Sequence[ObjectChange]) -> Iterator[str]:

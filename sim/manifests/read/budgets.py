@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 
-from sim.manifests.read.objects import ObjectId, Objects
-from sim.manifests.read.values import mapping, selector
+from sim.manifests.read.objects import Objects
+from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import Plain
-from sim.topology.policy.workloads import Workload
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,15 +17,6 @@ class Budget:
 
     pods: int
     evictable: int
-
-
-def budgets_of(objects: Objects, workloads: Sequence[Workload]) -> dict[ObjectId, Budget]:
-    scaled = fewest_replicas(objects)
-    return {
-        known: _budget(known, mapping(data.get("spec")), scaled, workloads)
-        for known, data in objects.items()
-        if known.kind == "PodDisruptionBudget"
-    }
 
 
 def fewest_replicas(objects: Objects) -> dict[tuple[str, str, str], int]:
@@ -41,25 +31,11 @@ def fewest_replicas(objects: Objects) -> dict[tuple[str, str, str], int]:
     return found
 
 
-def _budget(
-    known: ObjectId,
-    spec: Mapping[str, Plain],
-    scaled: Mapping[tuple[str, str, str], int],
-    workloads: Sequence[Workload],
-) -> Budget:
-    if spec.get("selector") is None:  # unlike an empty one, it selects nothing
-        return Budget(0, 0)
-    selected = selector(spec.get("selector"))
-    namespace = known.created_in
-    pods = sum(
-        scaled.get((namespace, workload.kind, workload.name), workload.replicas)
-        for workload in workloads
-        if workload.namespace == namespace and workload.pods and selected.matches(workload.pods[0].labels)
-    )
+def budget_over(spec: Mapping[str, Plain], pods: int) -> Budget:
     if spec.get("maxUnavailable") is not None:
         needed = pods - _share(spec["maxUnavailable"], pods)
     else:
-        needed = _share(spec.get("minAvailable", 1), pods)
+        needed = _share(spec.get("minAvailable"), pods)
     return Budget(pods, max(0, pods - max(0, needed)))
 
 

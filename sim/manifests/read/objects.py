@@ -43,23 +43,6 @@ class ObjectId:
 Objects = dict[ObjectId, dict[str, Plain]]
 
 
-@dataclass(frozen=True, slots=True)
-class ObjectPair:
-    """The objects of both folders; ``same`` counts documents that were not parsed because both have them."""
-
-    old: Objects
-    new: Objects
-    same: int
-
-
-def read_objects(old: ManifestTree, new: ManifestTree) -> ObjectPair:
-    """Read both folders. Raises BadInput for objects without kind or name, and for two objects of one name."""
-    common = set(old.texts()) & set(new.texts())
-    unread = {text for text in common if not _ALWAYS_READ.search(text)}
-    same = sum(1 for text in unread if re.search(r"^kind:", text, re.MULTILINE))
-    return ObjectPair(objects_of(old, unread), objects_of(new, unread), same)
-
-
 def objects_of(tree: ManifestTree, unread: Collection[str] = ()) -> Objects:
     """The objects, except those whose document's text is in ``unread``. Raises BadInput as ``read_objects`` does."""
     objects: Objects = {}

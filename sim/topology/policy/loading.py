@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -23,7 +23,8 @@ from sim.topology.policy.name_resolution import notes_on_names
 from sim.topology.policy.objects import Cluster, Namespace, NetworkPolicy, Pod
 from sim.topology.policy.tree import ManifestTree, read_tree
 from sim.topology.policy.workloads import MAX_REPLICAS, WORKLOADS, Workload, read_namespace_object, read_workload
-from sim.topology.problems import shown
+from sim.topology.problems import Mark, shown, spell_path
+from sim.topology.problems import Path as ProblemPath
 
 POD_NETWORK = "10.244.0.0/16"  # for pods without an address in the manifests
 NODE_ADDRESS = "192.168.0.10"  # the single node, also the address of pods with hostNetwork
@@ -83,6 +84,23 @@ def read_manifests(tree: ManifestTree) -> Manifests:
     return reader.result(notes)
 
 
+def manifests_of(
+    objects: Iterable[tuple[Field, Callable[[ProblemPath], tuple[Path, int]]]], errors: ManifestErrors
+) -> Manifests:
+    """Of objects that are parsed already, each with a function that gives a field's file and line. Raises BadInput."""
+    reader = _Reader(errors)
+    for top, locate in objects:
+        reader.read_object(FileDocument(errors.root, 1, top.document), top)
+        for problem in top.document.problems:
+            path = problem.path[len(top.path) :]
+            file, line = locate(path)
+            title = f"{top.child('kind').data} {top.child('metadata').child('name').data}"
+            errors.add(file, Mark(line, problem.mark.column), f"{title}: {spell_path(path)}: {problem.message}")
+        top.document.problems.clear()  # the members of a List share their document
+    errors.raise_any()
+    return reader.result(list(reader.not_judged()))
+
+
 @dataclass(slots=True)
 class _Reader:
     """Collects objects by kind, namespace and name, and remembers the file of each."""
@@ -97,10 +115,10 @@ class _Reader:
 
     def read(self, document: FileDocument) -> None:
         if not document.marked.problems:
-            self._read_object(document, Field(document.marked, (), document.marked.data))
+            self.read_object(document, Field(document.marked, (), document.marked.data))
         self.errors.add_document(document.file, _title(document), document.marked.problems, built=document.built)
 
-    def _read_object(self, document: FileDocument, item: Field) -> None:
+    def read_object(self, document: FileDocument, item: Field) -> None:
         if not isinstance(item.data, dict) or not _LIKE_AN_OBJECT & set(item.data):
             self.ignored["no Kubernetes object"] += 1
             return
@@ -108,7 +126,7 @@ class _Reader:
         group = version.rpartition("/")[0]
         if kind.endswith("List") and isinstance(item.data.get("items"), list):
             for member in item.child("items").items():
-                self._read_object(document, member)
+                self.read_object(document, member)
         elif kind == POLICY and group in POLICY_GROUPS:
             self._expect_version(item, _POLICY_VERSION)
             policy = read_policy(item)

@@ -7,9 +7,10 @@ labels, a pod here that serves port 53, or, if it names port 53 itself, another 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
 from sim.topology.policy.matching import Resolved, ResolvedPeer, ResolvedRule, parsed_address, resolve
-from sim.topology.policy.objects import Cluster, Direction, Namespace, Pod, PodPort, PortRule, Protocol
+from sim.topology.policy.objects import EVERYTHING, Cluster, Direction, Namespace, Pod, PodPort, PortRule, Protocol
 from sim.topology.policy.places import listed
 
 PORT = 53
@@ -33,6 +34,15 @@ def notes_on_names(cluster: Cluster) -> Iterator[str]:
         yield f"{_shown(silent)} may ask no DNS server (port {PORT}): names do not resolve there"
     if by_tcp:
         yield f"{_shown(by_tcp)} may ask a DNS server over TCP alone, and names are asked for over UDP {PORT}"
+
+
+def dns_protocol(cluster: Cluster) -> Protocol | None:
+    """How a pod under all policies of ``cluster`` may ask a DNS server: over UDP, over TCP alone, or not at all."""
+    asking = Pod("", cluster.policies[0].namespace)
+    policies = tuple(replace(policy, pod_selector=EVERYTHING) for policy in cluster.policies)
+    resolved = resolve(replace(cluster, pods=(asking, *cluster.pods), policies=policies))
+    rules = resolved.sides[0, Direction.EGRESS].rules
+    return next((each for each in (Protocol.UDP, Protocol.TCP) if _may_ask(resolved, rules, each)), None)
 
 
 def _shown(pods: list[str]) -> str:

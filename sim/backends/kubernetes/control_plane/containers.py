@@ -33,10 +33,10 @@ class ControlPlane:
     def container(self, program: str) -> str:
         return labels.container_name(self._cluster.id, program)
 
-    def create(self) -> None:
+    def create(self, programs: Sequence[str] = PROGRAMS) -> None:
         self._client.volumes.create(self._volume, labels=self._cluster.labels())
         with ThreadPoolExecutor(len(PROGRAMS)) as pool:
-            list(pool.map(self._create, PROGRAMS))
+            list(pool.map(self._create, programs))
 
     def start(self, programs: Iterable[str]) -> None:
         """In this order. No error for one that runs already."""

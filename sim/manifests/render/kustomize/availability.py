@@ -36,24 +36,37 @@ def autoscalers(topology: Topology, environment: Environment) -> list[Object]:
 
 def disruption_budgets(topology: Topology, environment: Environment) -> list[Object]:
     """Only budgets that allow at least one eviction: any other blocks every drain (C18)."""
-    deployments = _deployments(topology)
     found = []
-    for budget in topology.disruption_budgets:
-        named = {each.service for each in topology.disruption_budgets}
-        keys = [key for key in deployments if key not in named] if budget.service == OTHERS else [budget.service]
-        for key in keys:
-            if _least_pods(topology, environment, key) > budget.min_available:
-                deployment = deployments[key]
-                spec = {
-                    "minAvailable": budget.min_available,
-                    "unhealthyPodEvictionPolicy": budget.unhealthy_pod_eviction_policy,
-                    "selector": {"matchLabels": {APP: deployment}},
-                }
-                labels = recommended_labels(topology.name, deployment, "availability")
-                found.append(
-                    kubernetes_object("PodDisruptionBudget", "policy/v1", f"{deployment}-pdb", labels=labels, spec=spec)
-                )
+    for index, deployment, pods in _budgeted(topology, environment):
+        budget = topology.disruption_budgets[index]
+        if pods > budget.min_available:
+            spec = {
+                "minAvailable": budget.min_available,
+                "unhealthyPodEvictionPolicy": budget.unhealthy_pod_eviction_policy,
+                "selector": {"matchLabels": {APP: deployment}},
+            }
+            labels = recommended_labels(topology.name, deployment, "availability")
+            found.append(
+                kubernetes_object("PodDisruptionBudget", "policy/v1", f"{deployment}-pdb", labels=labels, spec=spec)
+            )
     return found
+
+
+def blocking_budgets(topology: Topology, environment: Environment) -> list[tuple[int, str, int]]:
+    """Those that ``disruption_budgets`` leaves out, as ``_budgeted`` gives them."""
+    budgeted = _budgeted(topology, environment)
+    return [each for each in budgeted if each[2] <= topology.disruption_budgets[each[0]].min_available]
+
+
+def _budgeted(topology: Topology, environment: Environment) -> list[tuple[int, str, int]]:
+    """The number of each budget in the topology, with each of its Deployments and the fewest pods that this has."""
+    deployments, named = _deployments(topology), {each.service for each in topology.disruption_budgets}
+    others = [key for key in deployments if key not in named]
+    return [
+        (index, deployments[key], _least_pods(topology, environment, key))
+        for index, budget in enumerate(topology.disruption_budgets)
+        for key in (others if budget.service == OTHERS else [budget.service])
+    ]
 
 
 def _deployments(topology: Topology) -> Mapping[str, str]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sim.manifests.audit.model import Audited, Remark, Rule, Severity
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.model import Remark, Rule, Severity
 
 _INGRESS = "networking.k8s.io/v1"
 _FLOW = "flowcontrol.apiserver.k8s.io"
@@ -51,7 +52,16 @@ def _not_served(audited: Audited) -> Iterator[Remark]:
         version = str(data.get("apiVersion"))
         for kinds, removed_in, successor in _REMOVED.get(version, ()):
             if kinds is None or known.kind in kinds:
-                yield Remark(known, f"{version} is not served since Kubernetes {removed_in}: use {successor}", version)
+                message = f"{version} is not served since Kubernetes {removed_in}: use {successor}"
+                yield Remark(known, message, ("apiVersion",))
 
 
-RULES = (Rule("api-not-served", Severity.ERROR, "An API version is no longer served", _not_served),)
+NOT_SERVED = Rule(
+    "api-not-served",
+    Severity.ERROR,
+    "An API version is no longer served",
+    "A current cluster answers `no matches for kind`.",
+    "Write the object in the named version; some of its fields may differ.",
+    _not_served,
+)
+RULES = (NOT_SERVED,)

@@ -1,0 +1,78 @@
+"""Starts etcd and the API server alone: no controllers, no nodes and no network."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from docker.errors import DockerException
+from requests.exceptions import RequestException
+
+from sim.backends.containers.engine import engine_message
+from sim.backends.containers.owning import watched_ownership
+from sim.backends.containers.sweeping import sweep
+from sim.backends.images.ensure import resolve_present
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.control_plane.certificates import write_credentials
+from sim.backends.kubernetes.control_plane.containers import ControlPlane
+from sim.backends.kubernetes.control_plane.prerequisites import (
+    COMPONENT,
+    cluster_images,
+    free_api_port,
+    require_local_engine,
+)
+from sim.backends.kubernetes.control_plane.programs import API_SERVER, ETCD
+from sim.backends.kubernetes.readiness import api_unready
+from sim.clock import SystemClock
+from sim.errors import RigError
+from sim.support.waiting import wait_until
+
+if TYPE_CHECKING:
+    import docker
+
+_PROGRAMS = (ETCD, API_SERVER)
+_READY_DEADLINE_S = 240.0
+_POLL_S = 0.2
+
+
+@contextmanager
+def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | None = None) -> Iterator[KubernetesApi]:
+    """It is removed on leaving the block, and by the watchdog if this process dies. Raises RigError.
+
+    A missing image is built only if ``build`` is given, which receives the progress.
+    """
+    name = f"dry-run-{secrets.token_hex(3)}"
+    try:
+        require_local_engine(client)
+        present = resolve_present((COMPONENT,), client=client)
+        if not present and build is None:
+            raise RigError("The control plane's image is not present.", next_step="--server builds it")
+        image = (cluster_images(client, build) if build and not present else present)[COMPONENT].reference
+        with watched_ownership(name) as watchdog:
+            try:
+                cluster = Cluster(name, "", free_api_port(), {}, "", "", "", image)
+                yield _start(client, cluster)
+            finally:
+                sweep(client, name)
+                watchdog.release()
+    except (DockerException, RequestException) as error:
+        evidence = engine_message(error)
+        raise RigError("The engine could not run an API server.", evidence=evidence, next_step="sim doctor") from error
+
+
+def _start(client: docker.DockerClient, cluster: Cluster) -> KubernetesApi:
+    write_credentials(cluster)
+    plane, api = ControlPlane(client, cluster), KubernetesApi(cluster.access)
+    plane.create(_PROGRAMS)
+    plane.start(_PROGRAMS)
+
+    def unready() -> str | None:
+        plane.require_not_exited(_PROGRAMS)
+        return api_unready(api)
+
+    what = "The API server is ready"
+    wait_until(unready, what, SystemClock(), deadline_s=_READY_DEADLINE_S, poll_s=_POLL_S, next_step="sim doctor")
+    return api

@@ -1,0 +1,69 @@
+"""Applies the old version of objects and dry-runs the new one, to find the updates that a server refuses."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.dry_run.admission import prepare
+from sim.backends.kubernetes.dry_run.objects import check, without_addresses
+from sim.backends.kubernetes.dry_run.session import Session, sendable
+from sim.backends.kubernetes.resources import Object
+from sim.manifests.audit.answers import ServerAnswers
+from sim.manifests.diff.updates import is_recreated
+from sim.manifests.discover.containers import at, requested_bytes
+from sim.manifests.read.objects import ObjectId, Objects
+
+# Once stored, these make the server call the addresses that they name, or refuse the objects that follow.
+_NEVER_STORED = frozenset(
+    {
+        "APIService",
+        "CustomResourceDefinition",
+        "FlowSchema",
+        "LimitRange",
+        "MutatingAdmissionPolicyBinding",
+        "MutatingWebhookConfiguration",
+        "Namespace",
+        "ResourceQuota",
+        "ValidatingAdmissionPolicyBinding",
+        "ValidatingWebhookConfiguration",
+    }
+)
+
+
+def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAnswers:
+    """Of the objects that are new or differ. The server must be one without controllers: it gets real workloads."""
+    changed = {known: data for known, data in new.items() if old.get(known) != data}
+    session = Session(api)
+    prepare(
+        session, {known: data for known, data in new.items() if known not in changed or known.kind != "PriorityClass"}
+    )
+    check(session, changed, new)
+    refused = {each.subject for each in session.answers().refusals}
+
+    def update(known: ObjectId) -> None:
+        before, after = (deepcopy(without_addresses(sendable(each[known]))) for each in (old, new))
+        if not session.serves(after):
+            return
+        if not session.store(before):
+            session.leave_unchecked(known, "it refuses the old version")
+            return
+        if known.kind == "PersistentVolumeClaim":
+            _bind(session, before, after)
+        if at(after, "spec", "strategy", "type") == "Recreate" and known.kind == "Deployment":
+            after["spec"]["strategy"].setdefault("rollingUpdate", None)  # as kubectl apply clears the defaults
+        session.dry_run(known, after, update=True)
+
+    updated = (known for known in changed if known in old and known not in refused)
+    session.for_each(
+        [each for each in updated if each.kind not in _NEVER_STORED and not is_recreated(new[each])], update
+    )
+    return session.answers()
+
+
+def _bind(session: Session, before: Object, after: Object) -> None:
+    """A claim in use is bound. Whether it may grow is up to the real cluster's storage class."""
+    size = at(before, "spec", "resources", "requests", "storage")
+    session.set_status(before, {"phase": "Bound", "capacity": {"storage": size}})
+    if (requested_bytes(after) or 0) > (requested_bytes(before) or 0):
+        after["spec"]["resources"]["requests"]["storage"] = size

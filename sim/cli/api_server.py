@@ -1,0 +1,62 @@
+"""The options that ``sim audit`` and ``sim diff`` share, and the API server that both ask."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from sim.cli.options import Command
+from sim.errors import RigError
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.api import KubernetesApi
+
+
+def manifest_options(command: Command) -> Command:
+    for option in (
+        click.option(
+            "--server/--no-server",
+            default=None,
+            show_default="if its image is present",
+            help="Dry-run on a real API server, started for this command. With --server, exit 3 if there is none.",
+        ),
+        click.option("--namespace", default="", metavar="NAME", help="For objects that name none, and for charts."),
+        click.option("--release", default="release-name", metavar="NAME", help="The release name for Helm charts."),
+        click.option(
+            "--values",
+            multiple=True,
+            type=click.Path(path_type=Path, dir_okay=False),
+            metavar="FILE",
+            help="Values for Helm charts; may be repeated.",
+        ),
+    ):
+        command = option(command)
+    return command
+
+
+@contextmanager
+def api_server(*, wanted: bool | None) -> Iterator[tuple[KubernetesApi | None, str]]:
+    """A server, or the reason why there is none. Raises RigError only if ``wanted`` is True."""
+    if wanted is False:
+        yield None, "no API server was asked (--no-server)"
+        return
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
+    from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
+
+    with ExitStack() as running:
+        api, why_not = None, ""
+        try:
+            api = running.enter_context(bare_api_server(connect(), _say if wanted else None))
+        except RigError as error:
+            if wanted:
+                raise
+            why_not = f"no API server was asked. {error.what} Try: --server"
+        yield api, why_not
+
+
+def _say(line: str) -> None:
+    click.echo(line, err=True)

@@ -1,0 +1,99 @@
+"""What the rules look at: the objects of one deployment, indexed so that no rule scans them for each object."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
+
+from sim.manifests.audit.isolation import Isolation
+from sim.manifests.audit.syntax import Syntax, check_syntax
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import discover
+from sim.manifests.discover.model import Container, Service, Workload
+from sim.manifests.pods import Pods
+from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.manifest_set import FieldPath, ManifestSet
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import entries, labels, mapping, selector
+from sim.topology.marked_yaml import Plain
+from sim.topology.policy.objects import LabelSelector, Namespace
+
+Data = Mapping[str, Plain]
+
+
+def members(value: Plain | Data, path: FieldPath, *keys: str) -> Iterator[tuple[FieldPath, Data]]:
+    """The entries of the list under ``keys`` of ``value``, each with its path; ``path`` is that of ``value``."""
+    return (((*path, *keys, index), mapping(each)) for index, each in enumerate(entries(at(value, *keys))))
+
+
+class Audited:
+    def __init__(self, found: ManifestSet) -> None:
+        self.found, self.objects = found, found.objects
+        self.inventory = discover(self.objects)
+        self.pods = Pods(self.objects, self.inventory.workloads)
+        self._by_kind: dict[str, list[tuple[ObjectId, Data]]] = defaultdict(list)
+        self._named: dict[tuple[str, str], dict[str, ObjectId]] = defaultdict(dict)
+        for known, data in self.objects.items():
+            self._by_kind[known.kind].append((known, data))
+            self._named[known.kind, known.name][known.created_in] = known
+
+    def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Data]]:
+        return (each for kind in kinds for each in self._by_kind.get(kind, ()))
+
+    def named(self, kind: str, name: Plain) -> Mapping[str, ObjectId]:
+        """The objects of this kind and name, by namespace."""
+        return self._named.get((kind, str(name)), {})
+
+    def absence(self, kind: str, name: Plain) -> str:
+        """The words for a missing object; one of that name in another namespace is probably what was meant."""
+        other = next(iter(self.named(kind, name)), None)
+        return (
+            f"{kind} {name} is in namespace {other}, not in this one"
+            if other
+            else f"{kind} {name} is not in these manifests"
+        )
+
+    @cached_property
+    def templates(self) -> Sequence[Workload]:
+        """The workloads whose pods are written out, not those whose pods an operator designs."""
+        return [each for each in self.pods.workloads if each.path != ("spec",) or each.id.kind == "Pod"]
+
+    @cached_property
+    def workloads(self) -> Mapping[tuple[str, str, str], Workload]:
+        """By namespace, kind and name."""
+        return {(each.namespace, each.id.kind, each.name): each for each in self.pods.workloads}
+
+    def containers(self) -> Iterator[tuple[Workload, Container]]:
+        return ((workload, container) for workload in self.templates for container in workload.containers)
+
+    @cached_property
+    def services(self) -> Mapping[tuple[str, str], Service]:
+        """By namespace and name, with those that RabbitMQ's operator makes."""
+        return {(each.id.created_in, each.id.name): each for each in self.inventory.services}
+
+    @cached_property
+    def selecting(self) -> Mapping[ObjectId, tuple[LabelSelector, Sequence[Workload]]]:
+        """Each written Service that has a selector, with the workloads that it selects."""
+        found = {}
+        for known, data in self.of("Service"):
+            wanted = selector({"matchLabels": at(data, "spec", "selector")})
+            if wanted.match_labels and not is_custom(known) and at(data, "spec", "type") != "ExternalName":
+                found[known] = wanted, self.pods.select(known.created_in, wanted)
+        return found
+
+    @cached_property
+    def namespaces(self) -> Mapping[str, Namespace]:
+        """Those that the manifests declare, so that their labels are known."""
+        return {
+            known.name: Namespace.named(known.name, labels(at(data, "metadata", "labels")))
+            for known, data in self.of("Namespace")
+        }
+
+    @cached_property
+    def syntax(self) -> Syntax:
+        return check_syntax(self.found)
+
+    @cached_property
+    def isolation(self) -> Isolation:
+        return Isolation(self.syntax.policies, self.pods, self.namespaces)

@@ -1,0 +1,119 @@
+"""Whether network policies let one workload reach another, as far as manifests tell.
+
+Pods have no addresses yet, and a namespace that is not declared may have any labels. What depends on either counts as
+allowed, so that a connection is called blocked only if it is blocked in every cluster.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
+
+from sim.manifests.discover.model import Workload
+from sim.manifests.pods import Pods, names_single_pods, of_workloads, pod_labels
+from sim.manifests.read.objects import ObjectId
+from sim.topology.policy.matching import port_spans
+from sim.topology.policy.objects import (
+    NAMESPACE_NAME_LABEL,
+    Direction,
+    IPBlock,
+    LabelSelector,
+    Namespace,
+    NetworkPolicy,
+    Peer,
+    Pod,
+    PodPort,
+    Protocol,
+    Rule,
+)
+
+_POD_NETWORKS = tuple(map(ipaddress.ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
+
+
+class Isolation:
+    def __init__(
+        self, policies: Mapping[ObjectId, NetworkPolicy], pods: Pods, declared: Mapping[str, Namespace]
+    ) -> None:
+        self.policies, self._declared = policies, declared
+        self._selecting: dict[tuple[ObjectId, Direction], list[NetworkPolicy]] = defaultdict(list)
+        self._isolated: set[tuple[ObjectId, Direction]] = set()
+        self._pods: dict[ObjectId, Pod] = {}
+        for known, policy in policies.items():
+            for workload in pods.select(known.created_in, policy.pod_selector):
+                for direction in policy.policy_types if workload.spec.get("hostNetwork") is not True else ():
+                    self._selecting[workload.id, direction].append(policy)
+                    if not names_single_pods(policy.pod_selector):
+                        self._isolated.add((workload.id, direction))
+
+    def isolating(self, workload: Workload, direction: Direction) -> Sequence[NetworkPolicy]:
+        """Empty if any pod of the workload is open in that direction."""
+        return self._selecting[workload.id, direction] if (workload.id, direction) in self._isolated else ()
+
+    def blocked(self, source: Workload, target: Workload, port: int | None) -> Direction | None:
+        """The side whose policies refuse the TCP connection. Without ``port``: a connection to any port at all."""
+        if source is target or True in (source.spec.get("hostNetwork"), target.spec.get("hostNetwork")):
+            return None
+        for direction, own, other in ((Direction.EGRESS, source, target), (Direction.INGRESS, target, source)):
+            if self.isolating(own, direction) and not any(
+                (not rule.peers or any(self._may_be(peer, own.namespace, other) for peer in rule.peers))
+                for rule in self.rules(own, direction, target, port)
+            ):
+                return direction
+        return None
+
+    def may_leave(self, source: Workload, port: int | None) -> bool:
+        """Whether it may connect to some address outside the cluster."""
+        return not self.isolating(source, Direction.EGRESS) or any(
+            not rule.peers or any(peer.ip_block for peer in rule.peers)
+            for rule in self.rules(source, Direction.EGRESS, None, port)
+        )
+
+    def rules(self, own: Workload, direction: Direction, target: Workload | None, port: int | None) -> Iterator[Rule]:
+        """The rules for ``own`` that allow this TCP port of ``target``."""
+        pod = None if target is None else self.pod(target)
+        for policy in self.isolating(own, direction):
+            for rule in policy.rules(direction):
+                spans = (span for each in rule.ports if each.protocol is Protocol.TCP for span in port_spans(each, pod))
+                if port is None or not rule.ports or any(low <= port <= high for low, high in spans):
+                    yield rule
+
+    def pod(self, workload: Workload) -> Pod:
+        if workload.id not in self._pods:
+            ports = (
+                PodPort(number, Protocol.TCP, name)
+                for each in workload.containers
+                for number, name in each.ports.items()
+            )
+            self._pods[workload.id] = Pod(workload.name, workload.namespace, pod_labels(workload), ports=tuple(ports))
+        return self._pods[workload.id]
+
+    def may_select(self, wanted: LabelSelector, namespace: str) -> bool:
+        if namespace in self._declared:
+            return wanted.matches(self._declared[namespace].labels)
+        by_name = LabelSelector(
+            tuple(each for each in wanted.match_labels if each[0] == NAMESPACE_NAME_LABEL),
+            tuple(each for each in wanted.match_expressions if each.key == NAMESPACE_NAME_LABEL),
+        )
+        return by_name.matches({NAMESPACE_NAME_LABEL: namespace})
+
+    def _may_be(self, peer: Peer, namespace: str, other: Workload) -> bool:
+        if peer.ip_block is not None:
+            return _may_hold_pods(peer.ip_block)
+        if peer.pod_selector is not None and not of_workloads(peer.pod_selector).matches(self.pod(other).labels):
+            return False
+        if peer.namespace_selector is None:
+            return other.namespace == namespace
+        # Objects without a namespace go wherever they are applied.
+        return not other.id.namespace or self.may_select(peer.namespace_selector, other.namespace)
+
+
+@cache
+def _may_hold_pods(block: IPBlock) -> bool:
+    try:
+        network, *excluded = (ipaddress.ip_network(each, strict=False) for each in (block.cidr, *block.excluded))
+    except ValueError:
+        return True
+    private = [each for each in _POD_NETWORKS if each not in excluded]
+    return any(network.overlaps(each) for each in private) or (network.prefixlen > 0 and not network.is_global)

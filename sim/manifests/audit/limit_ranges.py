@@ -1,0 +1,62 @@
+"""A container's resources once its namespace's LimitRanges have filled in their defaults, and what they refuse."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Container, Workload
+from sim.manifests.read.values import amount, mapping
+from sim.topology.marked_yaml import Plain
+
+
+def quantity(value: Plain) -> float | None:
+    """Like ``amount``, which takes no zero."""
+    return 0.0 if str(value).rstrip("mkKMGTi") == "0" else amount(value)
+
+
+class LimitRanges:
+    def __init__(self, audited: Audited) -> None:
+        self._ranges: dict[str, list[tuple[str, Data]]] = defaultdict(list)
+        for known, data in audited.of("LimitRange"):
+            for _, entry in members(data, (), "spec", "limits"):
+                if entry.get("type") == "Container":
+                    self._ranges[known.created_in].append((known.name, entry))
+
+    def resources(self, workload: Workload, container: Container) -> Mapping[str, Mapping[str, Plain]]:
+        """``limits`` and ``requests``. A missing request is first taken from the container's own limit."""
+        limits = dict(mapping(at(container.spec, "resources", "limits")))
+        requests = limits | dict(mapping(at(container.spec, "resources", "requests")))
+        for _, entry in self._ranges.get(workload.namespace, ()):
+            default = {**mapping(entry.get("max")), **mapping(entry.get("default"))}
+            limits = default | limits
+            requests = {**mapping(entry.get("min")), **default, **mapping(entry.get("defaultRequest")), **requests}
+        return {"limits": limits, "requests": requests}
+
+    def refusals(self, workload: Workload) -> Iterator[Remark]:
+        for name, entry in self._ranges.get(workload.namespace, ()):
+            for container in workload.containers:
+                for why, path in _outside(entry, container, self.resources(workload, container)):
+                    message = f"LimitRange {name}: container {container.name} {why}"
+                    yield Remark(workload.id, message, (*container.path, "resources", *path))
+
+
+def _outside(
+    entry: Data, container: Container, resources: Mapping[str, Mapping[str, Plain]]
+) -> Iterator[tuple[str, tuple[str, str]]]:
+    for resource, request in resources["requests"].items():
+        limit, most, least = resources["limits"].get(resource), at(entry, "max", resource), at(entry, "min", resource)
+        if at(container.spec, "resources", "limits", resource) is None and _above(request, limit):
+            yield f"requests {request} {resource}, more than the default limit of {limit}", ("requests", resource)
+        if _above(limit, most):
+            yield f"has a limit of {limit} {resource}, above the maximum of {most}", ("limits", resource)
+        if _above(least, request):
+            yield f"requests {request} {resource}, below the minimum of {least}", ("requests", resource)
+
+
+def _above(first: Plain, second: Plain) -> bool:
+    one, other = quantity(first), quantity(second)
+    return one is not None and other is not None and one > other

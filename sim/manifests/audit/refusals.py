@@ -1,0 +1,47 @@
+"""Joins an API server's answers with the rules' own remarks, so that each mistake is reported once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.model import Remark, Rule
+from sim.manifests.audit.rules.pod_security import POD_REFUSED
+from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
+from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
+from sim.manifests.audit.rules.versions import NOT_SERVED
+
+
+def with_answers(
+    remarks: Mapping[Rule, Sequence[Remark]], answers: ServerAnswers, audited: Audited
+) -> dict[Rule, list[Remark]]:
+    """On an object the server has the last word. On a pod it names one cause only, so the rules' remarks stay."""
+    joined = {rule: list(made) for rule, made in remarks.items()}
+    # For a kind that the server does not have, the rules know what was meant.
+    kindless = {each.subject for each in answers.refusals if each.words.startswith("no matches for kind")}
+    joined[REFUSED] = [
+        each for each in joined[REFUSED] if each.subject in kindless or each.subject in answers.unchecked
+    ]
+    explained = kindless & {each.subject for each in (*joined[REFUSED], *joined[NOT_SERVED])}
+    refused_pods = {each.subject for each in joined[POD_REFUSED]}
+    full = {each.subject.created_in for each in joined[QUOTA_EXCEEDED] if not each.doubtful}
+    for answer in answers.refusals:
+        if " quota: " in answer.words:
+            joined[QUOTA_EXCEEDED] += () if answer.subject.created_in in full else _remarks(answer, audited)
+        elif answer.asked is Asked.POD:
+            joined[POD_REFUSED] += () if answer.subject in refused_pods else _remarks(answer, audited)
+        elif answer.subject not in explained:
+            joined[REFUSED] += _remarks(answer, audited)
+    joined[SERVER_WARNING] += (remark for answer in answers.warnings for remark in _remarks(answer, audited))
+    return joined
+
+
+def _remarks(answer: Answer, audited: Audited) -> Iterator[Remark]:
+    known = answer.subject
+    workload = audited.workloads.get((known.created_in, known.kind, known.name))
+    if answer.asked is Asked.POD and workload is not None:
+        for message, path in causes(answer.words, {"spec": dict(workload.spec)}):
+            yield Remark(known, message, (*workload.path, *path[1:]))
+    else:
+        yield from (Remark(known, message, path) for message, path in causes(answer.words, audited.objects[known]))

@@ -1,0 +1,245 @@
+"""Finds settings that break rollouts, autoscaling or scheduling."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.limit_ranges import LimitRanges
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Workload
+from sim.manifests.discover.recognition import parse_image
+from sim.manifests.read.budgets import fewest_replicas
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import mapping, selector, texts
+
+_ONE_NODE = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
+_TARGET = ("spec", "scaleTargetRef")
+_ROLLING = ("spec", "strategy", "rollingUpdate")
+_REQUIRED, _PREFERRED = (f"{how}DuringSchedulingIgnoredDuringExecution" for how in ("required", "preferred"))
+_LISTED = 3
+
+
+def may_be_unavailable(audited: Audited, workload: Workload) -> int | None:
+    """How many pods a rolling update stops before new ones are ready. None without one, or if it adds no pod first."""
+    data = audited.objects[workload.id]
+    if workload.id.kind != "Deployment" or at(data, "spec", "strategy", "type") == "Recreate":
+        return None
+    if str(at(data, *_ROLLING, "maxSurge")) in {"0", "0%"} or not workload.replicas:
+        return None
+    written = at(data, *_ROLLING, "maxUnavailable")
+    text = "25%" if written is None else str(written)
+    number = int(text.removesuffix("%")) if text.removesuffix("%").isdecimal() else 0
+    return number * workload.replicas // 100 if text.endswith("%") else number
+
+
+def _rollout(audited: Audited) -> Iterator[Remark]:
+    served = {each.id for _, selected in audited.selecting.values() for each in selected}
+    for workload in audited.templates:
+        unavailable = may_be_unavailable(audited, workload)
+        if workload.id in served and unavailable and unavailable >= workload.replicas:
+            pods = "its only pod" if workload.replicas == 1 else f"all {workload.replicas} pods"
+            message = f"maxUnavailable lets an update stop {pods} before a new one is ready"
+            yield Remark(workload.id, message, (*_ROLLING, "maxUnavailable"))
+
+
+def _single_writer(audited: Audited) -> Iterator[Remark]:
+    """A rolling update starts the new pod first; on another node it waits for the volume that the old pod holds."""
+    for workload in (each for each in audited.templates if each.id.kind in {"Deployment", "StatefulSet"}):
+        for path, volume in members(workload.spec, workload.path, "volumes"):
+            name = at(volume, "persistentVolumeClaim", "claimName")
+            claim = audited.named("PersistentVolumeClaim", name).get(workload.namespace)
+            modes = set(texts(at(audited.objects[claim], "spec", "accessModes"))) if claim else set()
+            if not modes or modes - _ONE_NODE:
+                continue
+            if workload.replicas > 1:
+                yield Remark(workload.id, f"{workload.replicas} pods share {name}, which one node can mount", path)
+            elif may_be_unavailable(audited, workload) == 0:
+                message = f"a rolling update waits for {name}, which the old pod holds: use strategy Recreate"
+                yield Remark(workload.id, message, ("spec", "strategy"))
+
+
+def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data, tuple[str, str, str]]]:
+    """With the namespace, kind and name of the target. KEDA's ScaledObject may leave out the kind."""
+    for known, data in audited.of(*kinds or ("HorizontalPodAutoscaler", "ScaledObject")):
+        kind, name = at(data, *_TARGET, "kind") or "Deployment", at(data, *_TARGET, "name")
+        yield known, data, (known.created_in, str(kind), str(name))
+
+
+def _scale_target(audited: Audited) -> Iterator[Remark]:
+    for known, _, (namespace, kind, name) in _autoscalers(audited):
+        if namespace not in audited.named(kind, name) and not audited.pods.named_by_operator(namespace, name):
+            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"))
+
+
+def _scaled_twice(audited: Audited) -> Iterator[Remark]:
+    first: dict[tuple[str, str, str], ObjectId] = {}
+    for known, _, target in _autoscalers(audited):
+        if first.setdefault(target, known) != known:
+            yield Remark(known, f"{first[target]} scales {target[1]} {target[2]}, too", (*_TARGET, "name"))
+
+
+def _scaling_metric(audited: Audited) -> Iterator[Remark]:
+    ranges = LimitRanges(audited)
+    for known, data, target in _autoscalers(audited, "HorizontalPodAutoscaler"):
+        workload = audited.workloads.get(target)
+        if workload is None or at(workload.spec, "resources"):
+            continue
+        for resource, only, path in _by_utilization(data):
+            measured = [each for each in workload.containers if not each.init and only in {"", each.name}]
+            if only and not measured:
+                yield Remark(known, f"{workload.id} has no container {only}: nothing to scale by", path)
+            for container in measured:
+                if ranges.resources(workload, container)["requests"].get(resource) is None:
+                    yield Remark(known, f"container {container.name} requests no {resource}: nothing to scale by", path)
+
+
+def _by_utilization(data: Data) -> Iterator[tuple[str, str, FieldPath]]:
+    """Each resource of which the autoscaler wants a percentage of the request, and the one container, if any."""
+    if not at(data, "spec", "metrics"):  # the default is CPU
+        yield "cpu", "", ("spec", "targetCPUUtilizationPercentage")
+    for path, metric in members(data, (), "spec", "metrics"):
+        resource = mapping(metric.get("resource") or metric.get("containerResource"))
+        if at(resource, "target", "type") == "Utilization":
+            yield str(resource.get("name")), str(resource.get("container") or ""), path
+
+
+def _fixed_replicas(audited: Audited) -> Iterator[Remark]:
+    for target in fewest_replicas(audited.objects):
+        workload = audited.workloads.get(target)
+        replicas = at(audited.objects[workload.id], "spec", "replicas") if workload else None
+        if workload and replicas is not None:
+            message = f"spec.replicas: each apply sets {replicas} again, whatever its autoscaler has decided"
+            yield Remark(workload.id, message, ("spec", "replicas"))
+
+
+def _shared_pods(audited: Audited) -> Iterator[Remark]:
+    for known, data in audited.of("Deployment", "StatefulSet", "ReplicaSet"):
+        written = at(data, "spec", "selector")
+        selected = (
+            audited.pods.select(known.created_in, selector(written))
+            if at(written, "matchLabels") or at(written, "matchExpressions")
+            else ()
+        )
+        for other in islice((each for each in selected if each.id != known and each.id.kind == known.kind), _LISTED):
+            yield Remark(known, f"selects the pods of {other.id}, too", ("spec", "selector"))
+
+
+def _affinity(audited: Audited) -> Iterator[Remark]:
+    for workload in audited.templates:
+        for path, term, what in _placement_terms(workload):
+            if term.get("namespaceSelector") is not None:
+                continue
+            wanted, namespaces = selector(term.get("labelSelector")), texts(term.get("namespaces"))
+            if term.get("labelSelector") is None:
+                yield Remark(workload.id, f"{what} has no labelSelector, so it matches no pod", path, doubtful=True)
+            elif not any(
+                audited.pods.select(each, wanted) or audited.pods.made_elsewhere(each, wanted)
+                for each in namespaces or [workload.namespace]
+            ):
+                blocks = what == "podAffinity" and _REQUIRED in path
+                message = (
+                    f"{what}: no pod here has {wanted}, so {'its pods stay Pending' if blocks else 'it has no effect'}"
+                )
+                yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=not blocks or bool(namespaces))
+
+
+def _placement_terms(workload: Workload) -> Iterator[tuple[FieldPath, Data, str]]:
+    for what in ("podAffinity", "podAntiAffinity"):
+        for path, term in members(workload.spec, workload.path, "affinity", what, _REQUIRED):
+            yield path, term, what
+        for path, term in members(workload.spec, workload.path, "affinity", what, _PREFERRED):
+            yield (*path, "podAffinityTerm"), mapping(term.get("podAffinityTerm")), what
+    for path, term in members(workload.spec, workload.path, "topologySpreadConstraints"):
+        yield path, term, "topologySpreadConstraints"
+
+
+def _image(audited: Audited) -> Iterator[Remark]:
+    for workload, container in audited.containers():
+        image = parse_image(container.image)
+        if container.image and not image.digest and image.tag in {"", "latest"}:
+            message = f"image {container.image}: which version runs depends on the day and the node"
+            yield Remark(workload.id, message, (*container.path, "image"))
+
+
+RULES = (
+    Rule(
+        "autoscaler-without-target",
+        Severity.ERROR,
+        "An autoscaler has nothing to scale",
+        "The workload keeps its number of pods under any load.",
+        "Name the workload's kind and name, and put the autoscaler into its namespace.",
+        _scale_target,
+    ),
+    Rule(
+        "autoscalers-overlap",
+        Severity.ERROR,
+        "Two autoscalers have one target",
+        "Both stop scaling, with the condition AmbiguousSelector.",
+        "Keep one, and give it the metrics of both.",
+        _scaled_twice,
+    ),
+    Rule(
+        "metric-without-request",
+        Severity.ERROR,
+        "An autoscaler has nothing to measure",
+        "Utilization is a share of the request. One container without a request, a limit or a LimitRange's default "
+        "makes it unknown for the whole pod, and nothing is scaled.",
+        "Request that resource in every container of the pod.",
+        _scaling_metric,
+    ),
+    Rule(
+        "affinity-without-pods",
+        Severity.ERROR,
+        "An affinity or a spread matches no pod",
+        "With a required affinity the pods are never scheduled. An anti-affinity, a preference or a spread that "
+        "matches nothing is a warning: all replicas may then run on one node.",
+        "Select the labels that the pods have.",
+        _affinity,
+    ),
+    Rule(
+        "rollout-stops-all",
+        Severity.WARNING,
+        "A rolling update leaves a Service without pods",
+        "Every update is an outage until the new pod is ready, and one that never gets ready has replaced the last "
+        "good pod.",
+        "Set maxUnavailable to 0, or run more replicas.",
+        _rollout,
+    ),
+    Rule(
+        "shared-pods",
+        Severity.WARNING,
+        "A workload selects the pods of another",
+        "Autoscalers and `kubectl logs` use that selector, and mix the pods of both. It cannot be changed later.",
+        "Add a label that differs to the selector and the pod template of each.",
+        _shared_pods,
+    ),
+    Rule(
+        "single-writer-volume",
+        Severity.WARNING,
+        "An update waits for a volume",
+        "One node at a time can mount the claim. A second pod on another node never starts, and on the same node two "
+        "programs write the same files.",
+        "Use strategy Recreate with one replica, or a StatefulSet with a claim for each pod.",
+        _single_writer,
+    ),
+    Rule(
+        "replicas-reset",
+        Severity.WARNING,
+        "Manifests and an autoscaler both set the replicas",
+        "Each deployment scales the workload back, also under peak load.",
+        "Remove spec.replicas.",
+        _fixed_replicas,
+    ),
+    Rule(
+        "image-not-pinned",
+        Severity.WARNING,
+        "An image has no fixed version",
+        "A restart may upgrade the program, replicas may differ, and a rollback restores nothing.",
+        "Name a version or a digest.",
+        _image,
+    ),
+)

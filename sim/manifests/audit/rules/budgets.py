@@ -1,0 +1,66 @@
+"""Finds disruption budgets that block node drains or protect nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.pods import names_single_pods
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import selector
+
+_SELECTOR = ("spec", "selector")
+_WITHOUT_SCALE = frozenset({"Job", "CronJob", "DaemonSet"})
+
+
+def _drain(audited: Audited) -> Iterator[Remark]:
+    budgets = audited.pods.budgets()
+    first: dict[ObjectId, ObjectId] = {}
+    for known, spec, selected in audited.pods.under_budgets():
+        key = "minAvailable" if spec.get("maxUnavailable") is None else "maxUnavailable"
+        evicted = [each for each in selected if each.id.kind != "DaemonSet" and each.replicas]  # a drain leaves those
+        unscaled = next((each for each in selected if each.id.kind in _WITHOUT_SCALE), None)
+        budget = budgets[known]
+        if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
+            message = f"{key}: {spec[key]} cannot be computed over the pods of {unscaled.id}: while one exists, "
+            yield Remark(known, f"{message}no pod of the budget may be evicted", ("spec", key))
+        elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
+            pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
+            yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key))
+        if names_single_pods(selector(spec.get("selector"))):
+            continue
+        shared = [each for each in evicted if first.setdefault(each.id, known) != known]
+        if shared:
+            message = f"the pods of {shared[0].id} are also under budget {first[shared[0].id].name}"
+            yield Remark(known, f"{message}: a pod under two budgets cannot be evicted", _SELECTOR)
+
+
+def _idle(audited: Audited) -> Iterator[Remark]:
+    for known, spec, selected in audited.pods.under_budgets():
+        if not selected and not audited.pods.made_elsewhere(known.created_in, selector(spec.get("selector"))):
+            yield Remark(known, "selects no pod of these manifests", _SELECTOR)
+
+
+DRAIN_BLOCKED = Rule(
+    "drain-blocked",
+    Severity.ERROR,
+    "Nodes cannot be drained",
+    "A node upgrade waits for ever for an eviction that is never allowed. That is so when a budget needs every pod; "
+    "when a pod is under two budgets; and when maxUnavailable or a percentage covers pods of a Job or a DaemonSet, "
+    "which have no number of replicas. A topology's budget that would block is not rendered; that is a warning "
+    "if another environment has enough replicas for it.",
+    "Run more replicas or need fewer; give each pod one budget, and a Job's pods labels of their own.",
+    _drain,
+)
+RULES = (
+    DRAIN_BLOCKED,
+    Rule(
+        "budget-without-pods",
+        Severity.WARNING,
+        "A disruption budget protects no pod",
+        "A drain may evict all pods of the workload that was meant at once.",
+        "Select the labels of the workload's pod template.",
+        _idle,
+    ),
+)

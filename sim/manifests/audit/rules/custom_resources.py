@@ -1,0 +1,190 @@
+"""Finds custom resources that refer to others which do not exist, or that manage the same thing twice."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from pathlib import PurePosixPath
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.rules.references import contents
+from sim.manifests.discover.containers import at
+from sim.manifests.read.kinds import is_cluster_wide
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import entries, labels, mapping, texts
+from sim.topology.marked_yaml import Plain
+
+# Kind → the keys that lead to a reference with a name, and the kind that it means unless it says another.
+_REFERENCES = {
+    "ExternalSecret": (("spec", "secretStoreRef"), "SecretStore"),
+    "Certificate": (("spec", "issuerRef"), "Issuer"),
+    "HelmRelease": (("spec", "chart", "spec", "sourceRef"), "HelmRepository"),
+    "Kustomization": (("spec", "sourceRef"), "GitRepository"),
+    "IngressRoute": (("spec", "tls", "options"), "TLSOption"),
+}
+_ISSUERS = {"cert-manager.io/cluster-issuer": "ClusterIssuer", "cert-manager.io/issuer": "Issuer"}
+
+
+def _references(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, Data]]:
+    for known, data in audited.of(*_REFERENCES):
+        path, kind = _REFERENCES[known.kind]
+        yield known, (*path, "name"), kind, mapping(at(data, *path))
+    for known, data in audited.of("IngressRoute"):
+        for where, route in members(data, (), "spec", "routes"):
+            yield from ((known, path, "Middleware", each) for path, each in members(route, where, "middlewares"))
+    for known, data in audited.of("Ingress"):
+        for key, name in labels(at(data, "metadata", "annotations")).items():
+            if key in _ISSUERS:
+                yield known, ("metadata", "annotations", key), _ISSUERS[key], {"name": name}
+    for known, data in audited.of("Application"):
+        if at(data, "spec", "project") != "default" and not audited.named("AppProject", at(data, "spec", "project")):
+            yield known, ("spec", "project"), "AppProject", {"name": at(data, "spec", "project")}
+
+
+def _missing(audited: Audited) -> Iterator[Remark]:
+    for known, path, usual, reference in _references(audited):
+        kind, name = str(reference.get("kind") or usual), reference.get("name")
+        found = audited.named(kind, name)
+        if not name or "@" in str(name) or (found and is_cluster_wide(kind)):
+            continue
+        if str(reference.get("namespace") or known.created_in) not in found:
+            other = kind.removeprefix("Cluster") if is_cluster_wide(kind) else f"Cluster{kind}"
+            if audited.named(other, name):
+                yield Remark(known, f"{name} is a {other}, but the reference asks for a {kind}", path)
+            else:
+                yield Remark(known, audited.absence(kind, name), path, doubtful=not found)
+    secrets = contents(audited)
+    for known, data in audited.of("SecretStore"):
+        for path, name in _secret_references(at(data, "spec", "provider"), ("spec", "provider")):
+            if (known.created_in, "Secret", name) not in secrets:
+                yield Remark(known, f"{audited.absence('Secret', name)}: the store cannot log in", path, doubtful=True)
+
+
+def _secret_references(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
+    for key, inner in mapping(value).items():
+        if key.lower().endswith("secretref") and at(inner, "name"):
+            yield (*path, key), str(at(inner, "name"))
+        else:
+            yield from _secret_references(inner, (*path, key))
+
+
+def _owned_twice(audited: Audited) -> Iterator[Remark]:
+    first = {
+        (known.created_in, known.name): known
+        for known, data in audited.of("Secret")
+        if data.get("data") or data.get("stringData")
+    }
+    for known, data in audited.of("ExternalSecret", "Certificate"):
+        path = ("spec", "secretName") if known.kind == "Certificate" else ("spec", "target", "name")
+        name = str(at(data, *path) or known.name)
+        if at(data, "spec", "target", "creationPolicy") in ("Merge", "None"):
+            continue
+        other = first.setdefault((known.created_in, name), known)
+        if other != known:
+            also = "is also written in these manifests" if other.kind == "Secret" else f"is also made by {other}"
+            yield Remark(
+                known,
+                f"its Secret {name} {also}",
+                path,
+                doubtful=other.kind == "Secret" and known.kind == "Certificate",
+            )
+
+
+def _overlap(audited: Audited) -> Iterator[Remark]:
+    sources = [
+        (known, path, source, mapping(at(data, "spec", "destination")))
+        for known, data in audited.of("Application")
+        for path, source in (
+            (("spec", "source"), mapping(at(data, "spec", "source"))),
+            *members(data, (), "spec", "sources"),
+        )
+        if source.get("path") or source.get("chart")
+    ]
+    whole: dict[tuple[str, ...], ObjectId] = {}
+    recursing: dict[tuple[str, ...], ObjectId] = {}
+    for known, path, source, destination in sources:
+        place = _place(source, destination, str(PurePosixPath(str(source.get("path") or source.get("chart")))))
+        directory = mapping(source.get("directory"))
+        if directory.get("recurse") and not (directory.get("include") or directory.get("exclude")):
+            recursing.setdefault(place, known)
+        release = at(source, "helm", "releaseName") or (known.name if source.get("chart") or "helm" in source else "")
+        same = (*place, str(destination.get("namespace")), str((release, source.get("kustomize"), directory)))
+        if whole.setdefault(same, known) != known:
+            yield Remark(known, f"{whole[same]} deploys {place[-1]} to the same place", path)
+    for known, path, source, destination in sources:
+        for folder in PurePosixPath(str(source.get("path") or "")).parents:
+            outer = recursing.get(_place(source, destination, str(folder)), known)
+            if outer != known:
+                yield Remark(
+                    known, f"{outer} deploys {folder} with all its folders, also {source['path']}", (*path, "path")
+                )
+
+
+def _place(source: Data, destination: Data, folder: str) -> tuple[str, ...]:
+    repository = str(source.get("repoURL")).removesuffix("/").removesuffix(".git")
+    return repository, str(destination.get("server") or destination.get("name")), folder
+
+
+def _not_permitted(audited: Audited) -> Iterator[Remark]:
+    projects: dict[str, list[Data]] = defaultdict(list)
+    for known, data in audited.of("AppProject"):
+        projects[known.name].append(mapping(data.get("spec")))
+    for known, data in audited.of("Application"):
+        name = str(at(data, "spec", "project"))
+        namespace, repository = at(data, "spec", "destination", "namespace"), at(data, "spec", "source", "repoURL")
+        for project in projects[name][:1]:
+            namespaces = [str(at(each, "namespace") or "") for each in entries(project.get("destinations"))]
+            if namespace and not _permits(namespaces, str(namespace)):
+                yield Remark(
+                    known, f"project {name} does not permit namespace {namespace}", ("spec", "destination", "namespace")
+                )
+            if repository and not _permits(texts(project.get("sourceRepos")), str(repository)):
+                yield Remark(known, f"project {name} does not permit its repository", ("spec", "source", "repoURL"))
+
+
+def _permits(patterns: list[str], text: str) -> bool:
+    """Patterns that exclude (``!name``) are left to Argo CD."""
+    plain, *allowed = (each.lower().removesuffix("/").removesuffix(".git") for each in (text, *patterns))
+    return any(each.startswith("!") or fnmatchcase(plain, each) for each in allowed)
+
+
+RULES = (
+    Rule(
+        "resource-missing",
+        Severity.ERROR,
+        "A custom resource refers to one that does not exist",
+        "Its operator never makes the Secret, certificate, route or release. Checked: secret stores and their "
+        "credentials, issuers, Traefik's middlewares and TLS options, Argo CD's projects, Flux's sources. It is an "
+        "error if the manifests have that name in another namespace or as the other kind, and otherwise a warning.",
+        "Add it to that namespace, or use its cluster-wide kind and say so in `kind`.",
+        _missing,
+    ),
+    Rule(
+        "secret-owned-twice",
+        Severity.ERROR,
+        "Two objects define one Secret",
+        "An ExternalSecret replaces the Secret's keys with its own, and each apply writes the others back. Pods get "
+        "whichever came last, or miss a key.",
+        "Keep one source, or set creationPolicy: Merge.",
+        _owned_twice,
+    ),
+    Rule(
+        "application-not-permitted",
+        Severity.ERROR,
+        "An Application's project does not permit it",
+        "Argo CD marks it with InvalidSpecError and never syncs it.",
+        "Add the namespace to the project's destinations, or the repository to its sourceRepos.",
+        _not_permitted,
+    ),
+    Rule(
+        "applications-overlap",
+        Severity.WARNING,
+        "Two Applications deploy the same manifests",
+        "Each takes the objects from the other, both stay out of sync, and pruning one deletes what the other needs.",
+        "Give each a folder of its own, or exclude the inner folder from the outer Application.",
+        _overlap,
+    ),
+)

@@ -1,0 +1,231 @@
+"""Finds host names in the pods' configuration that no Service has, or that network policies block."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache, lru_cache
+
+from sim.manifests.audit.audited import Audited, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.hosts import hosts_in, resolve
+from sim.manifests.discover.model import Service, Workload
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import mapping
+from sim.topology.policy.name_resolution import dns_protocol
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, PodPort, Protocol
+
+_QUALIFIED = re.compile(
+    r"(?<![\w.$}%*-])((?:[a-z0-9-]{1,63}\.){2,3}svc(?:\.cluster\.local)?)(?![\w-]|\.\w)(?::(\d{1,5})\b)?"
+)
+_API_SERVER = re.compile(r"kubernetes(?:\.default(?:\.svc(?:\.cluster\.local)?)?)?")
+_DNS_PORT = 53
+
+
+@dataclass(frozen=True, slots=True)
+class _Use:
+    """A host name, and where it is written. ``client`` is None for one in a ConfigMap that no variable comes from.
+
+    ``own``: the container asks for this very value, not for a whole ConfigMap that it may share with others.
+    """
+
+    subject: ObjectId
+    path: FieldPath
+    what: str
+    host: str
+    port: int | None
+    service: Service | None
+    in_cluster: bool = True
+    client: Workload | None = None
+    own: bool = False
+
+
+@lru_cache(maxsize=1)
+def _uses(audited: Audited) -> Sequence[_Use]:
+    found = [*_in_variables(audited), *_in_commands(audited)]
+    seen = {(each.subject, each.path, each.host) for each in found}
+    for known, data in audited.of("ConfigMap"):
+        for key, text in mapping(data.get("data")).items():
+            for host, port in dict.fromkeys(
+                _QUALIFIED.findall(text) if isinstance(text, str) and ".svc" in text else ()
+            ):
+                if (known, ("data", key), host) not in seen:
+                    service = resolve(host, known.created_in, audited.services)
+                    found.append(_Use(known, ("data", key), key, host, int(port) if port else None, service))
+    return [each for each in found if not _API_SERVER.fullmatch(each.host)]
+
+
+def _in_variables(audited: Audited) -> Iterator[_Use]:
+    for each in audited.inventory.hosts:
+        container = next(one for one in each.workload.containers if one.name == each.container)
+        listed = members(container.spec, container.path, "env")
+        own = next((path for path, variable in listed if variable.get("name") == each.variable), None)
+        subject, path = each.workload.id, own or (*container.path, "envFrom")
+        if each.source is not None and each.source in audited.objects:
+            subject, key = each.source, container.variables[each.variable].key
+            path = ("stringData" if key in mapping(audited.objects[subject].get("stringData")) else "data", key)
+        yield _Use(
+            subject,
+            path,
+            each.variable,
+            each.host,
+            each.port,
+            each.service,
+            each.in_cluster,
+            each.workload,
+            own is not None,
+        )
+
+
+def _in_commands(audited: Audited) -> Iterator[_Use]:
+    """Only URLs, and only of the cluster: a script names many things."""
+    for workload, container in audited.containers():
+        text = " ".join(word.text or "" for word in container.words if word.source is None)
+        path = (*container.path, "args" if "://" in str(container.spec.get("args")) else "command")
+        for host, port in dict.fromkeys(hosts_in("", text) if "://" in text else ()):
+            service = resolve(host, workload.namespace, audited.services)
+            if service is not None or "." not in host or _QUALIFIED.fullmatch(host):
+                yield _Use(workload.id, path, "its command", host, port, service, client=workload)
+
+
+def _without_service(audited: Audited) -> Iterator[Remark]:
+    populated = {each.namespace for each in audited.pods.workloads} | {
+        each.id.created_in for each in audited.inventory.services
+    }
+    for each in _uses(audited):
+        if each.service is not None or not each.in_cluster:
+            continue
+        parts = each.host.removesuffix(".cluster.local").removesuffix(".svc").split(".")
+        name, namespace = (
+            parts[-2:] if len(parts) > 1 else (parts[0], (each.client.id if each.client else each.subject).created_in)
+        )
+        alike = audited.named("Service", name)
+        if any(not known.namespace for known in alike.values()) and len(parts) > 1:
+            continue  # it goes where it is applied
+        if audited.pods.named_by_operator(namespace, name) or (namespace not in populated and not alike):
+            continue
+        if namespace in alike:
+            why = f"Service {name} is not headless, or leads to a Service that does not exist"
+        else:
+            why = f"namespace {namespace} has no Service {name}" + (f", but {min(alike)} has" if alike else "")
+        yield Remark(each.subject, f"{each.what} names {each.host}: {why}", each.path)
+
+
+def _wrong_port(audited: Audited) -> Iterator[Remark]:
+    for each in _uses(audited):
+        service = each.service
+        if (
+            service is None
+            or each.port is None
+            or service.headless
+            or service.external_name
+            or service.id not in audited.objects
+        ):
+            continue
+        numbers = [port.number for port in service.ports]
+        if numbers and each.port not in numbers:
+            message = (
+                f"{each.what} names {each.host}:{each.port}, but that Service has port {', '.join(map(str, numbers))}"
+            )
+            yield Remark(each.subject, message, each.path)
+
+
+def _blocked(audited: Audited) -> Iterator[Remark]:
+    isolation = audited.isolation
+    for each in _uses(audited) if isolation.policies else ():
+        client, address = each.client, each.host if each.port is None else f"{each.host}:{each.port}"
+        if client is None:
+            continue
+        path = (
+            each.path if each.subject == client.id else (*client.containers[0].path, "env" if each.own else "envFrom")
+        )
+        if not each.in_cluster and not isolation.may_leave(client, each.port):
+            message = f"{each.what} names {address}, but no egress rule lets its pods leave the cluster"
+            yield Remark(client.id, message, path, doubtful=True)
+        if each.service is None:
+            continue
+        ports = [port for port in each.service.ports if each.port in (None, port.number)]
+        targets = [
+            one
+            for one in audited.selecting.get(each.service.id, (None, each.service.workloads))[1]
+            if not one.runs_to_completion
+        ]
+        tried = [
+            (one, each.port if each.service.headless else port.target_in(one))
+            for one in targets
+            for port in ports
+            if port.protocol == "TCP"
+        ]
+        sides = {isolation.blocked(client, target, port) for target, port in tried}
+        if sides and None not in sides:
+            side = "its egress" if Direction.EGRESS in sides else f"the ingress of {tried[0][0].id}"
+            message = f"{each.what} names {address}, but no policy allows {side}" + (
+                f" on port {tried[0][1]}" if tried[0][1] else ""
+            )
+            yield Remark(client.id, message, path, doubtful=not each.own)
+
+
+def _dns_blocked(audited: Audited) -> Iterator[Remark]:
+    needing = {each.client.id: each.host for each in _uses(audited) if each.client and each.own}
+    servers = tuple(
+        Pod(each.name, each.namespace, each.labels, ports=(PodPort(_DNS_PORT, Protocol.UDP),))
+        for each in audited.pods.workloads
+        if any(_DNS_PORT in container.ports for container in each.containers)
+    )
+
+    @cache
+    def protocol(policies: tuple[NetworkPolicy, ...]) -> Protocol | None:
+        names = {"kube-system", policies[0].namespace, *(each.namespace for each in servers)}
+        namespaces = tuple(audited.namespaces[name] for name in names if name in audited.namespaces)
+        return dns_protocol(Cluster(namespaces, servers, policies))
+
+    for workload in audited.pods.workloads:
+        isolating = tuple(audited.isolation.isolating(workload, Direction.EGRESS))
+        serves = any(_DNS_PORT in container.ports for container in workload.containers)
+        if isolating and not serves and protocol(isolating) is not Protocol.UDP:
+            how = "allowed only over TCP, not UDP" if protocol(isolating) else "not allowed"
+            names = f"{needing[workload.id]} does" if workload.id in needing else "names do"
+            message = f"policy {isolating[0].name} isolates it, and DNS is {how}: {names} not resolve"
+            yield Remark(workload.id, message, doubtful=workload.id not in needing)
+
+
+RULES = (
+    Rule(
+        "host-blocked",
+        Severity.ERROR,
+        "Policies block a host that a pod is configured to use",
+        "Its connections time out. It is a warning if the program may not use the name: one from a whole ConfigMap "
+        "(`envFrom`) or a script, or one outside the cluster.",
+        "Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
+        _blocked,
+    ),
+    Rule(
+        "dns-blocked",
+        Severity.ERROR,
+        "Policies keep pods from resolving names",
+        "The first egress policy on a pod also closes DNS, so even the allowed connections fail. It is a warning if no "
+        "variable of the pod names a host.",
+        "Allow egress to kube-system on port 53, UDP and TCP.",
+        _dns_blocked,
+    ),
+    Rule(
+        "host-without-service",
+        Severity.WARNING,
+        "A host name belongs to no Service",
+        "Unless the cluster has that Service already, the name does not resolve. Names are taken from variables, from "
+        "URLs in commands, and, if they contain `.svc`, from every ConfigMap. A short name resolves only in the pod's "
+        "own namespace.",
+        "Use the Service's name, with its namespace if that is another; kustomize renames nothing inside values.",
+        _without_service,
+    ),
+    Rule(
+        "host-port-unknown",
+        Severity.WARNING,
+        "An address has a port that its Service does not have",
+        "Connections to it time out. Clients use the Service's port, not the container's.",
+        "Correct the address, or add the port to the Service.",
+        _wrong_port,
+    ),
+)

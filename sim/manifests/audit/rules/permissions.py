@@ -1,0 +1,127 @@
+"""Finds bindings to roles and accounts that do not exist, and permissions that amount to far more than they seem."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import entries, mapping, texts
+from sim.topology.marked_yaml import Plain
+
+_BINDINGS = ("RoleBinding", "ClusterRoleBinding")
+_BUILT_IN_ROLES = frozenset({"cluster-admin", "admin", "edit", "view", "extension-apiserver-authentication-reader"})
+_ROLE_NAME = ("roleRef", "name")
+# Resource, verbs, and what any of them allows without resourceNames.
+_WIDE = (
+    ("*", {"*"}, "do everything"),
+    ("secrets", {"get", "list", "watch"}, "read every Secret"),
+    ("serviceaccounts/token", {"create"}, "act as every ServiceAccount"),
+    ("pods/exec", {"create"}, "run commands in every pod"),
+)
+
+
+def _role_of(audited: Audited, binding: ObjectId, data: Data) -> ObjectId | None:
+    kind = str(at(data, "roleRef", "kind"))
+    found = audited.named(kind, at(data, *_ROLE_NAME))
+    return found.get(binding.created_in) if kind == "Role" else next(iter(found.values()), None)
+
+
+def _role(audited: Audited) -> Iterator[Remark]:
+    for known, data in audited.of(*_BINDINGS):
+        kind, name = str(at(data, "roleRef", "kind")), str(at(data, *_ROLE_NAME))
+        built_in = name.startswith("system:") or (
+            name in _BUILT_IN_ROLES and (kind != "Role" or known.namespace == "kube-system")
+        )
+        if not built_in and _role_of(audited, known, data) is None:
+            yield Remark(known, audited.absence(kind, name), _ROLE_NAME)
+
+
+def _accounts(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, str]]:
+    for known, data in audited.of(*_BINDINGS):
+        for path, each in members(data, (), "subjects"):
+            if each.get("kind") == "ServiceAccount" and each.get("name") != "default":
+                yield known, (*path, "name"), str(each.get("namespace") or known.created_in), str(each.get("name"))
+
+
+def _account(audited: Audited) -> Iterator[Remark]:
+    populated = {each.namespace for each in audited.pods.workloads}
+    used = {
+        (each.namespace, str(each.spec.get("serviceAccountName") or each.spec.get("serviceAccount")))
+        for each in audited.pods.workloads
+    }
+    mentioned = {
+        text for known, data in audited.objects.items() if is_custom(known) for text in _texts(data.get("spec"))
+    }
+    mentioned |= {
+        str(at(data, "metadata", "annotations", "kubernetes.io/service-account.name"))
+        for _, data in audited.of("Secret")
+    }
+    for known, path, namespace, name in _accounts(audited):
+        found = audited.named("ServiceAccount", name)
+        if namespace in found:
+            if namespace in populated and (namespace, name) not in used and name not in mentioned:
+                yield Remark(known, f"no pod runs as ServiceAccount {name}", path)
+        elif not all(each.namespace for each in found.values()) or audited.pods.named_by_operator(namespace, name):
+            continue  # one without a namespace goes where it is applied
+        elif found or namespace in populated:
+            where = f", but {min(found)} has" if found else ""
+            yield Remark(known, f"namespace {namespace} has no ServiceAccount {name}{where}", path)
+
+
+def _texts(value: Plain) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    for inner in (*mapping(value).values(), *entries(value)):
+        yield from _texts(inner)
+
+
+def _wide(audited: Audited) -> Iterator[Remark]:
+    for known, data in audited.of(*_BINDINGS):
+        where = "the cluster" if known.kind == "ClusterRoleBinding" else f"namespace {known.created_in}"
+        subjects = ", ".join(
+            str(each.get("name")) for _, each in members(data, (), "subjects") if each.get("kind") == "ServiceAccount"
+        )
+        role = _role_of(audited, known, data)
+        if subjects and at(data, *_ROLE_NAME) == "cluster-admin":
+            yield Remark(known, f"{subjects} may do everything in {where}", _ROLE_NAME)
+        for path, rule in members(audited.objects[role], (), "rules") if role and subjects else ():
+            resources, verbs = set(texts(rule.get("resources"))), set(texts(rule.get("verbs")))
+            if role and not rule.get("resourceNames") and {"", "*"} & set(texts(rule.get("apiGroups"))):
+                allowed = (what for name, any_of, what in _WIDE if resources & {name, "*"} and verbs & {*any_of, "*"})
+                if what := next(allowed, None):
+                    yield Remark(role, f"{subjects} may {what} in {where}", (*path, "resources"))
+
+
+RULES = (
+    Rule(
+        "role-missing",
+        Severity.WARNING,
+        "A role is bound that does not exist",
+        "The binding is accepted and grants nothing: the program gets 403.",
+        "Correct roleRef; a Role must be in the binding's namespace.",
+        _role,
+    ),
+    Rule(
+        "binding-without-pods",
+        Severity.WARNING,
+        "A role is bound to an account that no pod uses",
+        "The ServiceAccount does not exist, or no pod names it. The pods that were meant run as `default`, without "
+        "the role.",
+        "Set serviceAccountName in the pods and the right namespace in the subject, or remove the binding.",
+        _account,
+    ),
+    Rule(
+        "role-too-wide",
+        Severity.WARNING,
+        "A ServiceAccount may read all Secrets, or more",
+        "Whoever takes over one such pod has the credentials of all others. Operators and ingress controllers may need "
+        "that; applications do not, for the kubelet mounts their Secrets.",
+        "Remove the rule, or limit it with resourceNames.",
+        _wide,
+    ),
+)

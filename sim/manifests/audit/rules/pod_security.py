@@ -1,0 +1,164 @@
+"""Finds pods that their namespace refuses, by its Pod Security Standard or its LimitRange, and privileged ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.audit.audited import Audited, members
+from sim.manifests.audit.limit_ranges import LimitRanges
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Container, Workload
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.values import entries, mapping, texts
+from sim.topology.marked_yaml import Plain
+
+_ENFORCED = "pod-security.kubernetes.io/enforce"
+_BASELINE_CAPABILITIES = frozenset(
+    {
+        "AUDIT_WRITE",
+        "CHOWN",
+        "DAC_OVERRIDE",
+        "FOWNER",
+        "FSETID",
+        "KILL",
+        "MKNOD",
+        "NET_BIND_SERVICE",
+        "SETFCAP",
+        "SETGID",
+        "SETPCAP",
+        "SETUID",
+        "SYS_CHROOT",
+    }
+)
+_CAPABILITIES = {"baseline": _BASELINE_CAPABILITIES, "restricted": frozenset({"NET_BIND_SERVICE"})}
+_RESTRICTED_VOLUMES = frozenset(
+    {
+        "configMap",
+        "csi",
+        "downwardAPI",
+        "emptyDir",
+        "ephemeral",
+        "persistentVolumeClaim",
+        "projected",
+        "secret",
+    }
+)
+_CONFINED = frozenset({"RuntimeDefault", "Localhost"})
+_Found = Iterator[tuple[str, FieldPath]]
+
+
+def _violations(audited: Audited) -> Iterator[Remark]:
+    ranges = LimitRanges(audited)
+    for workload in audited.templates:
+        yield from ranges.refusals(workload)
+        namespace = audited.namespaces.get(workload.namespace)
+        level = namespace.labels.get(_ENFORCED, "") if namespace else ""
+        if level not in _CAPABILITIES:
+            continue
+        found = [*_baseline(workload), *_added_capabilities(workload, _CAPABILITIES[level])]
+        if level == "restricted":
+            found += _restricted(workload)
+        for message, path in found:
+            yield Remark(workload.id, f"namespace {workload.namespace} enforces {level}: {message}", path)
+
+
+def _baseline(workload: Workload) -> _Found:
+    for key in ("hostNetwork", "hostPID", "hostIPC"):
+        if workload.spec.get(key) is True:
+            yield f"{key} is not allowed", (*workload.path, key)
+    for path, volume in members(workload.spec, workload.path, "volumes"):
+        if volume.get("hostPath") is not None:
+            yield f"hostPath volume {volume.get('name')} is not allowed", (*path, "hostPath")
+    for container in workload.containers:
+        context = (*container.path, "securityContext")
+        if at(container.spec, "securityContext", "privileged") is True:
+            yield f"container {container.name} is privileged", (*context, "privileged")
+        ports = [str(at(port, "hostPort")) for port in entries(container.spec.get("ports")) if at(port, "hostPort")]
+        if ports:
+            yield f"container {container.name} uses hostPort {', '.join(ports)}", (*container.path, "ports")
+        if _setting(workload, container, "seccompProfile", "type") == "Unconfined":
+            yield f"container {container.name} has seccompProfile Unconfined", (*context, "seccompProfile")
+
+
+def _restricted(workload: Workload) -> _Found:
+    for path, volume in members(workload.spec, workload.path, "volumes"):
+        types = volume.keys() - _RESTRICTED_VOLUMES - {"name", "hostPath"}  # _baseline reports hostPath
+        if types:
+            yield f"{', '.join(sorted(types))} volume {volume.get('name')} is not allowed", path
+    for container in workload.containers:
+        context, path = mapping(container.spec.get("securityContext")), (*container.path, "securityContext")
+        profile = _setting(workload, container, "seccompProfile", "type")
+        required = {
+            "allowPrivilegeEscalation: false": context.get("allowPrivilegeEscalation") is False,
+            'capabilities.drop: ["ALL"]': "ALL" in texts(at(context, "capabilities", "drop")),
+            "runAsNonRoot: true": _setting(workload, container, "runAsNonRoot") is True,
+            "seccompProfile.type: RuntimeDefault": str(profile) in _CONFINED,
+        }
+        missing = [setting for setting, given in required.items() if not given]
+        if missing:
+            yield f"container {container.name} needs {', '.join(missing)}", path
+        if _setting(workload, container, "runAsUser") == 0:
+            yield f"container {container.name} runs as user 0", (*path, "runAsUser")
+
+
+def _added_capabilities(workload: Workload, allowed: frozenset[str]) -> _Found:
+    for container in workload.containers:
+        path = ("securityContext", "capabilities", "add")
+        refused = sorted(set(texts(at(container.spec, *path))) - allowed)
+        if refused:
+            yield f"container {container.name} adds the capabilities {', '.join(refused)}", (*container.path, *path)
+
+
+def _setting(workload: Workload, container: Container, *keys: str) -> Plain:
+    """From the container's own security context, or its pod's."""
+    own = at(container.spec, "securityContext", *keys)
+    return at(workload.spec, "securityContext", *keys) if own is None else own
+
+
+def _privileged(audited: Audited) -> Iterator[Remark]:
+    for workload, container in audited.containers():
+        if workload.id.kind == "DaemonSet" or container.init:  # these prepare nodes and volumes
+            continue
+        if at(container.spec, "securityContext", "privileged") is True:
+            yield Remark(workload.id, "privileged: true", (*container.path, "securityContext", "privileged"))
+        if _setting(workload, container, "runAsUser") == 0:
+            yield Remark(workload.id, "runAsUser: 0", (*container.path, "securityContext", "runAsUser"))
+
+
+def _root_refused(audited: Audited) -> Iterator[Remark]:
+    for workload, container in audited.containers():
+        if _setting(workload, container, "runAsNonRoot") is True and _setting(workload, container, "runAsUser") == 0:
+            message = f"container {container.name} has both runAsNonRoot: true and runAsUser: 0"
+            yield Remark(workload.id, message, (*container.path, "securityContext", "runAsUser"))
+
+
+POD_REFUSED = Rule(
+    "pod-refused",
+    Severity.ERROR,
+    "A namespace refuses its pods",
+    "The workload is accepted, so the deployment looks done, but no pod is ever created: Pod Security, a LimitRange or "
+    "the validation of the pod itself refuses it. A LimitRange's default limit below a container's request is enough.",
+    "Change the pod as the message says, or the namespace's label or LimitRange.",
+    _violations,
+)
+RULES = (
+    POD_REFUSED,
+    Rule(
+        "root-refused",
+        Severity.ERROR,
+        "A container must not run as the user that it names",
+        "The API server accepts the pod, and the kubelet refuses to start the container: CreateContainerConfigError.",
+        "Name another user, or set runAsNonRoot: false for this container.",
+        _root_refused,
+    ),
+    Rule(
+        "container-privileged",
+        Severity.WARNING,
+        "An application runs privileged or as root",
+        "Whoever takes over a privileged container has its node, and every Secret of the pods there. DaemonSets and "
+        "init containers are not reported.",
+        "Remove the setting, and add the single capabilities that the program needs.",
+        _privileged,
+    ),
+)

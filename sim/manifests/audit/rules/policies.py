@@ -1,0 +1,251 @@
+"""Finds network policies that do not have their intended effect."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import cache
+
+from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.topology.policy import objects as network
+from sim.topology.policy.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direction, LabelSelector, Peer, Protocol
+
+_PEERS = {Direction.INGRESS: "from", Direction.EGRESS: "to"}
+_ANY_ADDRESS = frozenset({network.IPBlock("0.0.0.0/0"), network.IPBlock("::/0")})
+_MOST_PAIRS = 64  # a rule for more pairs of workloads is a general permission, not one connection
+
+
+def _rules(audited: Audited) -> Iterator[tuple[ObjectId, network.NetworkPolicy, Direction, FieldPath, network.Rule]]:
+    for known, policy in audited.isolation.policies.items():
+        for direction in Direction:
+            for index, rule in enumerate(policy.rules(direction)):
+                yield known, policy, direction, ("spec", str(direction), index), rule
+
+
+def _idle(audited: Audited) -> Iterator[Remark]:
+    for known, policy in audited.isolation.policies.items():
+        wanted = known.created_in, policy.pod_selector
+        if not audited.pods.select(*wanted) and not audited.pods.made_elsewhere(*wanted):
+            yield Remark(known, f"no pod in {known.created_in} matches {policy.pod_selector}", ("spec", "podSelector"))
+
+
+def _ignored_rules(audited: Audited) -> Iterator[Remark]:
+    for known, policy in audited.isolation.policies.items():
+        for direction, rules in ((Direction.INGRESS, policy.ingress), (Direction.EGRESS, policy.egress)):
+            if rules and direction not in policy.policy_types:
+                message = f"its {direction} rules are ignored, for policyTypes lacks {direction.title()}"
+                yield Remark(known, message, ("spec", "policyTypes"))
+
+
+def _renamed_namespace(audited: Audited) -> Iterator[Remark]:
+    """Kustomize renames a namespace everywhere except in the selectors of policies."""
+    renamed = audited.found.written_namespaces - {*(known.namespace for known in audited.objects), *audited.namespaces}
+    for known, _, direction, path, rule in _rules(audited):
+        for index, peer in enumerate(rule.peers):
+            for name in sorted(renamed.intersection(_named(peer.namespace_selector))):
+                message = f"names namespace {name}, which has another name once it is built"
+                yield Remark(
+                    known,
+                    message,
+                    (*path, _PEERS[direction], index, "namespaceSelector", "matchLabels", NAMESPACE_NAME_LABEL),
+                )
+
+
+def _named(selector: LabelSelector | None) -> Iterator[str]:
+    if selector is not None:
+        yield from (value for key, value in selector.match_labels if key == NAMESPACE_NAME_LABEL)
+        yield from (
+            value for each in selector.match_expressions if each.key == NAMESPACE_NAME_LABEL for value in each.values
+        )
+
+
+class _Peers:
+    """The namespaces and workloads that peers select."""
+
+    def __init__(self, audited: Audited) -> None:
+        self._audited = audited
+        self.populated = {each.namespace for each in audited.pods.workloads}
+        self._known = sorted({*self.populated, *audited.namespaces})
+        self.namespaces = cache(self._namespaces)
+
+    def _namespaces(self, wanted: LabelSelector) -> Sequence[str]:
+        return [each for each in self._known if self._audited.isolation.may_select(wanted, each)]
+
+    def of(self, namespace: str, peer: Peer) -> Sequence[str]:
+        return [namespace] if peer.namespace_selector is None else self.namespaces(peer.namespace_selector)
+
+    def workloads(self, namespace: str, peer: Peer) -> Iterator[Workload]:
+        for each in self.of(namespace, peer):
+            yield from self._audited.pods.select(each, peer.pod_selector or EVERYTHING)
+
+
+def _peer_idle(audited: Audited) -> Iterator[Remark]:
+    peers = _Peers(audited)
+    for known, _, direction, path, rule in _rules(audited):
+        for index, peer in enumerate(rule.peers):
+            where, namespaces = (*path, _PEERS[direction], index), peers.of(known.created_in, peer)
+            by_label = peer.namespace_selector and not any(_named(peer.namespace_selector))
+            if by_label and not namespaces and peer.namespace_selector != EVERYTHING:
+                message = f"no namespace here has the labels {peer.namespace_selector}"
+                yield Remark(known, message, (*where, "namespaceSelector"))
+            elif (
+                peer.pod_selector is not None
+                and peers.populated.intersection(namespaces)
+                and (
+                    not by_label
+                    or (peer.namespace_selector != EVERYTHING and {*namespaces} <= audited.namespaces.keys())
+                )
+                and not any(peers.workloads(known.created_in, peer))
+                and not any(audited.pods.made_elsewhere(each, peer.pod_selector) for each in namespaces)
+            ):
+                message = f"no pod in {', '.join(namespaces)} matches the peer {peer.pod_selector}"
+                yield Remark(known, message, (*where, "podSelector"))
+
+
+def _one_sided(audited: Audited) -> Iterator[Remark]:
+    peers = _Peers(audited)
+    for known, policy, direction, path, rule in _rules(audited):
+        own = audited.pods.select(known.created_in, policy.pod_selector)
+        ports = [
+            each.port if isinstance(each.port, int) and not each.end_port else None
+            for each in rule.ports
+            if each.protocol is Protocol.TCP
+        ]
+        for index, peer in enumerate(rule.peers if ports or not rule.ports else ()):
+            if peer.pod_selector in (None, EVERYTHING) or not 0 < len(own) <= _MOST_PAIRS:
+                continue
+            others = list(
+                zip(range(_MOST_PAIRS // len(own) + 1), peers.workloads(known.created_in, peer), strict=False)
+            )
+            pairs = [
+                (one, other) if direction is Direction.EGRESS else (other, one) for one in own for _, other in others
+            ]
+            if 0 < len(pairs) <= _MOST_PAIRS and all(
+                audited.isolation.blocked(*pair, port) for pair in pairs for port in ports or [None]
+            ):
+                source, target = pairs[0]
+                side = f"ingress of {target.name}" if direction is Direction.EGRESS else f"egress of {source.name}"
+                message = f"allows {source.name} to reach {target.name}, but no policy allows the {side}"
+                yield Remark(known, message, (*path, _PEERS[direction], index))
+
+
+def _closed(audited: Audited) -> Iterator[Remark]:
+    isolation = audited.isolation
+    served: dict[ObjectId, set[int]] = {}
+    for known, (_, selected) in audited.selecting.items():
+        ports = [port for port in audited.services[known.created_in, known.name].ports if port.protocol == "TCP"]
+        for workload in selected:
+            served.setdefault(workload.id, set()).update(filter(None, (port.target_in(workload) for port in ports)))
+    servers = {each.workload.id: {each.port} for each in audited.inventory.servers}
+    for workload in audited.pods.workloads:
+        numbers = sorted(served.get(workload.id) or servers.get(workload.id, set()))
+        isolating = isolation.isolating(workload, Direction.INGRESS)
+        if (
+            numbers
+            and isolating
+            and not workload.runs_to_completion
+            and not any(any(isolation.rules(workload, Direction.INGRESS, workload, number)) for number in numbers)
+        ):
+            message = f"accepts nobody on port {', '.join(map(str, numbers))}: policy {isolating[0].name} isolates it"
+            yield Remark(workload.id, f"{message}, and no rule allows that port")
+
+
+def _voided(audited: Audited) -> Iterator[Remark]:
+    denying = {
+        (known.created_in, direction): known
+        for known, policy in audited.isolation.policies.items()
+        for direction in policy.policy_types
+        if policy.pod_selector == EVERYTHING and not policy.rules(direction)
+    }
+    between_pods = Counter(
+        (known.created_in, direction)
+        for known, policy, direction, _, rule in _rules(audited)
+        if any(peer.pod_selector not in (None, EVERYTHING) and peer.namespace_selector is None for peer in rule.peers)
+    )
+    for known, policy, direction, path, rule in _rules(audited):
+        deny_all = denying.get((known.created_in, direction))
+        if deny_all is None or policy.pod_selector != EVERYTHING or rule.ports:
+            continue
+        whole = [peer for peer in rule.peers if peer.pod_selector in (None, EVERYTHING)]
+        if not rule.peers or any(
+            peer.ip_block in _ANY_ADDRESS or peer.namespace_selector == EVERYTHING for peer in whole
+        ):
+            whom, certain = "everything", True
+        elif any(
+            peer.ip_block is None
+            and (peer.namespace_selector is None or known.created_in in _named(peer.namespace_selector))
+            for peer in whole
+        ):
+            whom, certain = "every pod of the namespace", between_pods[known.created_in, direction] > 0
+        else:
+            continue
+        message = f"voids {deny_all.name}: for all pods it allows {direction} {_PEERS[direction]} {whom}, on every port"
+        yield Remark(known, message, path, doubtful=not certain)
+
+
+RULES = (
+    Rule(
+        "deny-all-voided",
+        Severity.ERROR,
+        "A policy allows what deny-all is there to forbid",
+        "Policies only add to each other, so one that opens every port of every pod makes the deny-all and all "
+        "narrower rules pointless. Opening only the namespace to itself is a warning, unless other policies name "
+        "pairs of pods in it.",
+        "Remove the rule, or limit it to the pods and ports that need it.",
+        _voided,
+    ),
+    Rule(
+        "namespace-renamed",
+        Severity.ERROR,
+        "A policy names a namespace that kustomize renames",
+        "Kustomize changes the namespace of objects, but not in a policy's selectors, which then match nothing.",
+        "Patch the selector in the overlay, or select the namespace by a label of your own.",
+        _renamed_namespace,
+    ),
+    Rule(
+        "policy-without-pods",
+        Severity.WARNING,
+        "A network policy selects no pod",
+        "The pods that were meant are either unprotected, or lack what this policy allows.",
+        "Select the labels of the pod template, and put the policy into its namespace.",
+        _idle,
+    ),
+    Rule(
+        "peer-without-pods",
+        Severity.WARNING,
+        "A policy's peer matches nothing",
+        "The rule allows nothing. Kubernetes gives a namespace only the label `kubernetes.io/metadata.name`; `name` is "
+        "there only if you set it. A peer without namespaceSelector means the policy's own namespace.",
+        "Use the labels that the pods have; select a namespace by kubernetes.io/metadata.name.",
+        _peer_idle,
+    ),
+    Rule(
+        "policy-one-sided",
+        Severity.WARNING,
+        "Only one end allows a connection",
+        "A connection needs the source's egress and the destination's ingress. This one times out.",
+        "Add the matching rule to a policy of the other end, with the container's port.",
+        _one_sided,
+    ),
+    Rule(
+        "server-unreachable",
+        Severity.WARNING,
+        "Policies let nobody reach a server",
+        "The pods are behind a Service, or are a database or broker, and every connection to them times out. They "
+        "still get ready, because probes pass policies.",
+        "Add an ingress rule for its clients, with the container's port, not the Service's.",
+        _closed,
+    ),
+    Rule(
+        "policy-rules-ignored",
+        Severity.WARNING,
+        "A policy has rules for a direction that it does not name",
+        "That direction is neither restricted nor opened by this policy.",
+        "Add the direction to policyTypes.",
+        _ignored_rules,
+    ),
+)

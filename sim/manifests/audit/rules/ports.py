@@ -1,0 +1,174 @@
+"""Finds ports that Services, routes, probes and monitors name, and that their targets do not have."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from sim.manifests.audit.audited import Audited, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.rules.probes import PROBES
+from sim.manifests.audit.rules.services import backends, monitored
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.topology.marked_yaml import Plain
+
+_LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
+
+
+def _declared(workload: Workload) -> dict[int, str]:
+    return {number: name for each in workload.containers if not each.init for number, name in each.ports.items()}
+
+
+def _names(workload: Workload) -> set[str]:
+    """One number may have several names."""
+    return {str(port.get("name")) for each in workload.containers for _, port in members(each.spec, (), "ports")}
+
+
+def _probed(workload: Workload) -> Iterator[tuple[FieldPath, str, Plain, set[str]]]:
+    """Path, probe and port, with the names that the container gives its own ports."""
+    for container in workload.containers:
+        for probe in PROBES:
+            for action in ("httpGet", "tcpSocket", "grpc") if probe in container.spec else ():
+                port = at(container.spec, probe, action, "port")
+                if port is not None and not at(container.spec, probe, action, "host"):
+                    names = {str(each.get("name")) for _, each in members(container.spec, (), "ports")}
+                    yield (*container.path, probe, action, "port"), probe, port, names
+
+
+def _is_configured(workload: Workload, port: int) -> bool:
+    """Whether a command, a variable or a mounted file sets this port: a program can listen without declaring it."""
+    number = re.compile(rf"(?<![\w.]){port}(?![\w.])")
+    for each in workload.containers:
+        settings = [value for name, value in each.variables.items() if _LISTENS.search(name)]
+        if any(number.search(value.text or "") for value in (*each.words, *settings, *each.files.values())):
+            return True
+    return False
+
+
+def _targets(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, Plain, str]]:
+    for known in audited.selecting:
+        for path, port in members(audited.objects[known], (), "spec", "ports"):
+            key = "targetPort" if port.get("targetPort") else "port"
+            yield known, (*path, key), port.get(key), str(port.get("protocol") or "TCP")
+
+
+def _listed(ports: Sequence[object]) -> str:
+    return ", ".join(map(str, ports)) or "unnamed ones"
+
+
+def _service_port(audited: Audited) -> Iterator[Remark]:
+    written = {each.id for each in audited.templates}
+    for known, path, target, _ in _targets(audited):
+        selected = audited.selecting[known][1]
+        named = isinstance(target, str) and not target.isdecimal()
+        if named and selected and all(each.id in written and target not in _names(each) for each in selected):
+            yield Remark(known, f"targetPort {target}: no container of its pods names a port so", path)
+
+
+def _undeclared(audited: Audited) -> Iterator[Remark]:
+    written = {each.id for each in audited.templates if not each.runs_to_completion}
+    for known, path, target, protocol in _targets(audited):
+        for workload in (each for each in audited.selecting[known][1] if each.id in written):
+            ports = [port for each in workload.containers for _, port in members(each.spec, (), "ports")]
+            protocols = {str(each.get("protocol") or "TCP") for each in ports if each.get("containerPort") == target}
+            if protocols and protocol not in protocols:
+                yield Remark(known, f"{workload.id} declares port {target} for {min(protocols)}, not {protocol}", path)
+            elif isinstance(target, int) and ports and not protocols and not _is_configured(workload, target):
+                declared = _listed(sorted(_declared(workload)))
+                yield Remark(known, f"no container of {workload.id} declares port {target}, only {declared}", path)
+                break
+    for workload in audited.templates:
+        numbers = sorted(_declared(workload))
+        for path, probe, port, _ in _probed(workload):
+            if isinstance(port, int) and numbers and port not in numbers and not _is_configured(workload, port):
+                yield Remark(workload.id, f"{probe}: no container declares port {port}, only {_listed(numbers)}", path)
+
+
+def _probe_port(audited: Audited) -> Iterator[Remark]:
+    for workload in audited.templates:
+        for path, probe, port, names in _probed(workload):
+            if isinstance(port, str) and not port.isdecimal() and port not in names:
+                yield Remark(workload.id, f"{probe}: its container has no port named {port}", path)
+
+
+def _backend_port(audited: Audited) -> Iterator[Remark]:
+    for each in backends(audited):
+        service = audited.services.get((each.namespace, each.name))
+        if service is None or service.external_name or each.port is None or service.id not in audited.objects:
+            continue
+        if not any(str(each.port) in (str(port.number), port.name) for port in service.ports):
+            ports = _listed([f"{port.number} ({port.name})" if port.name else port.number for port in service.ports])
+            yield Remark(each.route, f"Service {each.name} has no port {each.port}, only {ports}", (*each.path, "port"))
+
+
+def _monitor_port(audited: Audited) -> Iterator[Remark]:
+    for known, data, selected in monitored(audited):
+        if not selected:
+            continue
+        if known.kind == "PodMonitor":
+            names = {
+                name for each in selected for name in _names(audited.workloads[each.created_in, each.kind, each.name])
+            }
+        else:
+            names = {
+                str(port.get("name"))
+                for each in selected
+                for _, port in members(audited.objects[each], (), "spec", "ports")
+            }
+        endpoints = list(
+            members(data, (), "spec", "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints")
+        )
+        wrong = [
+            (path, each["port"]) for path, each in endpoints if each.get("port") and str(each["port"]) not in names
+        ]
+        for path, port in wrong:
+            message = f"{selected[0]} has no port named {port}, only {_listed(sorted(names - {'None'}))}"
+            yield Remark(known, message, (*path, "port"), doubtful=len(wrong) < len(endpoints))
+
+
+RULES = (
+    Rule(
+        "service-port-unknown",
+        Severity.ERROR,
+        "A Service names a port that its pods do not have",
+        "That port of the Service has no endpoints.",
+        "Use the name under the container's `ports`, or the number.",
+        _service_port,
+    ),
+    Rule(
+        "backend-port-unknown",
+        Severity.ERROR,
+        "A route names a port that its Service does not have",
+        "Its requests get 503 or 404.",
+        "Name the Service's own port, not the container's.",
+        _backend_port,
+    ),
+    Rule(
+        "probe-port-unknown",
+        Severity.ERROR,
+        "A probe names a port that its container does not have",
+        "The kubelet cannot run the probe: the pod never gets ready, or is never checked.",
+        "Use a name under that container's `ports`, or the number.",
+        _probe_port,
+    ),
+    Rule(
+        "monitor-port-unknown",
+        Severity.ERROR,
+        "A monitor names a port that its targets do not have",
+        "Prometheus scrapes nothing, and reports no error. It is a warning if another endpoint of the monitor matches.",
+        "Name the port of the Service (for a PodMonitor, of the container); a number does not work there.",
+        _monitor_port,
+    ),
+    Rule(
+        "port-undeclared",
+        Severity.WARNING,
+        "A Service or a probe uses a port that no container declares",
+        "The containers declare other ports, and no command, variable or mounted file mentions this one. If nothing "
+        "listens there, connections are refused. A Service without targetPort uses its own port.",
+        "Correct the number, or declare the port.",
+        _undeclared,
+    ),
+)

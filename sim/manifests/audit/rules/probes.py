@@ -1,0 +1,82 @@
+"""Finds probes that kill a container while it starts, and variables that Kubernetes leaves unexpanded."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import ServerKind
+from sim.manifests.read.values import mapping, texts
+
+PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
+_REFERENCE = re.compile(r"(?<!\$)\$\(([A-Za-z_]\w*)\)")
+_SLOW_SERVERS = {ServerKind.MYSQL: "MySQL", ServerKind.RABBITMQ: "RabbitMQ"}
+_SLOW_START_S = 30
+
+
+def _number(probe: Data, key: str, default: int) -> int:
+    value = probe.get(key)
+    return value if isinstance(value, int) and value > 0 else default
+
+
+def _killed_early(audited: Audited) -> Iterator[Remark]:
+    servers = {(each.workload.id, each.container.name): each.kind for each in audited.inventory.servers}
+    for workload, container in audited.containers():
+        key = next((key for key in PROBES[:2] if container.spec.get(key)), None)
+        if key is None:
+            continue
+        probe = mapping(container.spec[key])
+        failing_s = _number(probe, "periodSeconds", 10) * _number(probe, "failureThreshold", 3)
+        killed_s = _number(probe, "initialDelaySeconds", 0) + failing_s
+        expected_s = _number(mapping(container.spec.get("readinessProbe")), "initialDelaySeconds", 0)
+        server = servers.get((workload.id, container.name))
+        kills = f"{key} kills container {container.name} after about {killed_s} s"
+        if killed_s < expected_s:
+            yield Remark(
+                workload.id, f"{kills}, but readinessProbe expects it to need {expected_s} s", (*container.path, key)
+            )
+        elif server in _SLOW_SERVERS and killed_s <= _SLOW_START_S:
+            message = f"{kills}; {_SLOW_SERVERS[server]} can need longer for its first start or a recovery"
+            yield Remark(workload.id, message, (*container.path, key))
+
+
+def _unexpanded(audited: Audited) -> Iterator[Remark]:
+    for workload, container in audited.containers():
+        listed = list(members(container.spec, container.path, "env"))
+        first = {str(each.get("name")): index for index, (_, each) in reversed(list(enumerate(listed)))}
+        literal = {str(each.get("name")) for _, each in listed if not each.get("valueFrom")}
+        for index, (path, each) in enumerate(listed):
+            for name in _REFERENCE.findall(str(each.get("value"))):
+                if first.get(name, -1) > index and not container.spec.get("envFrom"):
+                    message = f"{each.get('name')}: $({name}) stays as it is, for {name} is defined after it"
+                    yield Remark(workload.id, message, (*path, "value"))
+        for key in PROBES:
+            for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
+                if name in container.variables and name not in literal:
+                    message = f"{key}: $({name}) does not get its value, for a probe sees only literal variables"
+                    yield Remark(workload.id, message, (*container.path, key, "exec", "command"))
+
+
+RULES = (
+    Rule(
+        "liveness-before-start",
+        Severity.WARNING,
+        "A probe kills a container that is still starting",
+        "The container is restarted before it can answer, again and again. The time that it needs is taken from its "
+        f"readiness probe's delay; MySQL and RabbitMQ are expected to need more than {_SLOW_START_S} s at times.",
+        "Add a startupProbe whose periodSeconds times failureThreshold covers the slowest start.",
+        _killed_early,
+    ),
+    Rule(
+        "variable-not-expanded",
+        Severity.WARNING,
+        "A $(VARIABLE) is not replaced by its value",
+        "In `env` only earlier variables are expanded, and in a probe's command only those with a literal value. The "
+        "program gets the wrong text, often as its password.",
+        "Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
+        _unexpanded,
+    ),
+)

@@ -1,0 +1,104 @@
+"""Finds ResourceQuotas that refuse pods, or that the manifests alone exceed."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+from sim.manifests.audit.audited import Audited, members
+from sim.manifests.audit.limit_ranges import LimitRanges, quantity
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.rules.availability import may_be_unavailable
+from sim.manifests.discover.containers import at, requested_bytes
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import mapping
+
+_COMPUTED = re.compile(r"(?:(requests|limits)\.)?(cpu|memory)")
+_COUNTED = {"Service": "services", "Secret": "secrets", "ConfigMap": "configmaps"}
+_CLAIMS = "persistentvolumeclaims"
+_ROUNDING = 1 + 1e-9  # sums of millicores are not exact
+
+
+def _quota(audited: Audited) -> Iterator[Remark]:
+    by_namespace: dict[str, list[Workload]] = defaultdict(list)
+    for workload in audited.templates:
+        by_namespace[workload.namespace].append(workload)
+    ranges, counted = LimitRanges(audited), _counted(audited)
+    for known, data in audited.of("ResourceQuota"):
+        spec = mapping(data.get("spec"))
+        if spec.get("scopes") or spec.get("scopeSelector"):  # for some pods only, which depends on more than they say
+            continue
+        workloads = by_namespace[known.created_in]
+        for key, limit in mapping(spec.get("hard")).items():
+            most, path, name = quantity(limit), ("spec", "hard", key), key.removeprefix("count/")
+            if most is None:
+                continue
+            yield from _unstated(known, key, workloads, ranges)
+            lasting = [
+                each
+                for each in workloads
+                if not each.runs_to_completion and (name == "pods" or _COMPUTED.fullmatch(key))
+            ]
+            of_pod = [(each, 1.0 if name == "pods" else _of_pod(each, key, ranges)) for each in lasting]
+            total = counted[known.created_in][name] + sum(used * each.replicas for each, used in of_pod)
+            if total > most * _ROUNDING:
+                share = f"{total / most:.1f} times as much" if most else "some"
+                yield Remark(known, f"{key}: {limit} for workloads that take {share}", path)
+                continue
+            for each, used in of_pod:
+                if total + used > most * _ROUNDING and may_be_unavailable(audited, each) == 0:
+                    message = f"{key}: {limit} leaves no room for the extra pod with which {each.id} is updated"
+                    yield Remark(known, message, path, doubtful=True)
+
+
+def _unstated(known: ObjectId, key: str, workloads: Sequence[Workload], ranges: LimitRanges) -> Iterator[Remark]:
+    computed = _COMPUTED.fullmatch(key)
+    for workload in workloads:
+        if computed is None or at(workload.spec, "resources"):  # resources of the whole pod replace those of its parts
+            continue
+        for container in workload.containers:
+            if ranges.resources(workload, container)[computed[1] or "requests"].get(computed[2]) is None:
+                which = f"{'init ' if container.init else ''}container {container.name}"
+                yield Remark(known, f"{key}: refuses {workload.id}, {which} states none", ("spec", "hard", key))
+
+
+def _of_pod(workload: Workload, key: str, ranges: LimitRanges) -> float:
+    """The containers that run together, or the largest init container."""
+    side, _, resource = key.rpartition(".")
+    own = quantity(at(workload.spec, "resources", side or "requests", resource))
+    used = [
+        (each.init, quantity(ranges.resources(workload, each)[side or "requests"].get(resource)) or 0.0)
+        for each in workload.containers
+    ]
+    return own or max([math.fsum(size for init, size in used if not init), *(size for _, size in used)])
+
+
+def _counted(audited: Audited) -> Mapping[str, Counter[str]]:
+    """By namespace, what the objects other than pods take of each key of a quota."""
+    found: dict[str, Counter[str]] = defaultdict(Counter)
+    for known, data in audited.of(*_COUNTED):
+        found[known.created_in][_COUNTED[known.kind]] += 1
+        found[known.created_in]["services.loadbalancers"] += at(data, "spec", "type") == "LoadBalancer"
+    claims = [(known.created_in, data, 1) for known, data in audited.of("PersistentVolumeClaim")]
+    for workload in audited.templates:
+        templates = members(audited.objects[workload.id], (), "spec", "volumeClaimTemplates")
+        claims += [(workload.namespace, template, workload.replicas) for _, template in templates]
+    for namespace, claim, number in claims:
+        found[namespace].update({_CLAIMS: number, "requests.storage": number * (requested_bytes(dict(claim)) or 0)})
+    return found
+
+
+QUOTA_EXCEEDED = Rule(
+    "quota-exceeded",
+    Severity.ERROR,
+    "A quota leaves no room for the workloads",
+    "Pods and claims beyond the quota are never created. A quota on CPU or memory also refuses every pod with a "
+    "container that states none, init containers included, unless a LimitRange has a default. A quota that only lacks "
+    "room for the extra pod of a rolling update is a warning.",
+    "Raise the quota, lower or state the resources, or add a LimitRange with defaults.",
+    _quota,
+)
+RULES = (QUOTA_EXCEEDED,)

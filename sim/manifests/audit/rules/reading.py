@@ -1,0 +1,41 @@
+"""The rules whose findings come from reading the manifests, and from an API server."""
+
+from __future__ import annotations
+
+from sim.manifests.audit.model import Rule, Severity
+from sim.manifests.read.manifest_set import Cause
+
+NOT_BUILT = Rule(
+    "build-failed",
+    Severity.ERROR,
+    "A kustomization or a chart does not build",
+    "kustomize or helm stops, or a template was named without its chart. None of its objects can be deployed, and "
+    "none was audited. Remote bases and a chart's dependencies are never fetched.",
+    "Correct the named line, or build it yourself and name the result.",
+)
+REFUSED = Rule(
+    "manifest-refused",
+    Severity.ERROR,
+    "An API server refuses a manifest",
+    "The file is no valid YAML, or a strict server-side dry run refuses the object: an unknown field, a wrong type, a "
+    "bad quantity, a mount without a volume. `kubectl apply` stops half-way. Without an API server only YAML, names, "
+    "labels, selectors, ports and network policies are checked, and the rule never counts as passed.",
+    "Correct the named field; `kubectl explain` says what it takes.",
+    lambda audited: audited.syntax.refused,
+)
+DUPLICATED = Rule(
+    "object-duplicated",
+    Severity.ERROR,
+    "Two different objects have one name",
+    "kubectl lets the later one replace the earlier without a word; kustomize and helm refuse both.",
+    "Rename or remove one of them.",
+)
+SERVER_WARNING = Rule(
+    "server-warning",
+    Severity.WARNING,
+    "An API server warns of a manifest",
+    "The server accepts the object, and warns: of a deprecated field, a variable that is set twice, `100m` of memory.",
+    "Follow the server's advice.",
+)
+RULE_OF_CAUSE = {Cause.NOT_BUILT: NOT_BUILT, Cause.INVALID: REFUSED, Cause.DUPLICATE: DUPLICATED}
+RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING)

@@ -1,0 +1,210 @@
+"""Finds references to objects and keys that do not exist."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.kinds import is_cluster_wide, is_custom
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import labels, mapping
+from sim.topology.problems import near
+
+_ALWAYS_THERE = frozenset({("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")})
+_BUILT_IN_NAMESPACES = frozenset({"", "default", "kube-system", "kube-public", "kube-node-lease"})
+_MOST_SUGGESTED = 200  # keys among which a similar one is looked for
+Contents = Mapping[tuple[str, str, str], frozenset[str] | None]
+"""Namespace, kind and name of each Secret and ConfigMap → its keys; None if only a cluster knows them."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Reference:
+    kind: str
+    name: str
+    path: FieldPath
+    key: str = ""
+
+
+def contents(audited: Audited) -> Contents:
+    """Also of the Secrets that other objects make. One without data is there for a controller to fill."""
+    found: dict[tuple[str, str, str], frozenset[str] | None] = {}
+    for known, data in audited.of("Secret", "ConfigMap"):
+        keys = frozenset(key for field in ("data", "stringData", "binaryData") for key in mapping(data.get(field)))
+        filled = data.get("type") == "kubernetes.io/service-account-token"
+        found[known.created_in, known.kind, known.name] = keys if keys and not filled else None
+    for known, name, made in _made_secrets(audited):
+        place = known.created_in, "Secret", name
+        written = found.get(place, frozenset())
+        found[place] = None if made is None or written is None else made | written
+    return found
+
+
+def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[str] | None]]:
+    for known, data in audited.of("ExternalSecret"):
+        template = mapping(at(data, "spec", "target", "template"))
+        keys = set(mapping(template.get("data")))
+        if not keys or template.get("mergePolicy") == "Merge":
+            keys |= {str(each.get("secretKey")) for _, each in members(data, (), "spec", "data")}
+        unknown = not keys or at(data, "spec", "dataFrom") or template.get("templateFrom")
+        yield known, str(at(data, "spec", "target", "name") or known.name), None if unknown else frozenset(keys)
+    for known, data in audited.of("SealedSecret"):
+        sealed = frozenset(
+            {*mapping(at(data, "spec", "encryptedData")), *mapping(at(data, "spec", "template", "data"))}
+        )
+        yield known, known.name, sealed or None
+    for known, data in audited.of("Certificate"):
+        yield known, str(at(data, "spec", "secretName") or known.name), None
+    for known, data in audited.of("Ingress"):
+        if any("cert-manager.io/" in key or "tls-acme" in key for key in labels(at(data, "metadata", "annotations"))):
+            yield from ((known, str(each.get("secretName")), None) for _, each in members(data, (), "spec", "tls"))
+    for known, data in audited.of("SecretProviderClass"):
+        yield from (
+            (known, str(each.get("secretName")), None) for _, each in members(data, (), "spec", "secretObjects")
+        )
+
+
+def _required(kind: str, source: Data, path: FieldPath, field: str) -> Iterator[_Reference]:
+    """What ``source[field]`` refers to, unless it is optional."""
+    reference, path = mapping(source.get(field)), (*path, field)
+    name_key = next((key for key in ("name", "secretName", "claimName") if reference.get(key)), None)
+    if name_key is not None and reference.get("optional") is not True:
+        name = str(reference[name_key])
+        yield _Reference(kind, name, (*path, name_key))
+        for where, each in ((path, reference), *members(reference, path, "items")):
+            if each.get("key"):
+                yield _Reference(kind, name, (*where, "key"), str(each["key"]))
+
+
+def _referred(workload: Workload) -> Iterator[_Reference]:
+    """Each object and key that the pod cannot start without."""
+    for key, kind in (("serviceAccountName", "ServiceAccount"), ("priorityClassName", "PriorityClass")):
+        if workload.spec.get(key):
+            yield _Reference(kind, str(workload.spec[key]), (*workload.path, key))
+    for path, volume in members(workload.spec, workload.path, "volumes"):
+        yield from _required("PersistentVolumeClaim", volume, path, "persistentVolumeClaim")
+        for where, source in ((path, volume), *members(volume, path, "projected", "sources")):
+            yield from _required("ConfigMap", source, where, "configMap")
+            yield from _required("Secret", source, where, "secret")
+    for container in workload.containers:
+        for path, source in members(container.spec, container.path, "envFrom"):
+            yield from _required("ConfigMap", source, path, "configMapRef")
+            yield from _required("Secret", source, path, "secretRef")
+        for path, variable in members(container.spec, container.path, "env"):
+            if source := mapping(variable.get("valueFrom")):
+                yield from _required("ConfigMap", source, (*path, "valueFrom"), "configMapKeyRef")
+                yield from _required("Secret", source, (*path, "valueFrom"), "secretKeyRef")
+
+
+def _pod_references(audited: Audited) -> Iterator[Remark]:
+    known = contents(audited)
+    for workload in audited.templates:
+        data, namespace = audited.objects[workload.id], workload.namespace
+        claims = members(data, (), "spec", "volumeClaimTemplates")
+        told = {*_ALWAYS_THERE, *(("PersistentVolumeClaim", str(at(each, "metadata", "name"))) for _, each in claims)}
+        for each in _referred(workload):
+            if each.kind == "PriorityClass":
+                there = bool(audited.named(each.kind, each.name)) or each.name.startswith("system-")
+            else:
+                there = (namespace, each.kind, each.name) in known or namespace in audited.named(each.kind, each.name)
+                there = there or (namespace != "kube-system" and audited.pods.named_by_operator(namespace, each.name))
+            if not there and (each.kind, each.name) not in told:
+                told.add((each.kind, each.name))
+                yield Remark(workload.id, f"{audited.absence(each.kind, each.name)}: pods wait for it", each.path)
+    for ingress, routes in audited.of("Ingress"):
+        for path, tls in members(routes, (), "spec", "tls"):
+            name = tls.get("secretName")
+            if name and (ingress.created_in, "Secret", str(name)) not in known:
+                message = f"{audited.absence('Secret', name)}: clients get the controller's default certificate"
+                yield Remark(ingress, message, (*path, "secretName"))
+
+
+def _keys(audited: Audited) -> Iterator[Remark]:
+    known = contents(audited)
+    for workload in audited.templates:
+        for each in _referred(workload):
+            keys = known.get((workload.namespace, each.kind, each.name))
+            if each.key and keys is not None and each.key not in keys:
+                similar = near(each.key, sorted(keys)) if len(keys) <= _MOST_SUGGESTED else None
+                hint = f"; did you mean {similar}?" if similar else ""
+                yield Remark(workload.id, f"{each.kind} {each.name} has no key {each.key}{hint}", each.path)
+        yield from _sub_paths(workload, known)
+
+
+def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
+    volumes = {str(each.get("name")): each for _, each in members(workload.spec, (), "volumes")}
+    for container in workload.containers:
+        for path, mount in members(container.spec, container.path, "volumeMounts"):
+            volume, file = volumes.get(str(mount.get("name")), {}), str(mount.get("subPath") or "")
+            for kind, source in (("ConfigMap", volume.get("configMap")), ("Secret", volume.get("secret"))):
+                name = at(source, "name") or at(source, "secretName")
+                keys = known.get((workload.namespace, kind, str(name)))
+                if file and keys is not None and not at(source, "items") and file not in keys:
+                    message = f"{kind} {name} has no key {file}: subPath mounts an empty folder in place of the file"
+                    yield Remark(workload.id, message, (*path, "subPath"), doubtful=True)
+
+
+def _namespace_missing(audited: Audited) -> Iterator[Remark]:
+    told = {*_BUILT_IN_NAMESPACES, *audited.namespaces}
+    for known in audited.objects if audited.namespaces else ():
+        if known.namespace not in told and not is_cluster_wide(known.kind):
+            told.add(known.namespace)
+            message = f"namespace {known.namespace} is not among those that these manifests create"
+            yield Remark(known, message, ("metadata", "namespace"))
+
+
+def _namespace_omitted(audited: Audited) -> Iterator[Remark]:
+    by_part: dict[Path, list[ObjectId]] = defaultdict(list)
+    for known, manifest in audited.found.manifests.items():
+        if not is_cluster_wide(known.kind) and not is_custom(known) and known.kind != "PodSecurityPolicy":
+            by_part[manifest.part].append(known)
+    for together in by_part.values():
+        omitted = [known for known in together if not known.namespace]
+        if 2 * len(omitted) < sum(known.namespace not in {"", "default"} for known in together):
+            for known in omitted:
+                yield Remark(known, "has no namespace, unlike the objects beside it", ("metadata", "name"))
+
+
+RULES = (
+    Rule(
+        "key-missing",
+        Severity.ERROR,
+        "A Secret or ConfigMap lacks a key that pods need",
+        "The container never starts: CreateContainerConfigError. The keys that an ExternalSecret or a SealedSecret "
+        "lists count. A subPath that is no key is a warning: the container starts without that file.",
+        "Correct the key or add it; or mark the reference as optional.",
+        _keys,
+    ),
+    Rule(
+        "reference-missing",
+        Severity.WARNING,
+        "Pods need something that does not exist",
+        "Unless the cluster has that ConfigMap, Secret, claim, ServiceAccount or PriorityClass, the pods never start. "
+        "An Ingress' certificate is checked as well.",
+        "Add the object to the same namespace, or audit the path that has it together with this one.",
+        _pod_references,
+    ),
+    Rule(
+        "namespace-missing",
+        Severity.WARNING,
+        "Objects are in a namespace that is not created",
+        "The manifests create other namespaces, but not this one. On a new cluster all of its objects are refused. "
+        "The first of them is named.",
+        "Correct the name, or add the Namespace.",
+        _namespace_missing,
+    ),
+    Rule(
+        "namespace-omitted",
+        Severity.WARNING,
+        "One object lacks the namespace that the others have",
+        "It goes to the namespace of the current context, usually `default`, where the pods cannot use it.",
+        "Set metadata.namespace, or `namespace` in the kustomization or its generator.",
+        _namespace_omitted,
+    ),
+)

@@ -1,0 +1,193 @@
+"""Finds Services, routes and monitors that lead to nothing, or to the wrong pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.containers import at
+from sim.manifests.read.labels import LabelIndex
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import labels, mapping, selector, texts
+from sim.topology.marked_yaml import Plain
+
+_SELECTOR = ("spec", "selector")
+
+
+@dataclass(frozen=True, slots=True)
+class Backend:
+    """A Service that a route names, and the number or name of its port."""
+
+    route: ObjectId
+    path: FieldPath
+    namespace: str
+    name: str
+    port: Plain
+
+
+def backends(audited: Audited) -> Iterator[Backend]:
+    for known, data in audited.of("Ingress"):
+        found = [(("spec", "defaultBackend"), at(data, "spec", "defaultBackend"))]
+        entries = [((*path, "backend"), each.get("backend")) for path, _, each in _ingress_paths(data)]
+        for path, backend in (*found, *entries):
+            name, port = at(backend, "service", "name"), mapping(at(backend, "service", "port"))
+            if name and port.get("name") != "use-annotation":  # an action of AWS's load balancer
+                yield Backend(
+                    known, (*path, "service"), known.created_in, str(name), port.get("number") or port.get("name")
+                )
+    for kinds, outer, inner in (
+        (("IngressRoute", "IngressRouteTCP"), "routes", "services"),
+        (("HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute"), "rules", "backendRefs"),
+    ):
+        for known, data in audited.of(*kinds):
+            for path, each in (
+                found for where, rule in members(data, (), "spec", outer) for found in members(rule, where, inner)
+            ):
+                if each.get("kind", "Service") == "Service" and "@" not in str(each.get("name")):
+                    namespace = str(each.get("namespace") or known.created_in)
+                    yield Backend(known, path, namespace, str(each.get("name")), each.get("port"))
+
+
+def _ingress_paths(data: Data) -> Iterator[tuple[FieldPath, Plain, Data]]:
+    for where, rule in members(data, (), "spec", "rules"):
+        yield from ((path, rule.get("host"), each) for path, each in members(rule, where, "http", "paths"))
+
+
+def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[ObjectId] | None]]:
+    """Each monitor with the Services or workloads that it selects; None if they may be anywhere else."""
+    services = LabelIndex(
+        (known.created_in, labels(at(data, "metadata", "labels")), known) for known, data in audited.of("Service")
+    )
+    everywhere = sorted({known.created_in for known in audited.objects})
+    for known, data in audited.of("ServiceMonitor", "PodMonitor"):
+        wanted, scope = selector(at(data, *_SELECTOR)), mapping(at(data, "spec", "namespaceSelector"))
+        namespaces = everywhere if scope.get("any") else texts(scope.get("matchNames")) or [known.created_in]
+        if not known.namespace:  # it goes where it is applied, and so do the objects beside it
+            namespaces = [*{*namespaces, known.created_in}]
+        if known.kind == "PodMonitor":
+            selected = [each.id for namespace in namespaces for each in audited.pods.select(namespace, wanted)]
+        else:
+            selected = [each for namespace in namespaces for each in services.select(namespace, wanted)]
+        elsewhere = not selected and any(
+            audited.pods.made_elsewhere(each, wanted) or each not in everywhere for each in namespaces
+        )
+        yield known, data, None if elsewhere else selected
+
+
+def _without_pods(audited: Audited) -> Iterator[Remark]:
+    for known, (wanted, selected) in audited.selecting.items():
+        if not selected and not audited.pods.made_elsewhere(known.created_in, wanted):
+            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR)
+
+
+def _selects_job(audited: Audited) -> Iterator[Remark]:
+    for known, (_, selected) in audited.selecting.items():
+        jobs = [each for each in selected if each.id.kind in {"Job", "CronJob"}]
+        if jobs and len(jobs) < len(selected):
+            ports = audited.services[known.created_in, known.name].ports
+            # A pod without the named port is no endpoint.
+            for job in (each for each in jobs if any(port.target_in(each) for port in ports)):
+                yield Remark(known, f"the pods of {job.id} get a share of its traffic", _SELECTOR)
+    for known, spec, selected in audited.pods.under_budgets():
+        if isinstance(spec.get("minAvailable"), int) and not all(each.runs_to_completion for each in selected):
+            for job in (each for each in selected if each.id.kind in {"Job", "CronJob"}):
+                yield Remark(known, f"the pods of {job.id} count as available replicas", _SELECTOR)
+
+
+def _backend_missing(audited: Audited) -> Iterator[Remark]:
+    for each in backends(audited):
+        if (each.namespace, each.name) not in audited.services and not audited.pods.named_by_operator(
+            each.namespace, each.name
+        ):
+            yield Remark(each.route, audited.absence("Service", each.name), (*each.path, "name"))
+
+
+def _monitor_idle(audited: Audited) -> Iterator[Remark]:
+    for known, data, selected in monitored(audited):
+        if selected is not None and not selected:
+            what = "pod" if known.kind == "PodMonitor" else "Service"
+            yield Remark(known, f"no {what} here has the labels {selector(at(data, *_SELECTOR))}", _SELECTOR)
+
+
+def _taken(audited: Audited) -> Iterator[Remark]:
+    first: dict[object, ObjectId] = {}
+    for known, data in audited.of("Service"):
+        for path, port in members(data, (), "spec", "ports"):
+            number = port.get("nodePort")
+            if number and first.setdefault(str(number), known) != known:
+                yield Remark(known, f"nodePort {number} is that of {first[str(number)]}", (*path, "nodePort"))
+    for known, data in audited.of("Ingress"):
+        annotations = labels(at(data, "metadata", "annotations"))
+        controller = at(data, "spec", "ingressClassName") or annotations.get("kubernetes.io/ingress.class")
+        for path, host, each in _ingress_paths(data) if not any("canary" in key for key in annotations) else ():
+            route = str(controller), str(host), str(each.get("path") or "/"), each.get("pathType") == "Exact"
+            if host and first.setdefault(route, known) != known:
+                yield Remark(known, f"{host}{route[2]} is also a route of {first[route]}", path, doubtful=True)
+
+
+def _governing(audited: Audited) -> Iterator[Remark]:
+    for known, data in audited.of("StatefulSet"):
+        name, workload = (
+            at(data, "spec", "serviceName"),
+            audited.workloads.get((known.created_in, known.kind, known.name)),
+        )
+        if name and workload and workload.replicas > 1 and (known.created_in, str(name)) not in audited.services:
+            yield Remark(known, audited.absence("Service", name), ("spec", "serviceName"))
+
+
+RULES = (
+    Rule(
+        "service-without-pods",
+        Severity.ERROR,
+        "A Service has no pods",
+        "Every connection to it is refused. Pods that an operator makes for a custom resource count, and so does a "
+        "namespace into which an Application or a HelmRelease installs.",
+        "Select labels of the pod template, not of the workload, and keep both in one namespace.",
+        _without_pods,
+    ),
+    Rule(
+        "address-taken",
+        Severity.ERROR,
+        "Two objects claim one node port or one route",
+        "The second Service with a node port is refused. Two Ingresses with one host and path are a warning: the "
+        "controller refuses one, or picks one.",
+        "Give each its own, or remove one.",
+        _taken,
+    ),
+    Rule(
+        "selects-job",
+        Severity.WARNING,
+        "A Service or a budget also selects a Job's pods",
+        "While the Job runs, some requests go to a pod that does not serve them, and a drain may evict the last "
+        "replica that does.",
+        "Give the Job's pods labels of their own.",
+        _selects_job,
+    ),
+    Rule(
+        "backend-missing",
+        Severity.WARNING,
+        "An Ingress leads nowhere",
+        "Its requests get 503 or 404. Traefik's IngressRoute and the routes of the Gateway API are checked as well.",
+        "Name a Service of the route's own namespace.",
+        _backend_missing,
+    ),
+    Rule(
+        "monitor-without-target",
+        Severity.WARNING,
+        "A ServiceMonitor or PodMonitor selects nothing",
+        "Prometheus has no target, so not even `up == 0` raises an alert.",
+        "Select the Service's own labels, not its selector; name other namespaces in namespaceSelector.",
+        _monitor_idle,
+    ),
+    Rule(
+        "headless-service-missing",
+        Severity.WARNING,
+        "A StatefulSet's pods have no host names",
+        "Names such as `db-0.db` come from the Service in serviceName. Without it the members cannot find each other.",
+        "Add that Service, with clusterIP: None.",
+        _governing,
+    ),
+)

@@ -1,0 +1,32 @@
+"""All rules, in the order of the reference and of every report."""
+
+from __future__ import annotations
+
+from sim.manifests.audit.rules import (
+    availability,
+    budgets,
+    custom_resources,
+    data,
+    hosts,
+    permissions,
+    pod_security,
+    policies,
+    ports,
+    probes,
+    quotas,
+    reading,
+    references,
+    services,
+    versions,
+)
+
+GROUPS = {
+    "Reading and the API server": (*reading.RULES, *versions.RULES),
+    "Admission": (*pod_security.RULES, *quotas.RULES),
+    "Services, routes and ports": (*services.RULES, *ports.RULES),
+    "References": (*references.RULES, *custom_resources.RULES),
+    "Network policies and host names": (*policies.RULES, *hosts.RULES),
+    "Availability": (*budgets.RULES, *availability.RULES, *probes.RULES),
+    "Data, secrets and permissions": (*data.RULES, *permissions.RULES),
+}
+RULES = tuple(rule for rules in GROUPS.values() for rule in rules)

@@ -1,0 +1,130 @@
+"""The pods that manifests lead to, found by their labels: those of workloads, and those that operators make."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+from sim.manifests.discover.containers import Sources, at, read_containers
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.budgets import Budget, budget_over, fewest_replicas
+from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.labels import LabelIndex
+from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.values import labels, mapping, selector
+from sim.topology.marked_yaml import Plain
+from sim.topology.policy.objects import LabelSelector, Operator, Requirement
+
+_POD_NAME = "statefulset.kubernetes.io/pod-name"
+# Controllers set these, with values that differ between the pods or the revisions of one workload.
+_VARYING = frozenset(
+    {"apps.kubernetes.io/pod-index", "controller-revision-hash", "pod-template-hash", "rollouts-pod-template-hash"}
+)
+_ORDINAL = re.compile(r"-\d+\Z")
+# Custom kinds that only configure something; they are often named like the application that they are about.
+_WITHOUT_PODS = re.compile(
+    r"\w*(?:Monitor|Rule|Secret|Store|Issuer|Route(?:TCP|UDP)?|Policy|Config|Option|Autoscaler|Authentication|Entry)"
+    r"|Certificate|Middleware|Probe|VirtualService|Sidecar|ScaledObject|AppProject|Application|HelmRelease|Kustomization"
+)
+_INSTALLED_INTO = {
+    "Application": ("spec", "destination", "namespace"),
+    "HelmRelease": ("spec", "targetNamespace"),
+    "Kustomization": ("spec", "targetNamespace"),
+    "HelmChart": ("spec", "targetNamespace"),
+}
+
+
+class Pods:
+    """``workloads`` are the given ones, and custom resources with a pod template, such as Argo's Rollout."""
+
+    def __init__(self, objects: Objects, workloads: Sequence[Workload]) -> None:
+        self._objects = objects
+        self.workloads = (*workloads, *_custom_workloads(objects, {each.id for each in workloads}))
+        self._index = LabelIndex((each.namespace, pod_labels(each), each) for each in self.workloads)
+        self._operated: dict[str, set[str]] = defaultdict(set)
+        self._filled = {"kube-system"}
+        known_pods = {each.id for each in self.workloads[len(workloads) :]}
+        for known, data in objects.items():
+            if is_custom(known) and known.kind in _INSTALLED_INTO:
+                self._filled.add(str(at(data, *_INSTALLED_INTO[known.kind]) or known.created_in))
+            elif is_custom(known) and known not in known_pods and not _WITHOUT_PODS.fullmatch(known.kind):
+                self._operated[known.created_in] |= {known.name, known.kind.lower()}
+
+    def select(self, namespace: str, wanted: LabelSelector) -> Sequence[Workload]:
+        """The workloads that have a pod with these labels."""
+        return self._index.select(namespace, of_workloads(wanted))
+
+    def made_elsewhere(self, namespace: str, wanted: LabelSelector) -> bool:
+        """Whether something in the manifests may make such pods without showing them."""
+        values = [value for _, value in wanted.match_labels]
+        values += [value for each in wanted.match_expressions for value in each.values]
+        return namespace in self._filled or any(self.named_by_operator(namespace, value) for value in values)
+
+    def named_by_operator(self, namespace: str, name: str) -> bool:
+        """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""
+        operated = self._operated[namespace]
+        ends = [at for at, character in enumerate(f"{name}-") if character in "-."]
+        return namespace in self._filled or any(name[:end] in operated or name[end + 1 :] in operated for end in ends)
+
+    def under_budgets(self) -> Iterator[tuple[ObjectId, Mapping[str, Plain], Sequence[Workload]]]:
+        """Each PodDisruptionBudget with its spec and its workloads. Unlike an empty selector, none selects nothing."""
+        for known, data in self._objects.items():
+            if known.kind == "PodDisruptionBudget":
+                spec = mapping(data.get("spec"))
+                written = spec.get("selector")
+                yield known, spec, () if written is None else self.select(known.created_in, selector(written))
+
+    def budgets(self) -> dict[ObjectId, Budget]:
+        """Pods of Jobs do not count: a drain must also be possible while none runs."""
+        return {
+            known: budget_over(spec, sum(each.replicas for each in selected if not each.runs_to_completion))
+            for known, spec, selected in self.under_budgets()
+        }
+
+
+def pod_labels(workload: Workload) -> Mapping[str, str]:
+    """With those that its controller adds, as ``of_workloads`` asks for them."""
+    if workload.id.kind == "StatefulSet":
+        return {**workload.labels, _POD_NAME: workload.name}
+    if workload.id.kind == "Job":
+        return {**workload.labels, "job-name": workload.name, "batch.kubernetes.io/job-name": workload.name}
+    return workload.labels
+
+
+def of_workloads(wanted: LabelSelector) -> LabelSelector:
+    """The selector for the workloads of the pods that ``wanted`` selects."""
+    if not names_single_pods(wanted):
+        return wanted
+    kept = {key: value for key, value in wanted.match_labels if key not in _VARYING}
+    expressions = [each for each in wanted.match_expressions if each.key not in {*_VARYING, _POD_NAME}]
+    if _POD_NAME in kept:
+        expressions.append(Requirement(_POD_NAME, Operator.IN, (_ORDINAL.sub("", kept.pop(_POD_NAME)),)))
+    return LabelSelector.of(kept, *expressions)
+
+
+def names_single_pods(wanted: LabelSelector) -> bool:
+    """Whether it may select only some pods of a workload."""
+    keys = (*(key for key, _ in wanted.match_labels), *(each.key for each in wanted.match_expressions))
+    return any(key == _POD_NAME or key in _VARYING for key in keys)
+
+
+def _custom_workloads(objects: Objects, known_already: set[ObjectId]) -> Iterator[Workload]:
+    found = [
+        (known, data)
+        for known, data in objects.items()
+        if is_custom(known)
+        and known not in known_already
+        and at(data, "spec", "template", "spec", "containers")
+        and at(data, "spec", "template", "metadata", "labels")
+        and at(data, "spec", "selector")
+    ]
+    if not found:
+        return
+    sources, scaled, path = Sources(objects), fewest_replicas(objects), ("spec", "template", "spec")
+    for known, data in found:
+        pod, written = mapping(at(data, *path)), at(data, "spec", "replicas")
+        replicas = scaled.get((known.created_in, known.kind, known.name), written if isinstance(written, int) else 1)
+        containers = read_containers(known.created_in, pod, path, at(data, "spec", "volumeClaimTemplates"), sources)
+        own = labels(at(data, "spec", "template", "metadata", "labels"))
+        yield Workload(known, replicas, own, tuple(containers), pod, path)
