@@ -160,6 +160,9 @@ class ScenarioResult:
     began_s: float = 0.0
     ended_s: float = 0.0
     stack: str = ""
+    runtime: str = ""
+    environment: str = ""
+    """Like ``runtime``, set only where the scenario's batch had another than the run."""
     about: Subject | None = None
     cause: str = ""
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim import released_names
+from sim.backends.capabilities import Capability
 from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 
 # A scenario's author imports from this module alone, so it offers the types of ``context.control`` as well.
 __all__ = [
+    "Capability",
     "Control",
     "Evidence",
     "HostLoad",
@@ -138,6 +140,12 @@ class Scenario:
     ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
 
+    ``capabilities``: what it needs of the backend; where one is lacking, it is left out with the reason.
+
+    ``lane``: it may run at the same time as its neighbours in the table that have another lane. Scenarios that could
+    see each other's traces, such as a test account, share a lane; without one it has the stack to itself. ``disrupts``
+    are the kinds of servers that it stops or cuts off: no scenario that uses one of them runs meanwhile.
+
     ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
 
     ``about``: what its claim is about; ``STAND_IN`` for a claim about the services, whoever's images they run.
@@ -165,6 +173,15 @@ class Scenario:
     stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
     long_form: LongForm | None = None
     about: Subject | None = None
+    capabilities: tuple[Capability, ...] = ()
+    lane: str = ""
+    disrupts: tuple[ServerKind, ...] = ()
+
+    @property
+    def all_capabilities(self) -> tuple[Capability, ...]:
+        """With those that ``cluster`` implies."""
+        cluster = {"": (), "platform": (Capability.CLUSTER,), "bare": (Capability.CLUSTER, Capability.EMPTY_CLUSTER)}
+        return (*cluster[self.cluster], *self.capabilities)
 
     @property
     def rests_on(self) -> tuple[str, ...]:

@@ -7,10 +7,11 @@ same time (``alerts/at-once``). ``failover/database-alert`` tries the alert for 
 from __future__ import annotations
 
 from sim.checks.alerted import Shown, judge_alerted, slow_answers
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology.plan.model import ServerKind
 
 from ..alerting import Cause, see_alerts
+from ..declaring import needing
 from ..failover.alerted import DEAD_DATABASE
 from ..failover.restoring import with_restore
 from . import causes
@@ -51,11 +52,13 @@ def _scenario(
             source=source,
             parameters={"fires_within_s": cause.fires_s, "clears_within_s": cause.clears_s or 0.0},
             expected_duration_s=expected_duration_s,
+            tolerates_load=True,
+            self_contained=True,
         )
     )
 
 
-SCENARIOS: tuple[Scenario, ...] = (
+_CLAIMS = (
     Scenario(
         name="alerts/calm",
         claim="No alert fires on a healthy platform; alert rules that no scenario triggers are listed.",
@@ -88,6 +91,8 @@ SCENARIOS: tuple[Scenario, ...] = (
             source=f"{_RULES}; Alertmanager documentation, Grouping and High availability",
             parameters={"fires_within_s": causes.MEMORY.fires_s, "clears_within_s": causes.MEMORY.clears_s or 0.0},
             expected_duration_s=420.0,
+            tolerates_load=True,
+            self_contained=True,
         )
     ),
     _scenario(
@@ -120,4 +125,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         expected_duration_s=500.0,
         shown=slow_answers,
     ),
+)
+SCENARIOS: tuple[Scenario, ...] = needing(
+    _CLAIMS, Capability.PLANNED_SERVERS, Capability.FAULTS, Capability.PACKET_FAULTS
 )

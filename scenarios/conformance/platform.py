@@ -8,7 +8,7 @@ from typing import Any
 from sim.checks import operations as ops
 from sim.checks import tables
 from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
-from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.scenario import Capability, Evidence, Scenario, ScenarioContext
 from sim.topology.model import ResourceList, Topology
 from sim.topology.names import cache_names, deployment_names
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -212,6 +212,7 @@ SCENARIOS = (
                 "no container was OOM-killed",
             ),
         ),
+        capabilities=(Capability.EVERY_SERVER,),
     ),
     Scenario(
         "conformance/images-on-record",
@@ -220,6 +221,7 @@ SCENARIOS = (
         _EVERY_KIND,
         _images,
         Fact(ops.IMAGE, "2", _recorded_images, _image_problem, "the recorded image runs"),
+        capabilities=(Capability.EVERY_SERVER,),
     ),
     _limits_scenario("mysql", "each database", "5"),
     _limits_scenario("rabbitmq", "each broker node", "6"),
@@ -276,5 +278,6 @@ SCENARIOS = (
                 "unknown names do not resolve",
             ),
         ),
+        capabilities=(Capability.NAMESPACED_NAMES,),
     ),
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sim.scenario import Scenario
 
+from ..declaring import in_lane
 from . import (
     alerting,
     broker,
@@ -21,16 +22,12 @@ from . import (
 
 # Prometheus comes last: its first scrapes take up to one interval, during which the others run.
 SCENARIOS: tuple[Scenario, ...] = (
-    *platform.SCENARIOS,
-    *mysql.SCENARIOS,
-    *mysql_accounts.SCENARIOS,
-    *broker.SCENARIOS,
-    *broker_settings.SCENARIOS,
-    *broker_access.SCENARIOS,
-    *messages.SCENARIOS,
-    *object_store.SCENARIOS,
-    *cache.SCENARIOS,
-    *alerting.SCENARIOS,
-    *exporters.SCENARIOS,
-    *monitoring.SCENARIOS,
+    *in_lane("containers", platform.SCENARIOS),
+    *in_lane("mysql", (*mysql.SCENARIOS, *mysql_accounts.SCENARIOS)),
+    *in_lane("rabbitmq", (*broker.SCENARIOS, *broker_settings.SCENARIOS, *broker_access.SCENARIOS)),
+    *in_lane("rabbitmq", messages.SCENARIOS),
+    *in_lane("object-store", object_store.SCENARIOS),
+    *in_lane("redis", cache.SCENARIOS),
+    *in_lane("alertmanager", alerting.SCENARIOS),
+    *in_lane("prometheus", (*exporters.SCENARIOS, *monitoring.SCENARIOS)),
 )

@@ -10,7 +10,7 @@ from sim.actions.faults.terminate import Terminate
 from sim.checks import operations as ops
 from sim.checks.facts import ask, observe_state, until
 from sim.errors import Refused, RigError, Unreachable
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.services.contract.message import METHOD, PATH, REQUEST
 from sim.services.contract.queues import dead_letter_queue
@@ -44,6 +44,9 @@ def scenario(key: str, claim: str) -> Scenario:
         judge=Contract(key).judge(),
         source="compose/CONTRACT.md",
         requires=() if key == GATEWAY else services(key),
+        capabilities=(Capability.FAULTS, Capability.PLANNED_SERVERS),
+        lane="contract",
+        disrupts=("gateway", "service"),
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from sim.checks.alerted import judge_alerted
-from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.scenario import Capability, Evidence, Scenario, ScenarioContext
 from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.topology.model import Ingress
 from sim.topology.plan.model import ServerKind
@@ -45,6 +45,7 @@ def _scenario(
     expected_duration_s: float = 0.0,
     tolerates_load: bool = False,
     self_contained: bool = True,
+    capabilities: tuple[Capability, ...] = (),
 ) -> Scenario:
     return Scenario(
         name=f"edge/{name}",
@@ -60,6 +61,7 @@ def _scenario(
         tolerates_load=tolerates_load,
         self_contained=self_contained,
         requires=(_TLS, *requires),
+        capabilities=(Capability.PLANNED_SERVERS, *capabilities),
     )
 
 
@@ -67,6 +69,7 @@ def _bans(status: int) -> Requirement:
     return _ingress(f"bans for status {status}", lambda ingress: any(ban.status == status for ban in ingress.bans))
 
 
+_FAULTS, _PROBES = (Capability.FAULTS,), (Capability.POLICIES,)
 _ACME = ("traefik", "gateway", "acme-server")
 _ACME_SOURCE = "Traefik documentation, ACME certificate resolvers"
 _FAIL2BAN_SOURCE = "Fail2Ban manual, jail.conf(5)"
@@ -105,6 +108,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=_ACME,
         source=_ACME_SOURCE,
         expected_duration_s=80.0,
+        capabilities=_FAULTS,
     ),
     _scenario(
         "certificate-expired",
@@ -117,6 +121,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         source="Traefik documentation, Metrics; Prometheus documentation, Alerting rules",
         expected_duration_s=170.0,
         tolerates_load=True,
+        capabilities=_FAULTS,
     ),
     _scenario(
         "certificate-revoked",
@@ -130,6 +135,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         source="RFC 8555, Certificate Revocation; RFC 9773, ACME Renewal Information",
         expected_duration_s=85.0,
         tolerates_load=True,
+        capabilities=_FAULTS,
     ),
     _scenario(
         "https-redirect",
@@ -164,6 +170,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=("traefik", "gateway"),
         source="Kubernetes documentation, Network Policies",
         self_contained=False,  # it probes from every namespace that has a pod
+        capabilities=_PROBES,
     ),
     _scenario(
         "access-log",
@@ -187,6 +194,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         outages.unhealthy_gateway,
         outages_checks.judge_unhealthy_gateway,
         _ingress("health checks at the ingress", lambda ingress: ingress.health_checks),
+        capabilities=_FAULTS,
     ),
     _scenario(
         "circuit-breaker",
@@ -194,12 +202,14 @@ SCENARIOS: tuple[Scenario, ...] = (
         outages.circuit_breaker,
         outages_checks.judge_circuit_breaker,
         _ingress("circuit breaker at the ingress", lambda ingress: ingress.circuit_breaker),
+        capabilities=_FAULTS,
     ),
     _scenario(
         "traefik-killed",
         "When Traefik is killed, the platform can be reached again as soon as its container runs.",
         outages.killed,
         outages_checks.judge_killed,
+        capabilities=_FAULTS,
     ),
     _scenario(
         "ban-passwords",
@@ -210,6 +220,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=(*_FAIL2BAN, "service"),
         source=_FAIL2BAN_SOURCE,
         self_contained=False,  # it would bring every service and database into the small stacks
+        capabilities=(*_PROBES, *_FAULTS),
     ),
     _scenario(
         "ban-scans",
@@ -220,6 +231,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=True,
         needs=_FAIL2BAN,
         source=_FAIL2BAN_SOURCE,
+        capabilities=(*_PROBES, *_FAULTS),
     ),
     _scenario(
         "ban-ends",
@@ -230,6 +242,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=_FAIL2BAN,
         parameters={"ban_s": 4},
         source=_FAIL2BAN_SOURCE,
+        capabilities=(*_PROBES, *_FAULTS),
     ),
     _scenario(
         "ban-outlives-restart",
@@ -239,6 +252,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         _bans(404),
         needs=_FAIL2BAN,
         source=_FAIL2BAN_SOURCE,
+        capabilities=(*_PROBES, *_FAULTS),
     ),
     _scenario(
         "ban-floods",
@@ -250,5 +264,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=_FAIL2BAN,
         parameters={"requests": 500, "connections": 50, "longest_s": 30},
         source=_FAIL2BAN_SOURCE,
+        capabilities=(*_PROBES, *_FAULTS),
     ),
 )

@@ -18,7 +18,7 @@ from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, ConsumerMode, Pipeline
 from sim.support.waiting import poll
 
@@ -139,6 +139,7 @@ def broker_drill(
     section: str = "6",
     essential: bool = False,
     parameters: Mapping[str, float] | None = None,
+    capabilities: tuple[Capability, ...] = (),
 ) -> Scenario:
     """A scenario of the group ``failover``. ``consumers`` also sets ``promise.consumers`` and ``promise.ordered``."""
     held = replace(promise, ordered=tuple(consumers) == ASYNC, consumers=len(consumers))
@@ -152,6 +153,7 @@ def broker_drill(
         essential=essential,
         source=source,
         parameters={"rate_per_s": RATE_PER_S, "steady_s": STEADY_S, "outage_s": OUTAGE_S, **(parameters or {})},
+        capabilities=capabilities,
     )
 
 

@@ -9,7 +9,7 @@ from sim.actions.faults.kill import Kill
 from sim.actions.faults.rolling import Rolling
 from sim.actions.faults.terminate import Terminate
 from sim.actions.faults.together import Together
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 
 from .broker_drills import ASYNC, MIXED, Drill, broker_drill
 from .checks.broker_drills import Promise
@@ -72,6 +72,7 @@ ROLLING = broker_drill(
     Promise(),
     consumers=MIXED,
     source=_UPGRADING,
+    capabilities=(Capability.POD_CHANGES,),
 )
 REJOIN = broker_drill(
     "broker-rejoin",

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 
+from ..declaring import needing
 from . import (
     alerted,
     broker_leader,
@@ -47,6 +48,8 @@ _DRILLS = (
 )
 
 # Each scenario restores the platform afterwards and records that, so that drills of one run do not affect each other.
-SCENARIOS: tuple[Scenario, ...] = tuple(
-    replace(with_restore(drill), expected_duration_s=DURATIONS_S.get(drill.name, 0.0)) for drill in _DRILLS
+SCENARIOS: tuple[Scenario, ...] = needing(
+    (replace(with_restore(drill), expected_duration_s=DURATIONS_S.get(drill.name, 0.0)) for drill in _DRILLS),
+    Capability.FAULTS,
+    Capability.PACKET_FAULTS,
 )

@@ -9,7 +9,7 @@ from sim.backends.probing.model import NODE, Edge, Reach
 from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology.names import cache_of, service_fqdn
 from sim.topology.policy.objects import Protocol
 
@@ -113,6 +113,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=judge_names,
         source="cyclonus, default-deny egress and DNS, adapted: the engine's server inside each pod counts as DNS",
         essential=False,
+        capabilities=(Capability.PLANNED_SERVERS,),
     ),
     Scenario(
         name="isolation/restart-under-policies",
@@ -123,5 +124,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=judge_restart,
         source="Kubernetes documentation, Network Policies, Pod lifecycle; kubernetes-sigs/kube-network-policies",
         essential=False,
+        capabilities=(Capability.FAULTS,),
     ),
 )

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.mysql.plan import RIG_FLAGS
 from sim.topology.plan.model import ServerKind, ServerSpec
 
+from ..declaring import needing
 from .checks.trials import Known, judge_limits
 from .trials import Trial, try_all, try_alone
 
@@ -60,7 +61,7 @@ _INIT_FILE = "--init-file"
 _PING = ("mysqladmin", "ping", "-h", "localhost")
 """The documented probe (section 5)."""
 
-SCENARIOS: tuple[Scenario, ...] = (
+_CLAIMS = (
     _scenario("redis", "Redis starts and serves under every environment's limits.", "4", "redis"),
     _scenario("mysql", "A database starts and serves under every environment's limits.", "4", "mysql"),
     Scenario(
@@ -87,4 +88,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=("rabbitmq",),
     ),
     _scenario("rabbitmq", "A broker node starts and rejoins under every environment's limits.", "4", "rabbitmq"),
+)
+SCENARIOS: tuple[Scenario, ...] = needing(
+    _CLAIMS, Capability.PLANNED_SERVERS, Capability.FAULTS, Capability.SPARE_CONTAINERS
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 from sim.topology.plan.model import ServerKind
 
 from . import log_contents, log_faults
@@ -59,6 +59,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=False,
         parameters={"outage_s": _OUTAGE_S},
         expected_duration_s=_OUTAGE_S + 5,
+        capabilities=(Capability.FAULTS,),
     ),
     Scenario(
         name="observability/logs-agent-killed",
@@ -68,6 +69,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=log_faults.agent_killed,
         judge=NumberedLines("although the agent was dead", gap=True),
         essential=False,
+        capabilities=(Capability.FAULTS,),
     ),
     Scenario(
         name="observability/logs-replaced-server",
@@ -77,6 +79,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=log_faults.replaced_server,
         judge=NumberedLines("although their container is gone"),
         essential=False,
+        capabilities=(Capability.FAULTS, Capability.POD_CHANGES),
     ),
     Scenario(
         name="observability/logs-stack-trace",

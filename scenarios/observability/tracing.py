@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.servers.trace_protocol import Trace, TraceServer, orphans
 from sim.support.waiting import poll
@@ -217,6 +217,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=judge_failure,
         essential=False,
         source="W3C Trace Context; OpenTelemetry semantic conventions, Recording errors",
+        capabilities=(Capability.FAULTS,),
     ),
     Scenario(
         name="observability/tracing-delay",
@@ -238,5 +239,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=False,
         exclusive=True,
         source="OpenTelemetry specification, Error handling",
+        capabilities=(Capability.FAULTS,),
     ),
 )

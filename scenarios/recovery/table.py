@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 
+from ..declaring import in_lane, needing
 from . import backup_storage, mysql_cluster, point_in_time, redis_cluster, store_cluster
 
+_FAULTS = (Capability.FAULTS, Capability.PLANNED_SERVERS)
+_OF_BACKUPS = (*backup_storage.SCENARIOS, *point_in_time.SCENARIOS)
+_OF_CLUSTERS = (
+    *in_lane("redis-cluster", redis_cluster.SCENARIOS, disrupts=("redis-cluster",)),
+    *in_lane("mysql-cluster", mysql_cluster.SCENARIOS, disrupts=("mysql-cluster", "mysql-router")),
+    *in_lane("object-store-cluster", store_cluster.SCENARIOS, disrupts=("object-store-cluster",)),
+)
+
 SCENARIOS: tuple[Scenario, ...] = (
-    *backup_storage.SCENARIOS,
-    *point_in_time.SCENARIOS,
-    *redis_cluster.SCENARIOS,
-    *mysql_cluster.SCENARIOS,
-    *store_cluster.SCENARIOS,
+    *needing(_OF_BACKUPS, Capability.SPARE_CONTAINERS, *_FAULTS),
+    *needing(_OF_CLUSTERS, Capability.PACKET_FAULTS, Capability.POD_CHANGES, *_FAULTS),
 )

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 
+from ..declaring import needing
 from . import access, outage, rotation, sync
 from .checks import access as access_checks
 from .checks import rotation as rotation_checks
@@ -12,7 +13,7 @@ from .checks.sync import judge_sync
 
 _SHOP = ("vault", "gateway", "service", "mysql", "rabbitmq", "redis", "object-store")
 
-SCENARIOS: tuple[Scenario, ...] = (
+_CLAIMS = (
     Scenario(
         name="secrets/own-only",
         claim="Each service reads its own credentials in the secrets store, with the values in use, and nobody else's.",
@@ -32,6 +33,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=access_checks.judge_wide_policy,
         essential=False,
         source="Negative control",
+        capabilities=(Capability.FAULTS,),
     ),
     Scenario(
         name="secrets/audit-log",
@@ -61,6 +63,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=judge_sync,
         all_services=True,
         essential=False,
+        capabilities=(Capability.FAULTS,),
     ),
     Scenario(
         name="secrets/rotation",
@@ -72,6 +75,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="MySQL 8.0 manual, Dual Password Support; External Secrets Operator documentation",
+        capabilities=(Capability.FAULTS, Capability.POD_CHANGES),
     ),
     Scenario(
         name="secrets/rotation-shared",
@@ -82,6 +86,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=rotation_checks.judge_shared,
         needs_reset_after=True,
         essential=False,
+        capabilities=(Capability.FAULTS, Capability.POD_CHANGES),
     ),
     Scenario(
         name="secrets/rotation-without-grace",
@@ -93,6 +98,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="Negative control",
+        capabilities=(Capability.FAULTS, Capability.POD_CHANGES),
     ),
     Scenario(
         name="secrets/store-away",
@@ -104,5 +110,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs_reset_after=True,
         essential=False,
         source="Vault documentation, Seal/Unseal",
+        capabilities=(Capability.FAULTS, Capability.POD_CHANGES),
     ),
 )
+SCENARIOS: tuple[Scenario, ...] = needing(_CLAIMS, Capability.PLANNED_SERVERS)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim.scenario import Scenario
+from sim.scenario import Capability, Scenario
 
+from ..declaring import needing
 from .autoscaling_live import AUTOSCALING_LIVE
 from .broker import BROKER
 from .broker_delivery import BROKER_DELIVERY
@@ -21,18 +22,14 @@ from .requests import REQUESTS
 # Single servers first, then the whole platform, and the test with a fault last. The results depend on the machine as
 # well, so no other scenario may run at the same time.
 SCENARIOS: tuple[Scenario, ...] = tuple(
-    replace(scenario, exclusive=True)
+    replace(scenario, exclusive=True, capabilities=(Capability.PLANNED_SERVERS, *scenario.capabilities))
     for scenario in (
-        BROKER,
-        BROKER_DELIVERY,
-        MYSQL,
-        OBJECT_STORE,
-        REDIS,
+        *needing((BROKER, BROKER_DELIVERY, MYSQL, OBJECT_STORE, REDIS), Capability.FAULTS),  # their controls pause them
         REQUESTS,
         GATEWAY,
         knee(),
         capacity_model(),
-        AUTOSCALING_LIVE,
-        broker_loss(),
+        *needing((AUTOSCALING_LIVE,), Capability.POD_CHANGES, Capability.FAULTS),
+        *needing((broker_loss(),), Capability.FAULTS),
     )
 )

@@ -1,6 +1,6 @@
 """What faults and scenarios may do to a stack's containers, and what they can read of them.
 
-Every runtime implements :class:`Control`; a scenario gets it as ``context.control``.
+A scenario gets :class:`Control` as ``context.control``. A backend implements the parts for which it has the capability.
 """
 
 from __future__ import annotations
@@ -8,10 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Any, NoReturn, Protocol, cast
 
+from sim.backends.capabilities import Capability
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault
+from sim.errors import RigError
+from sim.released_names import CONTROL
 from sim.servers.dump_protocol import DumpClient
 from sim.topology.policy.objects import Pod
 
@@ -72,10 +75,51 @@ class OneOffResult:
     ready_s: float | None
 
 
-class Control(Protocol):
-    """Operations on containers for faults and checks, by server name. Every caller undoes its own changes."""
+class Inspection(Protocol):
+    """Reads a stack by server name. Every backend has this."""
 
     def state(self, server: str) -> ServerState: ...
+    def usage(self, server: str) -> Usage: ...
+    def host(self) -> HostLoad | None:
+        """None when the engine runs on another machine."""
+        ...
+
+    def ready(self, server: str) -> bool:
+        """Whether the pod's readiness probe succeeds."""
+        ...
+
+    def execute(self, server: str, argv: Sequence[str]) -> tuple[int, str]:
+        """Run a command in the server's container; returns (exit code, standard output and error)."""
+        ...
+
+    def logs(self, server: str) -> str:
+        """Everything that the server wrote to standard output and error since its container was created."""
+        ...
+
+    def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
+        """(time, line) for each line of :meth:`logs` since then, in seconds of the scenario's clock."""
+        ...
+
+    def environment(self, server: str) -> tuple[str, ...]:
+        """Names of the container's environment variables, never their values."""
+        ...
+
+    def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
+        """The names of those ``values`` that appear in the container's environment or command line."""
+        ...
+
+    def resolve(self, server: str, name: str) -> tuple[str, ...]:
+        """The addresses to which ``name`` resolves inside the server's pod; empty when it does not resolve."""
+        ...
+
+    def release(self) -> None:
+        """Remove what was kept for the next scenario."""
+        ...
+
+
+class Faults(Protocol):
+    """Every caller undoes its own changes."""
+
     def kill(self, server: str, signal: str = "SIGKILL") -> None: ...
     def start(self, server: str) -> None: ...
     def stop(self, server: str) -> None: ...
@@ -88,11 +132,30 @@ class Control(Protocol):
         """
         ...
 
-    def usage(self, server: str) -> Usage: ...
-    def host(self) -> HostLoad | None:
-        """None when the engine runs on another machine."""
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None:
+        """Restore one of the stack's own credentials or policies; see :mod:`sim.servers.restoring`."""
         ...
 
+    def record_fault(self, fault: ActiveFault) -> None:
+        """Store a fault's undo steps so that they outlive this process."""
+        ...
+
+    def clear_fault(self, fault: ActiveFault) -> None:
+        """Delete the stored undo steps after the fault was healed."""
+        ...
+
+
+class PacketFaults(Protocol):
+    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
+        """Run a program in the network namespace of the server's pod, as root and with the host's files.
+
+        Returns (exit code, standard output and error). The namespace belongs to the pod: changes there survive restarts
+        of the server, and can be made while it is down. Raises RigError when the namespace cannot be entered.
+        """
+        ...
+
+
+class PodChanges(Protocol):
     def reserve_pods(self, app: str, most: int) -> tuple[str, ...]:
         """Reserve names and addresses for all pods that a Deployment may have; returns the names, running ones first.
 
@@ -116,22 +179,20 @@ class Control(Protocol):
         """Replace the server's container by a new one from the plan's image; ``variables`` as for :meth:`add`."""
         ...
 
-    def restore_access(self, server: str, arguments: Sequence[str]) -> None:
-        """Restore one of the stack's own credentials or policies; see :mod:`sim.servers.restoring`."""
-        ...
-
     def remove(self, server: str) -> None:
         """Delete a pod as Kubernetes does: SIGTERM, grace period, SIGKILL. Its address is removed too."""
-        ...
-
-    def ready(self, server: str) -> bool:
-        """Whether the pod's readiness probe succeeds."""
         ...
 
     def replace(self, server: str, image: str) -> None:
         """Replace the server's container with one of ``image``; empty means the plan's image."""
         ...
 
+    def retag_image(self, server: str) -> str:
+        """Build an image with the same content as the server's but another digest; returns its reference."""
+        ...
+
+
+class SpareContainers(Protocol):
     def run_one_off(
         self, server: str, command: Sequence[str], limits: Limits, ready: Sequence[str], within_s: float
     ) -> OneOffResult:
@@ -148,50 +209,8 @@ class Control(Protocol):
         """
         ...
 
-    def retag_image(self, server: str) -> str:
-        """Build an image with the same content as the server's but another digest; returns its reference."""
-        ...
 
-    def execute(self, server: str, argv: Sequence[str]) -> tuple[int, str]:
-        """Run a command in the server's container; returns (exit code, standard output and error)."""
-        ...
-
-    def record_fault(self, fault: ActiveFault) -> None:
-        """Store a fault's undo steps so that they outlive this process."""
-        ...
-
-    def clear_fault(self, fault: ActiveFault) -> None:
-        """Delete the stored undo steps after the fault was healed."""
-        ...
-
-    def logs(self, server: str) -> str:
-        """Everything that the server wrote to standard output and error since its container was created."""
-        ...
-
-    def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
-        """(time, line) for each line of :meth:`logs` since then, in seconds of the scenario's clock."""
-        ...
-
-    def environment(self, server: str) -> tuple[str, ...]:
-        """Names of the container's environment variables, never their values."""
-        ...
-
-    def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
-        """The names of those ``values`` that appear in the container's environment or command line."""
-        ...
-
-    def resolve(self, server: str, name: str) -> tuple[str, ...]:
-        """The addresses to which ``name`` resolves inside the server's pod; empty when it does not resolve."""
-        ...
-
-    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
-        """Run a program in the network namespace of the server's pod, as root and with the host's files.
-
-        Returns (exit code, standard output and error). The namespace belongs to the pod: changes there survive restarts
-        of the server, and can be made while it is down. Raises RigError when the namespace cannot be entered.
-        """
-        ...
-
+class Policies(Protocol):
     def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[PodNetwork]:
         """The stack's pods, to apply policies to and to probe, plus ``extra_pods`` for the duration of the block.
 
@@ -199,6 +218,8 @@ class Control(Protocol):
         """
         ...
 
+
+class BareNetwork(Protocol):
     def bare_network(self, pods: Sequence[Pod]) -> AbstractContextManager[PodNetwork]:
         """A separate network with these pods and no policies; it assigns their addresses.
 
@@ -206,6 +227,41 @@ class Control(Protocol):
         """
         ...
 
-    def release(self) -> None:
-        """Remove what was kept for the next scenario."""
-        ...
+
+class Control(Inspection, Faults, PacketFaults, PodChanges, SpareContainers, Policies, BareNetwork, Protocol):
+    """All parts together. On a backend that lacks one, its methods raise RigError: see :func:`without`."""
+
+
+PARTS: Mapping[Capability, type] = {
+    Capability.FAULTS: Faults,
+    Capability.PACKET_FAULTS: PacketFaults,
+    Capability.POD_CHANGES: PodChanges,
+    Capability.SPARE_CONTAINERS: SpareContainers,
+    Capability.POLICIES: Policies,
+    Capability.BARE_NETWORK: BareNetwork,
+}
+_CAPABILITY_OF = {name: capability for capability, part in PARTS.items() for name in vars(part) if name[0] != "_"}
+
+
+def without(control: Inspection, lacks: Mapping[Capability, str]) -> Control:
+    """A whole control from one that implements only some parts. ``lacks``: the others, each with the reason."""
+    return cast("Control", _Refusing(control, lacks))
+
+
+@dataclass(frozen=True, slots=True)
+class _Refusing:
+    _control: Inspection
+    _lacks: Mapping[Capability, str]
+
+    def __getattr__(self, name: str) -> Any:
+        capability = _CAPABILITY_OF.get(CONTROL.get(name, name))
+        if capability is None or capability not in self._lacks:
+            return getattr(self._control, CONTROL.get(name, name))
+
+        def refuse(*_arguments: Any, **_options: Any) -> NoReturn:
+            raise RigError(
+                f"control.{name} cannot be used here: {self._lacks[capability]}.",
+                next_step=f"give the scenario capabilities=(Capability.{capability.name},), and it is left out here",
+            )
+
+        return refuse

@@ -157,15 +157,15 @@ def judge_run(
     topology_path = directory / TOPOLOGY_FILE
     topology = parse_topology(read_text(topology_path), str(topology_path))
     scenarios = {**scenarios, **{scenario.name: scenario for scenario in added(topology)}}
-    known = [scenarios[r.name] for r in record.scenarios if r.name in scenarios]
-    if record.runtime == KUBERNETES:
-        known = [scenario.on_a_cluster() for scenario in known]
     images = {row.component: row.resolved() for row in record.images}
-    stacks = {result.name: result.stack for result in record.scenarios}
-    judged = {
-        result.name: replace(result, stack=stacks[result.name])
-        for result in judge_history(directory / HISTORY_FILE, known, topology, record.environment, images)
-    }
+    known = {result.name: result for result in record.scenarios if result.name in scenarios}
+    judged = {}
+    for runtime, environment in dict.fromkeys((r.runtime, r.environment) for r in known.values()):
+        batch = [scenarios[r.name] for r in known.values() if (r.runtime, r.environment) == (runtime, environment)]
+        if (runtime or record.runtime) == KUBERNETES:
+            batch = [scenario.on_a_cluster() for scenario in batch]
+        for one in judge_history(directory / HISTORY_FILE, batch, topology, environment or record.environment, images):
+            judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
     results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
     as_strict = record.strict if strict is None else strict
     return replace(record, scenarios=results, strict=as_strict, verdict=overall(results, strict=as_strict))

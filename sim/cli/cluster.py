@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from sim.backends.kubernetes.backend import Kubernetes
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.spinner import say, spinner
@@ -122,12 +123,10 @@ def status(*, stack: str | None, as_json: bool) -> int:
 def down(*, stack: str | None) -> None:
     """Remove a cluster: its control plane, agent, pods, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
 
         cluster_id = resolve_cluster_id(stack)
-        client = connect()
-    remove_stack(client, cluster_id)
+    remove_stack(Kubernetes(), cluster_id)
 
 
 @cluster.command()

@@ -12,6 +12,7 @@ import click
 from rich.console import Console
 
 from sim.backends.preparing import StackOptions, read_topology_file
+from sim.backends.table import runtimes
 from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.run_view import DRILLS, run_output
@@ -57,9 +58,7 @@ _HEADINGS = {
 )
 @click.option("--yes", is_flag=True, help="Do not ask before breaking something on a stack that is up.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a drill's random choices.")
-@click.option(
-    "--runtime", type=click.Choice(("docker", "fake")), default="docker", show_default=True, help="As sim run."
-)
+@click.option("--runtime", type=click.Choice(runtimes()), default="docker", show_default=True, help="As sim run.")
 @click.option(
     "--report",
     "reports",
@@ -103,7 +102,7 @@ def drill(
             options=StackOptions(topology_path, "", only),
             reports=reports,
             seed=seed,
-            runtime=runtime,
+            backend=runtime,
             reuse=stack is not None,
             stack=stack,
             watched=True,

@@ -9,6 +9,7 @@ import click
 from rich.console import Console
 
 from sim.backends.preparing import StackOptions
+from sim.backends.table import runtimes
 from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.known_scenarios import given_folders, known_scenarios, scenarios_option
@@ -90,12 +91,13 @@ _WORKER = "sim.cli.worker"
     type=click.IntRange(min=1),
     metavar="N",
     help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves."
-    " Default: one, and small ones beside it where most of the time goes to waiting for certificates.",
+    " Default: one, and others beside it for long waits (alerts, certificates) as far as the memory allows.",
 )
+@click.option("--serial", is_flag=True, help="One scenario at a time on a stack, also those that could run together.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
 @click.option(
     "--runtime",
-    type=click.Choice(("docker", "fake")),
+    type=click.Choice(runtimes()),
     default="docker",
     show_default=True,
     help="Real servers in containers, or models in memory, which prove nothing about servers.",
@@ -130,6 +132,7 @@ def run(
     keep: str,
     minutes: float | None,
     jobs: int | None,
+    serial: bool,
     seed: int | None,
     runtime: str,
     strict: bool,
@@ -139,8 +142,8 @@ def run(
     _reject_conflicting_options(
         reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
     )
-    if on == "kubernetes" and (runtime == "fake" or project is not None):
-        other = "--runtime fake" if runtime == "fake" else "--compose"
+    if on == "kubernetes" and (runtime != "docker" or project is not None):
+        other = f"--runtime {runtime}" if project is None else "--compose"
         raise BadInput("--on kubernetes names the platform to run on.", next_step=f"leave out {other} or --on")
     _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 
@@ -164,17 +167,16 @@ def run(
         ),
         reports=reports,
         seed=seed,
-        runtime=runtime,
+        backend="compose" if project is not None else on if on == "kubernetes" else runtime,
         strict=strict,
         keep=Keep(keep),
         jobs=jobs,
         worker=_WORKER,
-        reuse=reuse,
-        stack=stack,
-        project=project,
+        serial=serial,
+        reuse=reuse or project is not None,
+        stack=stack if project is None else project,
         untested=_untested_alerts,
         to_repeat=tuple(_options_to_repeat(context)),
-        on_kubernetes=on == "kubernetes",
     )
     with run_output() as output:
         record = run_scenarios(request, output)

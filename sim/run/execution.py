@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
@@ -10,7 +11,6 @@ from pathlib import Path
 from typing import Protocol
 
 from sim import __version__
-from sim.actions.failed_requests.monitoring import record_signals
 from sim.backends.containers.startup import Progress
 from sim.backends.preparing import TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
@@ -31,7 +31,9 @@ from sim.record import (
     StartupSpan,
 )
 from sim.report.write import point_latest, write_run
+from sim.run.lanes import Step
 from sim.run.scenario_runner import ScenarioRunner
+from sim.run.session import Session
 from sim.scenario import Scenario
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
@@ -89,6 +91,7 @@ class StackResult:
     results: tuple[ScenarioResult, ...]
     servers: tuple[ServerRow, ...] = ()
     logs: Mapping[str, str] = field(default_factory=dict)
+    runtime: str = ""
 
     def labelled_with_stack(self) -> StackResult:
         """A copy with the stack's name on every server.
@@ -104,7 +107,7 @@ class StackResult:
         )
 
 
-def result_of(stack: StackUnderTest, results: tuple[ScenarioResult, ...]) -> StackResult:
+def result_of(stack: StackUnderTest, runtime: str, results: tuple[ScenarioResult, ...]) -> StackResult:
     """Collect the current state of each server, and the logs that help to explain these results."""
     servers = stack.rows()
     return StackResult(
@@ -116,22 +119,13 @@ def result_of(stack: StackUnderTest, results: tuple[ScenarioResult, ...]) -> Sta
         results=results,
         servers=servers,
         logs={name: stack.logs(name) for name in _suspects(results, servers)},
+        runtime=runtime,
     )
 
 
 def images_of(plan: Plan) -> dict[str, ResolvedImage]:
     """Component → the image that it runs."""
     return {image.component: image for image in (*(server.image for server in plan.servers), *plan.cluster_parts)}
-
-
-@dataclass(frozen=True, slots=True)
-class EarlierPart:
-    """The scenarios of a run that had a stack of their own before; without ``results`` that stack did not start."""
-
-    scenarios: frozenset[str]
-    started_at: datetime
-    results: tuple[StackResult, ...] = ()
-    durations: Mapping[str, float] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,57 +150,49 @@ class Run:
     resets: bool = False
     left_out: tuple[LeftOut, ...] = ()
     options: tuple[str, ...] = ()
-    earlier: EarlierPart | None = None
 
     @property
     def history(self) -> Path:
         return self.directory / HISTORY_FILE
-
-    @property
-    def remaining(self) -> tuple[Scenario, ...]:
-        done = self.earlier.scenarios if self.earlier else ()
-        return tuple(scenario for scenario in self.scenarios if scenario.name not in done)
-
-    @property
-    def earlier_s(self) -> float:
-        """The history's times go on from here, so that those of two stacks do not overlap."""
-        return self.earlier.durations.get("scenarios_s", 0.0) if self.earlier else 0.0
 
     def on(self, stack: StackUnderTest, durations: Mapping[str, float]) -> Record:
         """Run the scenarios, judge them and write the report.
 
         On Ctrl-C, the observations so far are judged and reported before the interrupt is raised again.
         """
-        started_at = datetime.now(UTC)
-        account, spent, interrupted = self.observe(stack, self.remaining)
-        record = self.report((account,), started_at, {**durations, **spent}, interrupted=interrupted is not None)
-        if interrupted is not None:
-            raise interrupted
+        started_at, numbers, total = datetime.now(UTC), itertools.count(1), len(self.scenarios)
+        steps = [(scenario,) for scenario in self.scenarios]
+        result, spent, interrupt = self.observe(stack, steps, lambda one: self.announce(one, next(numbers), total))
+        record = self.report((result,), started_at, {**durations, **spent}, interrupted=interrupt is not None)
+        if interrupt is not None:
+            raise interrupt
         return record
 
     def observe(
-        self, stack: StackUnderTest, scenarios: Sequence[Scenario]
+        self, stack: StackUnderTest, steps: Sequence[Step], announce: Callable[[Scenario], None], from_s: float = 0.0
     ) -> tuple[StackResult, Mapping[str, float], KeyboardInterrupt | None]:
-        """Run and judge these scenarios. Also returns how long that took, and the interrupt that ended it early."""
+        """Run and judge these steps. Also returns how long that took, and the interrupt that ended it early.
+
+        The history's times go on from ``from_s``, so that those of two batches do not overlap.
+        """
         self.begin()
-        interrupted: KeyboardInterrupt | None = None
-        began_s = self.clock.now_s()
-        origin_s, total = began_s - self.earlier_s, len(self.scenarios)
-        done = total - len(self.remaining)
-        history = History(self.history, self.listen)
+        began_s, history = self.clock.now_s(), History(self.history, self.listen)
+        session = Session(
+            ScenarioRunner(self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets)
+        )
+        interrupt: KeyboardInterrupt | None = None
         try:
-            runner = ScenarioRunner(
-                self.document.topology, stack, self.clock, self.seed, history, origin_s, resets=self.resets
-            )
-            runner.run(scenarios, lambda scenario, number, _: self.announce(scenario, done + number, total))
-            record_signals(stack, self.document.topology, self.clock, history, origin_s)
+            for step in steps:
+                session.run(step, announce)
+            session.record_signals()
         except KeyboardInterrupt as error:
-            interrupted = error
+            interrupt = error
         finally:
-            history.close()
+            session.close()
         resets_s = sum(float(o.detail.get("took_s", 0.0)) for o in history.of(RESET))
         spent = {"scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
-        return result_of(stack, self.judged(self.history, scenarios, stack.plan)), spent, interrupted
+        results = self.judged(self.history, [scenario for step in steps for scenario in step], images_of(stack.plan))
+        return result_of(stack, self.runtime, results), spent, interrupt
 
     def record_rig_fault(self, scenarios: Sequence[Scenario], message: str, t_s: float) -> None:
         """Record why these scenarios did not run."""
@@ -219,9 +205,11 @@ class Run:
         """Write the files that a run's folder has from the start."""
         (self.directory / TOPOLOGY_FILE).write_text(self.document.text, encoding="utf-8")
 
-    def judged(self, history: Path, scenarios: Sequence[Scenario], plan: Plan) -> tuple[ScenarioResult, ...]:
-        """Judge these scenarios by the history that they wrote on a stack with that plan."""
-        return judge_history(history, scenarios, self.document.topology, self.environment, images_of(plan))
+    def judged(
+        self, history: Path, scenarios: Sequence[Scenario], images: Mapping[str, ResolvedImage]
+    ) -> tuple[ScenarioResult, ...]:
+        """Judge these scenarios by the history that they wrote on a stack with these images."""
+        return judge_history(history, scenarios, self.document.topology, self.environment, images)
 
     def report(
         self,
@@ -235,20 +223,19 @@ class Run:
 
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
-        if self.earlier is not None:
-            accounts, started_at = (*self.earlier.results, *accounts), self.earlier.started_at
-            before = self.earlier.durations
-            durations = {
-                key: round(before.get(key, 0.0) + durations.get(key, 0.0), 3) for key in {**before, **durations}
-            }
         told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
-        largest = max(told, key=lambda account: len(account.plan.servers))
-        played = {result.name: result for account in told for result in account.results}
+        largest = max(told, key=lambda account: (self._elsewhere(account) == ("", ""), len(account.plan.servers)))
+        images = {name: image for account in (*told, largest) for name, image in images_of(account.plan).items()}
+        played = {
+            result.name: replace(result, runtime=runtime, environment=environment)
+            for account in told
+            for runtime, environment in (self._elsewhere(account),)
+            for result in account.results
+        }
         unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
         if unplayed:
-            played |= {result.name: result for result in self.judged(self.history, unplayed, largest.plan)}
+            played |= {result.name: result for result in self.judged(self.history, unplayed, images)}
         results = tuple(played[scenario.name] for scenario in self.scenarios)
-        images = {component: image for account in told for component, image in images_of(account.plan).items()}
         departures = dict.fromkeys(one for account in (largest, *told) for one in account.plan.departures)
         record = Record(
             run_id=self.directory.name,
@@ -286,6 +273,11 @@ class Run:
         if not interrupted:
             point_latest(self.directory.parent, self.directory)
         return written
+
+    def _elsewhere(self, account: StackResult) -> tuple[str, str]:
+        """The stack's runtime and environment; each empty where it is the run's."""
+        runtime, environment = account.runtime, account.plan.environment
+        return "" if runtime == self.runtime else runtime, "" if environment == self.environment else environment
 
 
 def _suspects(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...]) -> tuple[str, ...]:

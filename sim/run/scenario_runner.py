@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -25,6 +25,7 @@ class ScenarioRunner:
     """The conditions of one run. ``seed`` alone determines every random choice of every scenario.
 
     ``resets``: reset the stack between scenarios where needed. Off where the stack belongs to the user.
+    ``beside_others``: other scenarios run at the same time.
     """
 
     topology: Topology
@@ -34,6 +35,7 @@ class ScenarioRunner:
     history: History
     origin_s: float
     resets: bool = False
+    beside_others: bool = False
 
     def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
         """Run the scenarios in order. An error in one ends only that scenario, not the run."""
@@ -50,15 +52,15 @@ class ScenarioRunner:
         """The scenario's name if the stack must be reset after it, else empty."""
         return scenario.name if self.resets and (scenario.needs_reset_after or not whole) else ""
 
-    def reset_before(self, changed_by: str, scenario: Scenario) -> bool:
-        """Reset the stack before the next scenario.
+    def reset_before(self, changed_by: str, *scenarios: Scenario) -> bool:
+        """Reset the stack before the next scenarios.
 
-        On failure, record a failure of sim for that scenario and return False.
+        On failure, record a failure of sim for them and return False.
 
         No scenario runs on a stack that was only partly reset.
         """
         problem = self._reset(changed_by)
-        if problem:
+        for scenario in scenarios if problem else ():
             self._context(scenario).record(RIG_FAULT, "", Outcome.FAILED, message=problem)
         return not problem
 
@@ -133,7 +135,11 @@ class ScenarioRunner:
         if absent:
             context.record(RIG_FAULT, "", Outcome.FAILED, message=f"this stack has no {', '.join(absent)}")
             return True
-        with FailureRecorder(self.stack, self.clock, self.history, self.origin_s).during(scenario.name):
+        recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
+        # Beside others, requests that fail are not those of a scenario that sends none.
+        with (
+            nullcontext() if self.beside_others and "gateway" not in scenario.needs else recorder.during(scenario.name)
+        ):
             return _run(scenario, context)
 
 

@@ -86,12 +86,12 @@ def applicable(
 
     ``kinds`` are its server kinds. Raises BadInput when none applies.
     """
-    lacking = {scenario.name: tuple(_lacks(scenario, topology, environment, kinds)) for scenario in scenarios}
-    kept = tuple(scenario for scenario in scenarios if not lacking[scenario.name])
+    absent = {scenario.name: tuple(lacking(scenario, topology, environment, kinds)) for scenario in scenarios}
+    kept = tuple(scenario for scenario in scenarios if not absent[scenario.name])
     left_out = tuple(
         LeftOut(scenario.name, scenario.claim, scenario.section, f"the {platform} lacks {', '.join(what)}")
         for scenario in scenarios
-        if (what := lacking[scenario.name])
+        if (what := absent[scenario.name])
     )
     if not kept:
         reasons = dict.fromkeys(one.reason for one in left_out)
@@ -103,9 +103,10 @@ def applicable(
     return kept, left_out
 
 
-def _lacks(
+def lacking(
     scenario: Scenario, topology: Topology, environment: EnvironmentName, kinds: Container[ServerKind]
 ) -> Iterator[str]:
+    """What the scenario needs, and the topology does not have in this environment with servers of these kinds."""
     yield from (kind for kind in scenario.needs if kind not in kinds)
     if {"gateway", "service"} & set(scenario.needs):
         # It would disturb or inspect a server that no service uses, and could pass for that reason.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fnmatch
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -10,11 +9,13 @@ from typing import Any, cast
 import pytest
 
 from scenarios import SCENARIOS
+from sim.backends.compose.backend import Compose
 from sim.backends.compose.project import ComposeProject, find_project
 from sim.backends.compose.stack import ComposeControl, ComposeStack
-from sim.backends.preparing import TopologyFile
+from sim.backends.interface import FoundStack
+from sim.backends.preparing import StackOptions, TopologyFile
 from sim.errors import BadInput, RigError
-from sim.run.compose_run import UNSUPPORTED, supported_scenarios
+from sim.run.placement import assign, places_for
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, Plan
@@ -129,11 +130,11 @@ def test_secrets_are_read_from_env_file_and_must_match_the_running_containers(
 
 def test_faults_and_network_probes_on_a_compose_project_raise_rig_error(started: tuple[Plan, FakeEngine, Path]) -> None:
     """A scenario that tries either therefore ends UNKNOWN, not FAIL."""
-    control = ComposeControl(cast("Any", started[1]), _find(started), started[0])
-    for act in (control.kill, control.stop, control.replace, control.record_fault):
+    control = ComposeStack(cast("Any", started[1]), _find(started), started[0], {}).control
+    for act in (control.kill, control.stop, control.replace, control.record_fault, control.in_network):
         with pytest.raises(RigError, match="not stopped, changed or replaced"):
             act("redis")
-    for look in (control.network, control.bare_network, control.in_network):
+    for look in (control.network, control.bare_network, control.room):
         with pytest.raises(RigError, match="enforces no network policies"):
             look(())
 
@@ -142,28 +143,23 @@ def test_endpoint_is_the_port_that_the_engine_reports(
     started: tuple[Plan, FakeEngine, Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Compose publishes on loopback, at a port that changes with each start."""
-    control = ComposeControl(cast("Any", started[1]), _find(started), started[0])
+    control = ComposeControl(cast("Any", started[1]), _find(started), started[0], {})
     attributes = started[1].inspect_container("redis")
     monkeypatch.setattr(control, "_container", lambda _server: SimpleNamespace(attrs=attributes))
     assert control.endpoint("redis", "redis") == Endpoint("127.0.0.1", 4001)
 
 
-@pytest.mark.parametrize("pattern", UNSUPPORTED)
-def test_each_pattern_of_unsupported_scenarios_matches_a_scenario(pattern: str) -> None:
-    """If a scenario were renamed, it would run and end UNKNOWN instead of being left out with a reason."""
-    assert fnmatch.filter(SCENARIOS, pattern)
-
-
 def test_scenarios_that_a_project_cannot_support_are_left_out_with_the_reason(
     started: tuple[Plan, FakeEngine, Path],
 ) -> None:
-    stack = cast("ComposeStack", SimpleNamespace(plan=started[0]))
+    file = TopologyFile("", packaged())
+    places = places_for(Compose(), file, StackOptions(), FoundStack("shop", file, started[0]))
     names = ("conformance/cache-answer", "isolation/edges", "conformance/prometheus-retention")
-    kept, left_out = supported_scenarios(stack, [SCENARIOS[name] for name in names], TopologyFile("", packaged()))
+    ((_, kept),), left_out = assign([SCENARIOS[name] for name in names], places)
     assert [scenario.name for scenario in kept] == ["conformance/cache-answer"]
     assert {one.name: one.reason for one in left_out} == {
         "isolation/edges": "a Compose project enforces no network policies",
         "conformance/prometheus-retention": "the Compose project lacks prometheus",
     }
     with pytest.raises(BadInput, match="None of the matching"):
-        supported_scenarios(stack, [SCENARIOS["isolation/edges"]], TopologyFile("", packaged()))
+        assign([SCENARIOS["isolation/edges"]], places)

@@ -13,6 +13,8 @@ from click.testing import CliRunner
 from scenarios import SCENARIOS
 from sim.backends.containers import cluster_state
 from sim.backends.containers.inventory import resolve_stack_id
+from sim.backends.interface import FoundStack
+from sim.backends.kubernetes.backend import Kubernetes
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.planning import checked_plan
 from sim.backends.kubernetes.platform.pods import assigned
@@ -21,7 +23,7 @@ from sim.backends.preparing import StackOptions, complete_plan, read_topology_fi
 from sim.cli.run import run
 from sim.cli.up import up
 from sim.errors import BadInput
-from sim.run.kubernetes_selection import UNSUPPORTED, on_cluster
+from sim.run.placement import assign, places_for
 from sim.run.selection import select
 from sim.topology.plan.pod_labels import NAME
 
@@ -66,12 +68,10 @@ def test_what_cannot_work_is_refused_before_anything_starts(
     assert words in str(error)
 
 
-def test_every_unsupported_pattern_names_scenarios() -> None:
-    assert all(select(SCENARIOS, [pattern]) for pattern in UNSUPPORTED)
-
-
 def test_bare_scenarios_stay_off_the_users_cluster() -> None:
-    kept, left_out = on_cluster(select(SCENARIOS, ["conformance/cache-port", "kubernetes/gitops-sync"]), reused=True)
+    running = FoundStack("shop", _DOCUMENT, checked_plan(_DOCUMENT, StackOptions()))
+    chosen = select(SCENARIOS, ["conformance/cache-port", "kubernetes/gitops-sync"])
+    ((_, kept),), left_out = assign(chosen, places_for(Kubernetes(), _DOCUMENT, StackOptions(), running))
     assert [each.name for each in (*kept, *left_out)] == ["conformance/cache-port", "kubernetes/gitops-sync"]
     assert "leave out --reuse" in left_out[0].reason
 

@@ -9,7 +9,6 @@ from pathlib import Path
 import yaml
 
 from sim.backends.containers.secrets import stack_secrets
-from sim.run.pipeline import unrequested_kinds
 from sim.servers.kinds import KINDS
 from sim.topology.plan.zones import zones
 from tests.unit.plan_sample import file, packaged, plan
@@ -31,8 +30,8 @@ def test_only_a_stack_that_is_asked_for_it_has_one() -> None:
 
 def test_a_running_stack_without_it_leaves_its_scenarios_out() -> None:
     """``sim run edge --reuse`` tries the others."""
-    assert _SERVER in unrequested_kinds(plan(only=("traefik",)))
-    assert _SERVER not in unrequested_kinds(plan(kinds=_TWO))
+    assert not plan(only=("traefik",)).of_kind(_SERVER)
+    assert plan(kinds=_TWO).of_kind(_SERVER)
 
 
 def test_it_outlives_the_loss_of_any_zone() -> None:

@@ -82,11 +82,14 @@ def run_without_image(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callab
     monkeypatch.setattr(
         "sim.backends.images.ensure.ensure_images", Mock(side_effect=RigError("No image.", next_step="get it"))
     )
-    monkeypatch.setattr(pipeline, "_on_one_stack", lambda run, _, planned, *__: (run, planned))
+    scheduler = Mock()
+    monkeypatch.setattr(pipeline, "Scheduler", scheduler)
 
     def run(*names: str) -> Any:
         request = pipeline.RunRequest(lambda _: select(SCENARIOS, names), StackOptions(), tmp_path, 1)
-        return pipeline.run_scenarios(request, Output(Mock(), Mock(), lambda _: nullcontext(Mock())))
+        pipeline.run_scenarios(request, Output(Mock(), Mock(), lambda _: nullcontext(Mock())))
+        (batch,) = scheduler.return_value.execute.call_args.args[0]
+        return scheduler.call_args.args[0], batch.stacks[0].plan
 
     return run
 

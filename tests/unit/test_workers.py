@@ -22,13 +22,12 @@ from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, ScenarioResult, read_record
 from sim.run.workers.coordinator import Coordinator
-from sim.run.workers.messages import Assignment, RunScenario
+from sim.run.workers.messages import Assignment, RunStep
 from sim.run.workers.worker import Worker, drop_partial_line, workers
 from sim.scenario import Scenario
-from sim.topology.load import topology_text
 from sim.verdict import Status
 from tests.unit import worker_scenarios
-from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
+from tests.unit.worker_runs import SilentProgress, assignment, coordinate, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE
 
 _WORKER = worker_scenarios.__name__
@@ -65,18 +64,15 @@ class WorkerRun:
             coordinator = Coordinator(
                 run, opened, self._announce, lambda _: nullcontext(SilentProgress()), self.messages.append, keeps
             )
-            self.record = coordinator.run_all({})
+            self.record = coordinate(coordinator)
         return self
 
     def assignment(self, number: int) -> Assignment:
-        wanted = StackOptions(kinds=frozenset({"redis"}), name=f"fake-{number}")
-        if number == self.unstartable:
-            wanted = StackOptions(only=("nonsense",), name=wanted.name)
-        history = self.directory / f"history-{number}.jsonl"
-        return Assignment(number, topology_text(), wanted, {}, 7, "fake", CLOCK, history)
+        unknown = StackOptions(only=("nonsense",)) if number == self.unstartable else None
+        return assignment(run_of((), self.directory), number, unknown)
 
-    def _announce(self, scenario: Scenario, number: int, total: int, stack: str) -> None:
-        self.announced.append(f"[{number}/{total}] {scenario.name} ({stack})")
+    def _announce(self, scenario: Scenario, stack: str) -> None:
+        self.announced.append(f"{scenario.name} ({stack})")
 
 
 @pytest.fixture(scope="module")
@@ -122,8 +118,8 @@ def test_exclusive_scenario_runs_last_after_the_other_worker_has_ended(successfu
     assert measured.began_s >= max(r.ended_s for r in others)
 
 
-def test_each_scenario_is_announced_with_its_number_and_stack(successful_run: WorkerRun) -> None:
-    assert [line.split()[0] for line in successful_run.announced] == [f"[{n}/7]" for n in range(1, 8)]
+def test_each_scenario_is_announced_once_with_its_stack(successful_run: WorkerRun) -> None:
+    assert len({line.split()[0] for line in successful_run.announced}) == len(successful_run.announced) == 7
     assert {line.partition(" (")[2] for line in successful_run.announced} == {"stack 1)", "stack 2)"}
 
 
@@ -266,18 +262,18 @@ def test_third_interrupt_ends_a_scenario_that_ignores_interrupts(worker_run: Wor
 def test_worker_undoes_its_fault_and_ends_when_its_parent_dies(worker_run: WorkerRun) -> None:
     """The parent's death closes the worker's standard input."""
     worker_run.directory.mkdir()
-    assignment = worker_run.assignment(1)
-    with workers(_WORKER, [assignment]) as (worker,):
+    given = worker_run.assignment(1)
+    with workers(_WORKER, [given]) as (worker,):
         worker.start(SilentProgress())
         assert worker.process.stdin is not None
-        pickle.dump(RunScenario("waits/one", {}, 0.0), worker.process.stdin)
+        pickle.dump(RunStep({"waits/one": {}}, 0.0), worker.process.stdin)
         worker.process.stdin.flush()
         deadline_s = time.monotonic() + _TIMEOUT_S
         while not (worker_run.folder / "waits-one").exists() and time.monotonic() < deadline_s:
             time.sleep(0.005)
         worker.process.stdin.close()
         assert worker.process.wait(timeout=_TIMEOUT_S) == 0
-    assert [o.op for o in read_history(assignment.history)] == ["broke", "mended", RIG_FAULT]
+    assert [o.op for o in read_history(given.history)] == ["broke", "mended", RIG_FAULT]
 
 
 @pytest.mark.parametrize(
@@ -309,7 +305,7 @@ def test_stack_that_cannot_start_raises_its_error_and_writes_no_file(worker_run:
 
 def test_scenario_that_tolerates_load_begins_first_and_is_reported_with_the_others(worker_run: WorkerRun) -> None:
     worker_run.run("together/one", "together/two", "pings/early")
-    assert worker_run.announced[0] == "[1/3] pings/early (stack 1)"
+    assert worker_run.announced[0] == "pings/early (stack 1)"
     assert worker_run.record is not None
     assert [r.verdict for r in worker_run.record.scenarios] == [Status.PASS] * 3
 
@@ -318,5 +314,5 @@ def test_later_stack_that_cannot_start_ends_the_early_scenario_and_leaves_no_fil
     worker_run.unstartable = 2
     with pytest.raises(BadInput, match="nonsense"):
         worker_run.run("waits/early", "pings/0")
-    assert worker_run.announced == ["[1/2] waits/early (stack 1)"]
+    assert worker_run.announced == ["waits/early (stack 1)"]
     assert not list(worker_run.directory.iterdir())

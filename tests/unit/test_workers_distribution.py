@@ -9,7 +9,8 @@ from dataclasses import dataclass, field, replace
 import pytest
 
 from sim.errors import RigError
-from sim.run.workers.distribution import Distribution, StackCondition, in_order
+from sim.run.lanes import Step
+from sim.run.workers.distribution import Distribution, StackCondition
 from sim.scenario import Scenario
 from sim.verdict import passed
 
@@ -37,9 +38,10 @@ class Runner:
 
     after: Callable[[Scenario], StackCondition] = lambda _: StackCondition.WHOLE
     ran: list[str] = field(default_factory=list)
-    small: bool = False
+    group: str = ""
 
-    def run(self, scenario: Scenario, origin_s: float) -> StackCondition:
+    def run(self, step: Step, origin_s: float) -> StackCondition:
+        (scenario,) = step
         assert origin_s == 7.0
         self.ran.append(scenario.name)
         return self.after(scenario)
@@ -62,7 +64,8 @@ class Distributor:
             lambda runner, condition: self.retired.append((runner, condition)),
             self.stopped,
         )
-        return distribution.out(scenarios, runners, start)
+        stayed, left = distribution.out([(scenario,) for scenario in scenarios], runners, start)
+        return stayed, tuple(scenario for (scenario,) in left)
 
 
 def test_each_scenario_runs_once_and_starts_in_order() -> None:
@@ -129,26 +132,6 @@ def test_runner_that_finishes_sooner_gets_more_scenarios() -> None:
     assert (len(one.ran), len(two.ran)) == (1, 9)
 
 
-def test_longest_scenarios_of_a_group_come_first_and_groups_keep_their_order() -> None:
-    """Groups that only observe have to come before those that break things."""
-    scenarios = (
-        _scenario("looks/a"),
-        _scenario("looks/b"),
-        _scenario("breaks/short"),
-        _scenario("breaks/long", expected_duration_s=90.0),
-        _scenario("breaks/other"),
-        _scenario("breaks/longest", minutes=60.0),
-    )
-    assert [s.name for s in in_order(scenarios)] == [
-        "looks/a",
-        "looks/b",
-        "breaks/longest",
-        "breaks/long",
-        "breaks/short",
-        "breaks/other",
-    ]
-
-
 def test_broken_stack_gets_no_more_scenarios_while_another_works() -> None:
     """On it the others would all fail within seconds and show nothing."""
     one, two = Runner(lambda _: StackCondition.BROKEN), Runner()
@@ -169,7 +152,7 @@ def test_last_stack_gets_the_remaining_scenarios_even_if_it_is_broken() -> None:
     assert (len(stayed), left) == (1 if one.ran and two.ran else 2, ())
 
 
-def test_small_stack_takes_only_self_contained_scenarios_and_the_whole_one_the_others_first() -> None:
+def test_side_stack_takes_only_self_contained_scenarios_of_its_group() -> None:
     """The small one's first scenario ends only after the whole one has run all others."""
     small_began, whole_done = threading.Event(), threading.Event()
 
@@ -184,20 +167,20 @@ def test_small_stack_takes_only_self_contained_scenarios_and_the_whole_one_the_o
             whole_done.set()
         return StackCondition.WHOLE
 
-    small, whole = Runner(wait_for_the_whole, small=True), Runner(count)
+    small, whole = Runner(wait_for_the_whole, group="group"), Runner(count)
     scenarios = tuple(replace(s, self_contained=s.name in {"group/01", "group/02"}) for s in _scenarios(4))
     Distributor().distribute(scenarios, small, whole)
-    assert (small.ran, whole.ran) == (["group/01"], ["group/00", "group/03", "group/02"])
+    assert (small.ran, whole.ran) == (["group/01"], ["group/00", "group/02", "group/03"])
 
 
-def test_small_stack_does_not_replace_a_broken_whole_one() -> None:
-    small, whole = Runner(small=True), Runner(lambda _: StackCondition.BROKEN)
+def test_side_stack_does_not_replace_a_broken_whole_one() -> None:
+    small, whole = Runner(group="group"), Runner(lambda _: StackCondition.BROKEN)
     stayed, left = Distributor().distribute(_scenarios(5), small, whole)
     assert (small.ran, len(whole.ran), stayed, left) == ([], 5, (small, whole), ())
 
 
-def test_scenarios_are_left_over_when_only_a_small_stack_remains() -> None:
-    small = Runner(small=True)
+def test_scenarios_are_left_over_when_only_a_side_stack_remains() -> None:
+    small = Runner(group="group")
     stayed, left = Distributor().distribute(_scenarios(5), small, Runner(lambda _: StackCondition.GONE))
     assert (small.ran, stayed, len(left)) == ([], (small,), 4)
 

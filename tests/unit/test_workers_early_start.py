@@ -10,20 +10,17 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions
 from sim.checks.judging import judge_run
 from sim.checks.operations import RIG_FAULT
 from sim.clock import SystemClock
 from sim.history import read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record, read_record
 from sim.run.workers import coordinator
-from sim.run.workers.messages import Assignment
 from sim.run.workers.worker import Worker, workers
 from sim.support.waiting import poll
-from sim.topology.load import topology_text
 from sim.verdict import Status
 from tests.unit import worker_scenarios
-from tests.unit.worker_runs import CLOCK, SilentProgress, run_of
+from tests.unit.worker_runs import SilentProgress, assignment, coordinate, run_of
 from tests.unit.worker_scenarios import FOLDER, TABLE
 
 
@@ -37,17 +34,13 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def _run(directory: Path, names: tuple[str, ...], before_start: Callable[[Worker], None]) -> Record:
     run = run_of(names, directory)
 
-    def assignment(number: int) -> Assignment:
-        wanted = StackOptions(kinds=frozenset({"redis"}), name=f"fake-{number}")
-        return Assignment(number, topology_text(), wanted, {}, 7, "fake", CLOCK, directory / f"history-{number}.jsonl")
-
     @contextmanager
     def show(worker: Worker) -> Iterator[SilentProgress]:
         before_start(worker)
         yield SilentProgress()
 
-    with workers(worker_scenarios.__name__, [assignment(1), assignment(2)]) as opened:
-        return coordinator.Coordinator(run, opened, lambda *_: None, show, lambda _: None, lambda _: False).run_all({})
+    with workers(worker_scenarios.__name__, [assignment(run, 1), assignment(run, 2)]) as opened:
+        return coordinate(coordinator.Coordinator(run, opened, lambda *_: None, show, lambda _: None, lambda _: False))
 
 
 def test_time_to_start_covers_every_stack(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:

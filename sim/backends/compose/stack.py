@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from docker.errors import DockerException, NotFound
 from docker.models.containers import Container
 from requests.exceptions import RequestException
 
+from sim.backends.compose.capabilities import LACKS
 from sim.backends.compose.project import ComposeProject
 from sim.backends.containers.container_limits import usage
 from sim.backends.containers.container_view import ContainerView
@@ -18,7 +20,7 @@ from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import describe
 from sim.backends.containers.host import load as host_load
 from sim.backends.containers.rows import server_row
-from sim.backends.control import HostLoad, Usage
+from sim.backends.control import Control, HostLoad, Usage, without
 from sim.errors import RigError, Unreachable
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
@@ -31,9 +33,12 @@ if TYPE_CHECKING:
 
 
 class ComposeControl(ContainerView):
-    """Read-only access to the project's containers. Every method that would change one raises RigError."""
+    """Implements :class:`sim.backends.control.Inspection`, and no part that would change a container."""
 
-    def __init__(self, client: docker.DockerClient, project: ComposeProject, plan: Plan) -> None:
+    def __init__(
+        self, client: docker.DockerClient, project: ComposeProject, plan: Plan, secrets: Mapping[str, str]
+    ) -> None:
+        self._secrets = secrets
         self._client = client
         self._project = project
         self._plan = plan
@@ -70,25 +75,16 @@ class ComposeControl(ContainerView):
     def host(self) -> HostLoad | None:
         return host_load(self._client)
 
+    def ready(self, server: str) -> bool:
+        with suppress(Unreachable):
+            return (
+                ready_probe(self._plan.server(server), partial(self.endpoint, server), self._secrets, self.execute)()
+                is None
+            )
+        return False
+
     def release(self) -> None:
         """Nothing to release: no pod network is kept between scenarios."""
-
-    def _untouched(self, *_arguments: Any, **_options: Any) -> NoReturn:
-        raise RigError(
-            "Containers of a Compose project are not stopped, changed or replaced.",
-            next_step="without --compose, on a stack of the run's own",
-        )
-
-    def _unenforced(self, *_arguments: Any, **_options: Any) -> NoReturn:
-        raise RigError(
-            "A Compose project enforces no network policies.",
-            next_step="without --compose, on a stack of the run's own",
-        )
-
-    kill = start = stop = pause = unpause = limit = replace = retag_image = spare_database = _untouched
-    reserve_pods = release_pods = add = renew = remove = ready = run_one_off = record_fault = clear_fault = _untouched
-    restore_access = _untouched
-    network = bare_network = in_network = _unenforced
 
 
 @dataclass(slots=True)
@@ -99,14 +95,14 @@ class ComposeStack:
     project: ComposeProject
     plan: Plan
     secrets: Mapping[str, str]
-    control: ComposeControl = field(init=False)
+    control: Control = field(init=False)
+    _view: ComposeControl = field(init=False)
     servers: LiveServers = field(init=False)
 
     def __post_init__(self) -> None:
-        self.control = ComposeControl(self.client, self.project, self.plan)
-        self.servers = LiveServers(
-            self.plan, self.control.endpoint, self.secrets, self.control.execute, self.control.stream
-        )
+        self._view = ComposeControl(self.client, self.project, self.plan, self.secrets)
+        self.control = without(self._view, LACKS)
+        self.servers = LiveServers(self.plan, self._view.endpoint, self.secrets, self._view.execute, self._view.stream)
 
     @property
     def id(self) -> str:
@@ -117,9 +113,9 @@ class ComposeStack:
         return tuple(
             server_row(
                 server,
-                self.control.state(server.name).state,
-                partial(self.control.endpoints, server.name),
-                ready_probe(server, partial(self.control.endpoint, server.name), self.secrets, self.control.execute),
+                self._view.state(server.name).state,
+                partial(self._view.endpoints, server.name),
+                ready_probe(server, partial(self._view.endpoint, server.name), self.secrets, self._view.execute),
             )
             for server in self.plan.servers
         )
@@ -129,7 +125,7 @@ class ComposeStack:
         return ()
 
     def logs(self, server: str) -> str:
-        return self.control.logs(server)
+        return self._view.logs(server)
 
     def machine(self) -> Host:
         return describe(self.client)

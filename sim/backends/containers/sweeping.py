@@ -16,6 +16,7 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers import cluster_state, labels, state
 from sim.backends.containers.container_limits import remove_variants
+from sim.backends.containers.engine import connect
 from sim.errors import BadInput, RigError
 
 _PARALLEL_REMOVALS = 8
@@ -161,3 +162,11 @@ def forget_vanished(client: docker.DockerClient) -> None:
     for stack_id in state.folders():
         if stack_id not in present and not state.owner_alive(stack_id):
             state.forget(stack_id)
+
+
+def remove_owned(stack_id: str) -> str:
+    """Remove a stack or a cluster that no other process uses; returns how much that was."""
+    client = connect()
+    with state.ownership(stack_id):
+        swept = sweep(client, stack_id)
+    return f"{swept.containers} containers, {swept.networks} networks, {swept.volumes} volumes"

@@ -1,4 +1,4 @@
-"""Coordinates one run over several workers: starts the stacks one by one, runs them in parallel, writes one report.
+"""Coordinates one batch over several workers: starts their stacks one by one, and runs them in parallel.
 
 Scenarios that tolerate load begin as soon as their stack is up. Those that need the whole machine run last, on one
 stack, after the others have been removed.
@@ -9,28 +9,25 @@ from __future__ import annotations
 import shutil
 import signal
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from types import FrameType
 from typing import Any
 
 from sim.backends.containers.startup import Progress
 from sim.checks.judging import counts
 from sim.errors import SimError
-from sim.record import Record
 from sim.run.execution import Run, StackResult
-from sim.run.workers.distribution import Distribution, StackCondition, in_order
+from sim.run.lanes import Step
+from sim.run.workers.distribution import Distribution, StackCondition
 from sim.run.workers.worker import Worker, drop_partial_line
 from sim.scenario import Scenario
 from sim.verdict import Status
 
 _GRACEFUL_INTERRUPTS = 2
 """How many interrupts ask a worker to stop; one more kills it."""
-
-Announce = Callable[[Scenario, int, int, str], None]
 
 
 @dataclass(slots=True)
@@ -72,39 +69,37 @@ class Coordinator:
 
     run: Run
     workers: Sequence[Worker]
-    announce: Announce
+    announce: Callable[[Scenario, str], None]
     show: Callable[[Worker], AbstractContextManager[Progress]]
     say: Callable[[str], None]
     keeps: Callable[[Status], bool]
+    results: list[StackResult] = field(default_factory=list)
+    """Empty unless the batch has begun; then of every stack that started, also after an interrupt."""
+    durations: dict[str, float] = field(default_factory=dict)
     _begun: int = 0
-    _up_s: float = 0.0
     _results: dict[str, StackResult] = field(default_factory=dict)
     _unremoved: list[SimError] = field(default_factory=list)
 
-    def run_all(self, durations: Mapping[str, float]) -> Record:
-        """Runs everything. After an interrupt, the results so far are judged and written before it is raised.
+    def run_all(self, steps: Sequence[Step], from_s: float = 0.0) -> None:
+        """Runs everything; the history's times go on from ``from_s``. An interrupt is raised once there are results.
 
         Raises SimError when a stack does not start, or, at the end, when one could not be removed.
         """
         with interrupts_passed_on(self.workers) as stop:
-            early = any(scenario.tolerates_load for scenario in self.run.remaining)
+            early = any(scenario.tolerates_load for step in steps for scenario in step)
             for worker in self.workers[:1] if early else self.workers:
                 self._start(worker, stop)
-            started_at = datetime.now(UTC)
             began_s = self.run.clock.now_s()
-            self._run_scenarios(stop, began_s - self.run.earlier_s)
-            scenarios_s = self.run.clock.now_s() - began_s
-            spent = {**durations, "up_s": round(self._up_s, 3), "scenarios_s": round(scenarios_s, 3)}
+            self._run_scenarios(steps, stop, began_s - from_s)
+            self.durations["scenarios_s"] = self.run.clock.now_s() - began_s
             started = [worker for worker in self.workers if worker.up is not None]
             self._collect_results(started)
             self.run.begin()
             self._merge_histories()
-            results = [self._results[worker.stack] for worker in started]
-            record = self.run.report(results, started_at, spent, interrupted=bool(stop))
+            self.results = [self._results[worker.stack] for worker in started]
             self._shut_down(started, interrupted=bool(stop))
         if self._unremoved:
             raise self._unremoved[0]
-        return record
 
     def _start(self, worker: Worker, stop: Stop) -> None:
         """Stacks start one by one: in parallel they would take as long and miss their deadlines."""
@@ -121,13 +116,13 @@ class Coordinator:
                 other.interrupt()  # a scenario that has begun there would hold up the error for minutes
             raise
         finally:
-            self._up_s += time.monotonic() - began_s
+            self.durations["up_s"] = self.durations.get("up_s", 0.0) + time.monotonic() - began_s
         if stop:
             raise KeyboardInterrupt
 
-    def _run_scenarios(self, stop: Stop, origin_s: float) -> None:
-        together = in_order([s for s in self.run.remaining if not s.exclusive])
-        by_themselves = [s for s in self.run.remaining if s.exclusive]
+    def _run_scenarios(self, steps: Sequence[Step], stop: Stop, origin_s: float) -> None:
+        together = [step for step in steps if not step[0].exclusive]
+        by_themselves = [step for step in steps if step[0].exclusive]
         try:
             fit, left = self._distribute(together, self.workers, stop, origin_s)
         except KeyboardInterrupt:
@@ -140,7 +135,7 @@ class Coordinator:
                 worker.assignment.history.unlink(missing_ok=True)
             raise
         left = (*left, *by_themselves)
-        whole = [worker for worker in fit if not worker.small]
+        whole = [worker for worker in fit if not worker.group]
         if by_themselves and whole and not stop:
             others = [worker for worker in self.workers if worker is not whole[0]]
             self._collect_results(others)
@@ -153,23 +148,30 @@ class Coordinator:
             self._record_faults(left, "no stack was left to run on", origin_s)
 
     def _distribute(
-        self, scenarios: Sequence[Scenario], workers: Sequence[Worker], stop: Stop, origin_s: float
-    ) -> tuple[tuple[Worker, ...], tuple[Scenario, ...]]:
-        distribution = Distribution(origin_s, self._announce, self._retire, lambda: bool(stop))
-        return distribution.out(scenarios, workers, lambda worker: self._start(worker, stop))
+        self, steps: Sequence[Step], workers: Sequence[Worker], stop: Stop, origin_s: float
+    ) -> tuple[tuple[Worker, ...], tuple[Step, ...]]:
+        distribution = Distribution(origin_s, self._announce, self._retire, lambda: bool(stop), self._end_if_aside)
+        return distribution.out(steps, workers, lambda worker: self._start(worker, stop))
 
     def _announce(self, scenario: Scenario, worker: Worker) -> None:
         self._begun += 1
-        total = len(self.run.scenarios)
-        self.announce(scenario, total - len(self.run.remaining) + self._begun, total, worker.label)
+        self.announce(scenario, worker.label)
+
+    def _end_if_aside(self, worker: Worker) -> None:
+        """A side stack that has done its work would only take CPU time from the others."""
+        if worker.group and worker.up is not None and not self.keeps(Status.UNKNOWN):
+            self._collect_results([worker])
+            self._shut_down([worker], interrupted=False)
 
     def _retire(self, worker: Worker, condition: StackCondition) -> None:
         why = "its process is gone" if condition is StackCondition.GONE else "servers of it did not come back"
         self.say(f"{worker.label} takes no more scenarios: {why}")
 
-    def _record_faults(self, left: Sequence[Scenario], message: str, origin_s: float) -> None:
+    def _record_faults(self, left: Sequence[Step], message: str, origin_s: float) -> None:
         if left:
-            self.run.record_rig_fault(left, message, self.run.clock.now_s() - origin_s)
+            self.run.record_rig_fault(
+                [one for step in left for one in step], message, self.run.clock.now_s() - origin_s
+            )
 
     def _collect_results(self, workers: Sequence[Worker]) -> None:
         """Collects all workers' results in parallel, because judging a long history uses a whole core."""

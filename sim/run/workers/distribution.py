@@ -1,4 +1,4 @@
-"""Distributes scenarios: each worker takes the next one when it has finished its last."""
+"""Distributes the steps of a batch: each worker takes the next one when it has finished its last."""
 
 from __future__ import annotations
 
@@ -8,14 +8,12 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from enum import Enum
-from itertools import groupby
 from typing import Generic, Protocol, TypeVar
 
+from sim.run.lanes import Step
 from sim.scenario import Scenario
 
 _SIGNALS_POLL_S = 0.2
-_SHORT_S = 3.0
-"""About what a scenario takes that states no duration."""
 
 
 class StackCondition(Enum):
@@ -28,32 +26,19 @@ class StackCondition(Enum):
 
 
 class Runner(Protocol):
-    """A worker, reduced to what the distribution needs. A ``small`` one runs self-contained scenarios only."""
+    """A worker, as the distribution sees it. With a ``group`` it takes its self-contained scenarios only."""
 
     @property
-    def small(self) -> bool: ...
-    def run(self, scenario: Scenario, origin_s: float) -> StackCondition: ...
+    def group(self) -> str: ...
+    def run(self, step: Step, origin_s: float) -> StackCondition: ...
 
 
 P = TypeVar("P", bound=Runner)
 
 
-def in_order(scenarios: Sequence[Scenario]) -> tuple[Scenario, ...]:
-    """The order of a sequential run, group by group; within a group the longest first, so that none ends late."""
-    return tuple(
-        scenario
-        for _, members in groupby(scenarios, key=lambda scenario: scenario.group)
-        for scenario in sorted(members, key=lambda scenario: -expected_s(scenario))
-    )
-
-
-def expected_s(scenario: Scenario) -> float:
-    return max(_SHORT_S, scenario.expected_duration_s, 60.0 * scenario.parameters.get("minutes", 0.0))
-
-
 @dataclass(slots=True)
 class Distribution(Generic[P]):
-    """Distributes scenarios to runners. ``announce`` is called before each scenario, ``retire`` when a runner stops.
+    """Distributes steps to runners. ``announce`` is called before each scenario, ``retire`` when a runner stops.
 
     A runner with a broken platform would fail the remaining scenarios quickly and prove nothing, so it gets no more
     while another runner can take its place. The last runner continues, as in a sequential run.
@@ -63,20 +48,22 @@ class Distribution(Generic[P]):
     announce: Callable[[Scenario, P], None]
     retire: Callable[[P, StackCondition], None]
     stopped: Callable[[], bool]
-    _left: deque[Scenario] = field(default_factory=deque)
+    idle: Callable[[P], None] = lambda _: None
+    """Called in a runner's thread when nothing is left for it."""
+    _left: deque[Step] = field(default_factory=deque)
     _active: list[P] = field(default_factory=list)
     _lock: threading.Lock = field(default_factory=threading.Lock)
     _all_started: threading.Event = field(default_factory=threading.Event)
 
     def out(
-        self, scenarios: Sequence[Scenario], runners: Sequence[P], start: Callable[[P], None] = lambda _: None
-    ) -> tuple[tuple[P, ...], tuple[Scenario, ...]]:
-        """Runs all scenarios, or until no runner is left. Returns active runners and the remaining scenarios.
+        self, steps: Sequence[Step], runners: Sequence[P], start: Callable[[P], None] = lambda _: None
+    ) -> tuple[tuple[P, ...], tuple[Step, ...]]:
+        """Runs all steps, or until no runner is left. Returns active runners and the remaining steps.
 
         ``start`` is called for each runner in turn. A stack that starts takes all cores, so until the last has started
-        each runner gets one scenario at most, and only one that tolerates load.
+        each runner gets one step at most, and only one that tolerates load.
         """
-        self._left = deque(scenarios)
+        self._left = deque(steps)
         self._active = list(runners)
         running = []
         with ThreadPoolExecutor(max(1, len(runners)), thread_name_prefix="worker") as pool:
@@ -95,7 +82,7 @@ class Distribution(Generic[P]):
                 pass
         return tuple(p for p, stays in zip(runners, running, strict=True) if stays.result()), tuple(self._left)
 
-    def _run_until_done(self, runner: P, early: Scenario | None) -> bool:
+    def _run_until_done(self, runner: P, early: Step | None) -> bool:
         """Runs until no scenario is left. Returns False when the runner was retired."""
         condition = StackCondition.WHOLE if early is None else runner.run(early, self.origin_s)
         self._all_started.wait()
@@ -103,33 +90,32 @@ class Distribution(Generic[P]):
             if self._retires(runner, condition):
                 self.retire(runner, condition)
                 return False
-            if (scenario := self._next(runner)) is None:
+            if (step := self._next(runner)) is None:
+                self.idle(runner)
                 break
-            condition = runner.run(scenario, self.origin_s)
+            condition = runner.run(step, self.origin_s)
         return True
 
-    def _next(self, runner: P, *, under_load: bool = False) -> Scenario | None:
+    def _next(self, runner: P, *, under_load: bool = False) -> Step | None:
         with self._lock:
-            scenario = next((s for s in self._offered(runner) if s.tolerates_load or not under_load), None)
-            if scenario is None or self.stopped():
+            offered = (step for step in self._left if _takes(runner, step))
+            step = next((s for s in offered if not under_load or all(one.tolerates_load for one in s)), None)
+            if step is None or self.stopped():
                 return None
-            self._left.remove(scenario)
-            self.announce(scenario, runner)
-            return scenario
-
-    def _offered(self, runner: P) -> Sequence[Scenario]:
-        """What the runner can take. Beside small runners, a whole one begins with what they cannot."""
-        if runner.small:
-            return [scenario for scenario in self._left if scenario.self_contained]
-        if any(other.small for other in self._active):
-            return sorted(self._left, key=lambda scenario: scenario.self_contained)
-        return self._left
+            self._left.remove(step)
+            for scenario in step:
+                self.announce(scenario, runner)
+            return step
 
     def _retires(self, runner: P, condition: StackCondition) -> bool:
         with self._lock:
             others = [other for other in self._active if other is not runner]
-            replaceable = any(runner.small or not other.small for other in others)
+            replaceable = any(other.group in {"", runner.group} for other in others)
             if condition is StackCondition.GONE or (condition is StackCondition.BROKEN and replaceable):
                 self._active = others
                 return True
             return False
+
+
+def _takes(runner: Runner, step: Step) -> bool:
+    return not runner.group or all(scenario.self_contained and scenario.group == runner.group for scenario in step)

@@ -10,44 +10,35 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.backends.containers.startup import Phase
-from sim.backends.preparing import StackOptions
-from sim.clock import Clock
+from sim.backends.interface import Backend, StackRequest
 from sim.errors import EXIT_BAD_INPUT, BadInput, RigError, SimError
 from sim.record import Host, ScenarioResult, ServerRow, StartupSpan
 from sim.topology.plan.model import Plan
-from sim.topology.resolved_image import ResolvedImage
 
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
     """The first message to a worker: which stack to start, and where to write.
 
-    ``history`` is this worker's own file. ``wanted.name`` is the stack's id; ``images`` are already resolved, and empty
-    for the in-memory runtime. A ``small`` stack has only the servers of the run's self-contained scenarios.
+    ``history`` is this worker's own file. A side stack takes only the self-contained scenarios of its ``group``.
     """
 
     number: int
-    topology: str
-    wanted: StackOptions
-    images: Mapping[str, ResolvedImage]
-    seed: int
-    runtime: str
-    clock: Clock
+    backend: Backend
+    request: StackRequest
     history: Path
-    keep_on_failure: bool = False
-    small: bool = False
+    group: str = ""
 
     @property
     def stack(self) -> str:
-        return self.wanted.name
+        return self.request.options.name
 
 
 @dataclass(frozen=True, slots=True)
-class RunScenario:
-    """Run one scenario. Times count from ``origin_s`` on the run's clock, which all workers share."""
+class RunStep:
+    """Run one step: scenario → its parameters. Times count from ``origin_s`` on the clock that all workers share."""
 
-    name: str
-    parameters: Mapping[str, float]
+    scenarios: Mapping[str, Mapping[str, float]]
     origin_s: float
 
 
@@ -83,8 +74,8 @@ class Started:
 
 
 @dataclass(frozen=True, slots=True)
-class ScenarioEnded:
-    """A scenario has ended. ``broken``: servers that did not recover after the rig itself had failed."""
+class StepEnded:
+    """A step has ended. ``broken``: servers that did not recover after the rig itself had failed."""
 
     interrupted: bool = False
     broken: tuple[str, ...] = ()
@@ -122,5 +113,5 @@ class CommandFailed:
         return kind(self.what, evidence=self.evidence, next_step=self.next_step)
 
 
-Command = Assignment | RunScenario | ReportResults | EndWorker
-Answer = Started | ScenarioEnded | Results | WorkerEnded | CommandFailed
+Command = Assignment | RunStep | ReportResults | EndWorker
+Answer = Started | StepEnded | Results | WorkerEnded | CommandFailed

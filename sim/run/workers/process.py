@@ -1,4 +1,4 @@
-"""The process of a worker: one stack, one scenario at a time, until the parent ends it or dies.
+"""The process of a worker: one stack, one step at a time, until the parent ends it or dies.
 
 An interrupt (SIGTERM from the parent) stops what can be stopped: a stack that is starting, or a scenario, whose faults
 are then healed. Reporting the results and removing the stack are not interrupted; if the process is killed then, the
@@ -14,21 +14,20 @@ import signal
 import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from dataclasses import dataclass, replace
 from types import FrameType
 from typing import BinaryIO
 
-from sim.actions.failed_requests.monitoring import record_signals
 from sim.backends.containers.startup import Phase
-from sim.backends.preparing import TopologyFile, fake_stack, stack_spec
-from sim.backends.stack_under_test import StackUnderTest
+from sim.backends.interface import NewStack
 from sim.checks.judging import judge_history
 from sim.errors import EXIT_UNKNOWN, SimError
 from sim.history import History
 from sim.record import ScenarioResult
 from sim.run.execution import images_of, result_of
 from sim.run.scenario_runner import ScenarioRunner
+from sim.run.session import Session
 from sim.run.workers.messages import (
     Answer,
     Assignment,
@@ -37,15 +36,14 @@ from sim.run.workers.messages import (
     EndWorker,
     ReportResults,
     Results,
-    RunScenario,
-    ScenarioEnded,
+    RunStep,
     Started,
     StartupProgress,
+    StepEnded,
     WorkerEnded,
 )
 from sim.scenario import Scenario
 from sim.support.waiting import poll
-from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 
 _RECOVERY_DEADLINE_S = 15.0
@@ -106,14 +104,12 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
     if not isinstance(assignment, Assignment):
         return
     try:
-        document = TopologyFile(assignment.topology, parse_topology(assignment.topology, "the run's topology"))
         with ExitStack() as life:
             with interruption.window():
-                opened = life.enter_context(_open_stack(assignment, document, send))
-            send(
-                Started(opened.stack.plan, dict(opened.stack.secrets), opened.stack.machine(), opened.stack.timeline())
-            )
-            _Worker(table(document.topology), assignment, document.topology, opened, interruption, send).work(mailbox)
+                starting = assignment.backend.start(assignment.request, lambda _: nullcontext(_Progress(send)), print)
+                new = life.enter_context(starting)
+            send(Started(new.stack.plan, dict(new.stack.secrets), new.stack.machine(), new.stack.timeline()))
+            _Worker(table(assignment.request.file.topology), assignment, new, interruption, send).work(mailbox)
         send(WorkerEnded())
     except SimError as error:
         send(CommandFailed.of(error))
@@ -137,33 +133,6 @@ def _receive(commands: BinaryIO, mailbox: queue.SimpleQueue[Command | None]) -> 
     os.kill(os.getpid(), signal.SIGTERM)
 
 
-@dataclass(slots=True)
-class _OpenedStack:
-    """``leave_up`` decides whether the stack stays up when the worker ends."""
-
-    stack: StackUnderTest
-    leave_up: Callable[[bool], None]
-
-
-@contextmanager
-def _open_stack(assignment: Assignment, document: TopologyFile, send: Send) -> Iterator[_OpenedStack]:
-    if assignment.runtime == "fake":
-        fake = fake_stack(document.topology, assignment.wanted, assignment.clock, assignment.seed)
-        fake.id = assignment.stack
-        yield _OpenedStack(fake, lambda _: None)
-        return
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
-
-    spec = stack_spec(document, assignment.wanted, assignment.images)
-    with start_stack(connect(), spec, _Progress(send), keep_on_failure=assignment.keep_on_failure) as stack:
-
-        def leave_up(keep: bool) -> None:
-            stack.keep = keep
-
-        yield _OpenedStack(stack, leave_up)
-
-
 @dataclass(frozen=True, slots=True)
 class _Progress:
     """Sends progress messages, also from the threads that create servers."""
@@ -178,14 +147,10 @@ class _Progress:
 class _Worker:
     table: Mapping[str, Scenario]
     assignment: Assignment
-    topology: Topology
-    opened: _OpenedStack
+    new: NewStack
     interruption: Interruption
     send: Send
-    history: History | None = None
-    origin_s: float = 0.0
-    changed_by: str = ""
-    ran: list[Scenario] = field(default_factory=list)
+    session: Session | None = None
 
     def work(self, mailbox: queue.SimpleQueue[Command | None]) -> None:
         """Handles commands until the parent ends the worker or dies."""
@@ -196,70 +161,53 @@ class _Worker:
                 self.send(CommandFailed.of(error))
             except Exception as error:  # noqa: BLE001 - the parent decides how the run continues
                 self.send(CommandFailed(EXIT_UNKNOWN, f"A mistake of sim's own: {_text_of(error)}"))
-        self._close()
-        if command is not None:
-            self.opened.leave_up(command.keep)
+        if self.session is not None:
+            self.session.runner.history.close()
+        self.new.keep = command is not None and command.keep
 
     def _answer(self, command: Command) -> Answer:
-        if isinstance(command, RunScenario):
+        if isinstance(command, RunStep):
             return self._run(command)
         if isinstance(command, ReportResults):
             return self._results()
         raise TypeError(f"no answer to {type(command).__name__}")
 
-    def _run(self, command: RunScenario) -> ScenarioEnded:
-        if self.history is None:
-            self.history, self.origin_s = History(self.assignment.history), command.origin_s
-        runner = ScenarioRunner(
-            self.topology,
-            self.opened.stack,
-            self.assignment.clock,
-            self.assignment.seed,
-            self.history,
-            command.origin_s,
-            resets=True,
-        )
-        scenario = replace(self.table[command.name], parameters=command.parameters)
-        self.ran.append(scenario)
+    def _run(self, command: RunStep) -> StepEnded:
+        if self.session is None:
+            request, history = self.assignment.request, History(self.assignment.history)
+            given = (request.file.topology, self.new.stack, request.clock, request.seed, history, command.origin_s)
+            self.session = Session(ScenarioRunner(*given, resets=True))
+        step = tuple(replace(self.table[name], parameters=given) for name, given in command.scenarios.items())
         try:
             with self.interruption.window():
-                if self.changed_by and not runner.reset_before(self.changed_by, scenario):
-                    return ScenarioEnded(broken=self._broken())
-                whole = runner.run_one(scenario)
-                self.changed_by = runner.reset_reason(scenario, whole=whole)
+                whole = self.session.run(step, lambda _: None)
         except KeyboardInterrupt:
-            return ScenarioEnded(interrupted=True)
+            return StepEnded(interrupted=True)
         finally:
-            self.history.flush()
-        return ScenarioEnded(broken=() if whole else self._broken())
+            self.session.runner.history.flush()
+        return StepEnded(broken=() if whole else self._broken())
 
     def _broken(self) -> tuple[str, ...]:
         """Servers that do not answer and do not recover within a while."""
         return poll(
-            lambda: tuple(row.name for row in self.opened.stack.rows() if row.state not in {"ready", "running"}),
-            self.assignment.clock,
+            lambda: tuple(row.name for row in self.new.stack.rows() if row.state not in {"ready", "running"}),
+            self.assignment.request.clock,
             deadline_s=_RECOVERY_DEADLINE_S,
             satisfied=lambda missing: not missing or self.interruption.asked,
             poll_s=_POLL_S,
         )
 
     def _results(self) -> Results:
-        stack = self.opened.stack
-        if self.history is not None and not self.interruption.asked:
-            record_signals(stack, self.topology, self.assignment.clock, self.history, self.origin_s)
-        self._close()
-        stack.control.release()
-        given = self.assignment
-        images = images_of(stack.plan)
+        stack, request = self.new.stack, self.assignment.request
         results: tuple[ScenarioResult, ...] = ()
-        if self.ran:
-            results = judge_history(given.history, self.ran, self.topology, given.wanted.environment, images)
-        result = result_of(stack, results)
+        if self.session is not None:
+            if not self.interruption.asked:
+                self.session.record_signals()
+            self.session.close()
+            judged_by = (request.file.topology, request.options.environment, images_of(stack.plan))
+            results = judge_history(self.assignment.history, self.session.begun, *judged_by)
+        result = result_of(stack, self.assignment.backend.runtime, results)
         return Results(result.results, result.servers, result.logs)
-
-    def _close(self) -> None:
-        if self.history is not None:
-            self.history.close()
 
 
 def _text_of(error: Exception) -> str:

@@ -18,7 +18,8 @@ from sim.checks.operations import RIG_FAULT
 from sim.errors import RigError, SimError
 from sim.history import History, Observation, Outcome
 from sim.record import ScenarioResult, ServerRow
-from sim.run.execution import Run, StackResult
+from sim.run.execution import Run, StackResult, images_of
+from sim.run.lanes import Step
 from sim.run.workers.distribution import StackCondition
 from sim.run.workers.messages import (
     Assignment,
@@ -27,10 +28,10 @@ from sim.run.workers.messages import (
     EndWorker,
     ReportResults,
     Results,
-    RunScenario,
-    ScenarioEnded,
+    RunStep,
     Started,
     StartupProgress,
+    StepEnded,
     WorkerEnded,
 )
 from sim.scenario import Scenario
@@ -44,7 +45,7 @@ _BLOCK_BYTES = 2**16
 _LOST = "lost"
 """The state of servers whose worker died, because their real state is unknown."""
 
-Reply = TypeVar("Reply", Started, ScenarioEnded, Results, WorkerEnded)
+Reply = TypeVar("Reply", Started, StepEnded, Results, WorkerEnded)
 
 
 class WorkerDied(RigError):  # noqa: N818 - named after the event
@@ -74,21 +75,22 @@ class Worker:
         return f"stack {self.assignment.number}"
 
     @property
-    def small(self) -> bool:
-        return self.assignment.small
+    def group(self) -> str:
+        return self.assignment.group
 
     def start(self, progress: Progress) -> None:
         """Waits until the stack has started. Raises SimError with the reason when it does not."""
         self.up = self._ask(self.assignment, Started, progress)
 
-    def run(self, scenario: Scenario, origin_s: float) -> StackCondition:
-        """Runs a scenario. If the worker process dies, that is recorded as a fault of the rig."""
-        self.ran.append(scenario)
+    def run(self, step: Step, origin_s: float) -> StackCondition:
+        """Runs a step. If the worker process dies, that is recorded as a fault of the rig."""
+        self.ran += step
         try:
-            played = self._ask(RunScenario(scenario.name, scenario.parameters, origin_s), ScenarioEnded)
+            played = self._ask(RunStep({scenario.name: scenario.parameters for scenario in step}, origin_s), StepEnded)
         except SimError as error:
             # Errors of a scenario are in its history and do not arrive here; this is a failure of the worker process.
-            self._record_fault(scenario, str(error), origin_s)
+            for scenario in step:
+                self._record_fault(scenario, str(error), origin_s)
             return StackCondition.GONE
         if played.interrupted:
             return StackCondition.INTERRUPTED
@@ -107,6 +109,7 @@ class Worker:
             results=results,
             servers=servers,
             logs=logs,
+            runtime=self.assignment.backend.runtime,
         )
 
     def shut_down(self, *, keep: bool) -> None:
@@ -150,7 +153,7 @@ class Worker:
                 pass
             else:
                 return told.results, told.servers, told.logs
-        results = run.judged(self.assignment.history, self.ran, up.plan) if self.ran else ()
+        results = run.judged(self.assignment.history, self.ran, images_of(up.plan)) if self.ran else ()
         return results, tuple(_lost(server) for server in up.plan.servers), {}
 
     def _ask(self, command: Command, reply: type[Reply], progress: Progress | None = None) -> Reply:
@@ -182,7 +185,7 @@ class Worker:
         path = self.assignment.history
         drop_partial_line(path)
         history = History(path)
-        t_s = self.assignment.clock.now_s() - origin_s
+        t_s = self.assignment.request.clock.now_s() - origin_s
         history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
         history.close()
 

@@ -1,0 +1,43 @@
+"""A Compose project that the user has started. sim reads it, and changes none of its containers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+
+from sim.backends.capabilities import Capability
+from sim.backends.compose.capabilities import LACKS
+from sim.backends.interface import Backend, FoundStack
+from sim.backends.preparing import Say, StackOptions, planner, read_topology_file
+from sim.backends.stack_under_test import StackUnderTest
+from sim.topology.model import Topology
+
+
+class Compose(Backend):
+    runtime = "docker"
+    noun = "Compose project"
+    concurrent = True
+
+    def lacks(self, topology: Topology) -> Mapping[Capability, str]:
+        return LACKS
+
+    def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
+        """By its folder or name. A project does not contain the topology from which it was rendered."""
+        from sim.backends.compose.project import find_project
+        from sim.backends.containers.engine import connect
+
+        file = read_topology_file(topology_path, say)
+        project = find_project(connect(), name or ".")
+        plan = planner(file, StackOptions(environment=project.environment), project.images())(project.subnet)
+        return FoundStack(name or ".", file, project.as_it_runs(plan))
+
+    @contextmanager
+    def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
+        from sim.backends.compose.project import find_project
+        from sim.backends.compose.stack import ComposeStack
+        from sim.backends.containers.engine import connect
+
+        client = connect()
+        project = find_project(client, found.name)
+        yield ComposeStack(client, project, found.plan, project.secrets(found.plan))

@@ -1,0 +1,18 @@
+"""What cannot be tried on a Compose project."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.backends.capabilities import Capability
+from sim.backends.interface import NO_CLUSTER
+
+LACKS: Mapping[Capability, str] = {
+    **NO_CLUSTER,
+    **dict.fromkeys(
+        (Capability.FAULTS, Capability.PACKET_FAULTS, Capability.POD_CHANGES, Capability.SPARE_CONTAINERS),
+        "containers of a Compose project are not stopped, changed or replaced",
+    ),
+    **dict.fromkeys((Capability.POLICIES, Capability.BARE_NETWORK), "a Compose project enforces no network policies"),
+    Capability.NAMESPACED_NAMES: "Compose gives each service's short name to every namespace",
+}

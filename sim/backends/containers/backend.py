@@ -1,0 +1,99 @@
+"""Real servers in plain containers of this machine's engine."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from sim.backends.capabilities import Capability
+from sim.backends.containers import state
+from sim.backends.containers.inventory import resolve_stack_id, server_states
+from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
+from sim.backends.kubernetes.backend import EmptyCluster, Kubernetes
+from sim.backends.preparing import Say, StackOptions, TopologyFile, missing_optional_images, prepare_images, stack_spec
+from sim.backends.stack_under_test import StackUnderTest
+from sim.errors import RigError
+from sim.servers.planning.budget import budget
+from sim.topology.load import parse_topology
+from sim.topology.model import Topology
+from sim.topology.plan.model import Plan, ServerKind
+from sim.topology.resolved_image import ResolvedImage
+
+
+class Containers(Backend):
+    runtime = "docker"
+    concurrent = True
+
+    def lacks(self, topology: Topology) -> Mapping[Capability, str]:
+        return NO_CLUSTER
+
+    def others(self) -> Sequence[Backend]:
+        return Kubernetes(), EmptyCluster()
+
+    def missing_images(
+        self, topology: Topology, kinds: Iterable[ServerKind], say: Say
+    ) -> Mapping[ServerKind, RigError]:
+        return missing_optional_images(topology, kinds, say)
+
+    def has_room_for(self, plans: Sequence[Plan]) -> bool:
+        from sim.backends.containers.engine import connect
+        from sim.backends.containers.host import available_memory_bytes
+
+        return budget(plans[-1], *available_memory_bytes(connect()), plans[:-1]).fits
+
+    def prepare(
+        self, file: TopologyFile, options: StackOptions, plans: Sequence[Plan], say: Say
+    ) -> Mapping[str, ResolvedImage]:
+        from sim.backends.containers.engine import connect
+
+        return prepare_images(connect(), file, options, say, plans[-1], beside=plans[:-1])
+
+    @contextmanager
+    def start(self, request: StackRequest, show: ShowStartup, say: Say) -> Iterator[NewStack]:
+        from sim.backends.containers.engine import connect
+        from sim.backends.containers.lifecycle import start_stack
+
+        spec = stack_spec(request.file, request.options, request.images)
+        with ExitStack() as held:
+            with show(tuple(server.name for server in request.planned.servers)) as progress:
+                starting = start_stack(connect(), spec, progress, keep_on_failure=request.keep_on_failure)
+                stack = held.enter_context(starting)
+            new = NewStack(stack)
+            yield new
+            stack.keep = new.keep
+
+    def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
+        saved = state.load(resolve_stack_id(name))
+        topology = parse_topology(saved.topology, f"the topology of stack {saved.id}")
+        return FoundStack(saved.id, TopologyFile(saved.topology, topology), saved.plan)
+
+    @contextmanager
+    def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
+        from sim.backends.containers import freshness
+        from sim.backends.containers.engine import connect
+        from sim.backends.containers.stack import open_and_heal_stack
+        from sim.backends.containers.watchdog import start_watchdog
+
+        stack = open_and_heal_stack(connect(), found.name)
+        freshness.refuse_half_reset(stack.id)
+        # If this process dies, the watchdog heals its faults; the stack stays up.
+        with state.ownership(stack.id), start_watchdog(stack.id) as watchdog:
+            yield stack
+            watchdog.release()
+
+    def stacks(self) -> Sequence[str]:
+        return state.remembered()
+
+    def summary(self, name: str) -> StackSummary:
+        from sim.backends.containers.engine import connect
+
+        saved = state.load(name)
+        states = list(server_states(connect(), name, saved.plan).values())
+        running = states.count("running")
+        return StackSummary(name, saved.plan.environment, len(states), running, saved.kept, saved.created_at)
+
+    def remove(self, name: str) -> str:
+        from sim.backends.containers.sweeping import remove_owned
+
+        return remove_owned(name)

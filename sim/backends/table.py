@@ -1,0 +1,24 @@
+"""The backends, by the names that the command line uses."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from sim.backends.compose.backend import Compose
+from sim.backends.containers.backend import Containers
+from sim.backends.interface import Backend
+from sim.backends.kubernetes.backend import Kubernetes
+from sim.backends.memory.backend import Memory
+
+BACKENDS: Mapping[str, Backend] = {
+    "docker": Containers(),
+    "fake": Memory(),
+    "kubernetes": Kubernetes(),
+    "compose": Compose(),
+}
+WITH_THEIR_OWN_OPTION = ("kubernetes", "compose")
+"""``--on`` and ``--compose`` choose these, and ``--runtime`` any other."""
+
+
+def runtimes() -> tuple[str, ...]:
+    return tuple(name for name in BACKENDS if name not in WITH_THEIR_OWN_OPTION)

@@ -1,0 +1,111 @@
+"""Decides where each scenario of a run is tried, by what it declares; one that fits nowhere is left out."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from sim.backends.interface import Backend, FoundStack
+from sim.backends.preparing import StackOptions, TopologyFile
+from sim.errors import BadInput
+from sim.record import KUBERNETES, LeftOut
+from sim.run.selection import lacking
+from sim.scenario import Capability, Scenario
+from sim.topology.model import Topology
+from sim.topology.names import chosen_environment
+from sim.topology.plan.model import ServerKind
+
+
+@dataclass(frozen=True)
+class Place:
+    """New stacks of a backend with these options, whose environment is named; or its stack that is ``running``."""
+
+    backend: Backend
+    file: TopologyFile
+    options: StackOptions
+    running: FoundStack | None = None
+
+    @cached_property
+    def kinds(self) -> set[ServerKind]:
+        if self.running is not None:
+            return {server.kind for server in self.running.plan.servers}
+        return self.backend.kinds(self.file.topology, self.options.environment)
+
+    @cached_property
+    def lacks(self) -> Mapping[Capability, str]:
+        return self.backend.lacks(self.file.topology)
+
+    @property
+    def noun(self) -> str:
+        return self.backend.noun if self.running or self.backend.runtime == KUBERNETES else "topology"
+
+    def incapable_of(self, scenario: Scenario) -> str:
+        """Why the backend cannot try it; empty if it can."""
+        return next((self.lacks[needed] for needed in scenario.all_capabilities if needed in self.lacks), "")
+
+    def fitted(self, scenario: Scenario) -> Scenario:
+        return scenario.on_a_cluster() if self.backend.runtime == KUBERNETES else scenario
+
+    def reason_against(self, scenario: Scenario) -> str:
+        """Why it cannot be tried here; empty if it can."""
+        if reason := self.incapable_of(scenario):
+            return reason
+        absent = ", ".join(lacking(self.fitted(scenario), self.file.topology, self.options.environment, self.kinds))
+        return f"the {self.noun} lacks {absent}" if absent else ""
+
+
+Assigned = Sequence[tuple[Place, tuple[Scenario, ...]]]
+
+
+def places_for(
+    backend: Backend, file: TopologyFile, options: StackOptions, running: FoundStack | None
+) -> tuple[Place, ...]:
+    """The place that was asked for, then those for what it cannot try.
+
+    These are the backend's others, and unless the user has named one, the topology's other environments.
+    """
+    environment = running.plan.environment if running else chosen_environment(file.topology, options.environment)
+    if running is not None:
+        return (Place(backend, file, replace(options, environment=environment), running),)
+    environments = () if options.environment else [name for name in file.topology.environments if name != environment]
+    return tuple(
+        Place(each, file, replace(options, environment=name))
+        for each in (backend, *backend.others())
+        for name in (environment, *environments)
+    )
+
+
+def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assigned, tuple[LeftOut, ...]]:
+    """The places that get scenarios, in their order, and what is left out. Raises BadInput when that is everything."""
+    asked, left_out = places[0], []
+    taken: list[list[Scenario]] = [[] for _ in places]
+    for scenario in scenarios:
+        reasons = {
+            n: place.reason_against(scenario) for n, place in enumerate(places) if _offered(scenario, place, asked)
+        }
+        number = next((number for number, reason in reasons.items() if not reason), None)
+        if number is not None:
+            taken[number].append(places[number].fitted(scenario))
+        else:
+            capable = next((number for number in reasons if not places[number].incapable_of(scenario)), 0)
+            left_out.append(LeftOut(scenario.name, scenario.claim, scenario.section, reasons[capable]))
+    if not any(taken):
+        raise BadInput(
+            f"None of the matching scenarios can be tried on this {asked.noun}.",
+            evidence="; ".join(dict.fromkeys(one.reason for one in left_out)),
+            next_step=f"other scenarios (sim list), or a {asked.noun} that has what they need",
+        )
+    return [(place, tuple(some)) for place, some in zip(places, taken, strict=True) if some], tuple(left_out)
+
+
+def _offered(scenario: Scenario, place: Place, asked: Place) -> bool:
+    """A scenario moves for a capability or for what an environment promises, never because a server is missing."""
+    if place.backend is not asked.backend and not asked.incapable_of(scenario):
+        return False
+    environment = asked.options.environment
+    return place.options.environment == environment or not _promised(scenario, asked.file.topology, environment)
+
+
+def _promised(scenario: Scenario, topology: Topology, environment: str) -> bool:
+    return all(required.is_met_in(topology, environment) for required in scenario.requires)

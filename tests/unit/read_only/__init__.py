@@ -1,0 +1,1 @@
+"""A fifth backend, as an example: models in memory that can be read and not changed."""
