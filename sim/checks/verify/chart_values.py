@@ -11,9 +11,9 @@ from sim.checks.verify.result import Result, Rule, Severity, Step
 from sim.manifests.discover.model import Place
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, ManifestSet
-from sim.manifests.read.values import mapping
+from sim.manifests.read.values import entries, mapping
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
-from sim.topology.policy.files import ManifestErrors, read_text
+from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
 
 WITHOUT_EFFECT = Rule(
     "helm-value-without-effect",
@@ -31,18 +31,16 @@ _Path = tuple[str, ...]
 
 
 def chart_value_results(manifests: ManifestSet, values: Sequence[Path], base: Path) -> Iterator[Result]:
-    """The same values go to every chart, so they are judged only if there is one."""
+    """The same ``values`` go to every chart, so they are judged only if there is one chart."""
     charts = [part for part in {each.part for each in manifests.read} if (part / CHART_FILE).is_file()]
     for chart in sorted(charts):
-        sources = [chart / CHART_FILE, *(each for each in (chart / "templates").rglob("*") if each.is_file())]
+        sources = [each for each in (chart / "templates").rglob("*") if each.is_file()]
         output = json.dumps([each.data for each in manifests.read if each.part == chart])
         words = set(_READ_KEY.findall("\n".join(map(_text, sources))))
-        subcharts = {*re.findall(r"[\w-]+", _text(chart / CHART_FILE)), *(each.name for each in chart.glob("charts/*"))}
+        subcharts = set(_subcharts(chart))
         switches: dict[_Path, tuple[bool, Location]] = {}
         for file in (chart / "values.yaml", *(values if len(charts) == 1 else ())):
-            document = next(
-                read_marked_documents(_text(file), max_values=100_000, max_depth=100, extended=True), MarkedDocument()
-            )
+            document = _document(file)
             for path, enabled in _switches(document.data, ()):
                 switches[path] = enabled, Location(file.resolve(), document.position((*path, "enabled")).key.line)
         for path, (enabled, location) in switches.items():
@@ -71,6 +69,20 @@ def _switches(value: Plain, path: _Path) -> Iterator[tuple[_Path, bool]]:
         if key == "enabled" and path:
             yield path, inner is True
         yield from _switches(inner, (*path, key))
+
+
+def _subcharts(chart: Path) -> Iterator[str]:
+    """Their values are read by templates that are not this chart's; so are the keys of their conditions."""
+    yield from (re.sub(r"-v?\d.*", "", each.name) for each in chart.glob("charts/*"))
+    for file in (CHART_FILE, "requirements.yaml"):
+        for each in map(mapping, entries(mapping(_document(chart / file).data).get("dependencies"))):
+            yield from (str(each.get("name")), str(each.get("alias")))
+            yield from (path.strip().partition(".")[0] for path in str(each.get("condition")).split(","))
+
+
+def _document(file: Path) -> MarkedDocument:
+    documents = read_marked_documents(_text(file), max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True)
+    return next(documents, MarkedDocument())
 
 
 def _text(file: Path) -> str:
