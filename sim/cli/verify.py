@@ -268,7 +268,13 @@ def _report_folder(reports: Path) -> Iterator[Path]:
 def _progress() -> Iterator[Callable[[str], None]]:
     """One line that changes on a terminal; a line each in a log."""
     with spinner("reading the manifests") as shown:
-        yield lambda text: (shown.show if is_animated() else say)(one_line(text))
+
+        def progress(text: str) -> None:
+            shown.show(one_line(text))
+            if not is_animated():
+                say(one_line(text))
+
+        yield progress
 
 
 def _print(report: Report, page: Path, *, everything: bool) -> None:

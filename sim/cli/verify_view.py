@@ -25,6 +25,7 @@ _COLOURS = {
 _ROWS = {"critical": 3, "error": 3, "unknown": 3, "better": 3}
 """How many different findings of a rule are printed without ``--all``; of the others, one."""
 _EVIDENCE_LINES = 3
+_WARNINGS_IN_FULL = 5
 _TABLE_ROWS = 3
 _MEASUREMENTS = 6
 _GAP = "  "
@@ -40,8 +41,13 @@ class View:
 
     def text(self, report: Report, page: Path) -> str:
         findings, differences = split_findings(report.failures)
+        warnings = [group for group in findings if group.word == "warning"]
+        brief = len(warnings) > _WARNINGS_IN_FULL and not (self._everything or report.against or report.strict)
         for group in findings:
-            self._group(group, group.word)
+            if not (brief and group.word == "warning"):
+                self._group(group, group.word)
+        if brief:
+            self._warnings(warnings)
         if differences:
             self._differences(differences, report)
         for group in grouped(report.undecided):
@@ -93,6 +99,17 @@ class View:
         if mended and group.mend:
             self._add(group.mend, f"  {_styled('Try:' if word == 'unknown' else 'Mend:', 'pass')} ", "  ")
         self._add(f"{group.rule.name}, about {group.whose}", "  ", dim=True)
+        self._lines.append("")
+
+    def _warnings(self, groups: Sequence[Group]) -> None:
+        """In two lines each, so that they do not push the errors off the screen."""
+        self._shortened = True
+        self._lines.append(click.style("Warnings", bold=True))
+        for group in groups:
+            count, first = len(group.results), group.results[0]
+            self._add(group.title + f" ({count})" * (count > 1), _styled(SYMBOLS["warning"], "warning") + " ")
+            where = printable(str(first.place) or first.subject)
+            self._lines.append("    " + click.style(where, fg="cyan") + ", …" * (count > 1))
         self._lines.append("")
 
     def _row(self, row: Alike) -> None:

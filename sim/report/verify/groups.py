@@ -10,6 +10,13 @@ from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
 from sim.report.verify.model import counted
 from sim.verdict import Fidelity, Status
 
+_FIRST = (
+    *("build-failed", "manifest-refused", "writes-lost", "data-not-persistent", "bucket-open", "bucket-public"),
+    *("does-not-start", "deny-all-voided", "host-unreachable", "host-blocked", "server-password-weak"),
+    "single-point-of-failure",
+)
+"""The rules that lead their severity: nothing can be deployed, data is at risk, the platform does not work."""
+
 
 @dataclass(frozen=True, slots=True)
 class Alike:
@@ -87,19 +94,16 @@ def short_name(subject: str) -> str:
 
 
 def grouped(results: Iterable[Result]) -> list[Group]:
-    """Worst first. Within a severity, what was measured on a cluster comes before what was only read."""
+    """Worst first."""
     members: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
     for each in results:
         members[each.rule.step, each.rule.name, word_of(each)].append(each)
 
-    def order(group: Group) -> tuple[int, int]:
-        first = group.results[0]
-        measured = first.severity is Severity.CRITICAL and first.rule.step.number > Step.DOCUMENTED.number
-        return (
-            (first.severity.rank, 0 if measured else first.rule.step.number)
-            if first.status is Status.FAIL
-            else (len(Severity), first.rule.step.number)
-        )
+    def order(group: Group) -> tuple[int, int, int]:
+        first, name = group.results[0], group.rule.name
+        if first.status is not Status.FAIL:
+            return len(Severity), 0, group.rule.step.number
+        return first.severity.rank, _FIRST.index(name) if name in _FIRST else len(_FIRST), group.rule.step.number
 
     return sorted((Group(own[0].rule, own) for own in members.values()), key=order)
 

@@ -100,8 +100,8 @@ class Report:
             parts += [f"{len(changes.better)} better"] * bool(changes.better)
             parts += [f"{len(changes.undecided)} undecided"] * bool(changes.undecided)
             return f"{', '.join(parts)} against {self.against.name}; {counted(changes.unchanged, 'finding')} unchanged."
-        text = _tally(self.results)
-        ran = f" in {len(self.steps)} of {len(Step)} steps" * (len(self.steps) < len(Step))
+        text = _tally([*self.failures, *self.undecided] if self.failures or self.undecided else self.results)
+        ran = f" in {len(self.steps)} of the {len(Step)} steps" * (len(self.steps) < len(Step))
         return f"{text[0].upper()}{text[1:]}{ran}."
 
     @property

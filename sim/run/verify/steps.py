@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
 from sim.errors import SimError
+from sim.run.verify.accepted import accepted
 from sim.run.verify.as_documented import as_documented
 from sim.run.verify.context import Verification
 from sim.run.verify.live.isolating import isolated
@@ -16,7 +17,7 @@ from sim.run.verify.live.starting import starts
 from sim.run.verify.live.surviving import survives
 
 STEPS: Mapping[Step, Callable[[Verification], Iterable[Result]]] = {
-    # Step.ACCEPTED
+    Step.ACCEPTED: accepted,
     Step.DOCUMENTED: as_documented,
     Step.STARTS: starts,
     Step.ISOLATED: isolated,
