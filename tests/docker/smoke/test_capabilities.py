@@ -1,0 +1,84 @@
+"""Each capability once on real servers, through the command line and with the product's own time limits."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+import requests
+
+from sim.backends.containers.stack import LiveStack
+from sim.support.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.platform.test_dashboard import _page, _until
+from tests.docker.smoke.conftest import Sim
+
+_DATABASE = "orders-service-mysql"
+
+
+def _verdicts(reports: Path) -> dict[str, tuple[str, str]]:
+    record = json.loads((reports / "latest" / "record.json").read_text())
+    return {one["name"]: (one["verdict"], one["reason"]) for one in record["scenarios"]}
+
+
+def _sql(sim: Sim, statements: str) -> list[str]:
+    return sim("shell", _DATABASE, "--skip-column-names", stdin=statements).splitlines()
+
+
+def test_every_server_is_ready(sim: Sim, stack: LiveStack) -> None:
+    servers = json.loads(sim("status", "--json"))["servers"]
+    assert {one["name"]: one["state"] for one in servers} == {one.name: "ready" for one in stack.plan.servers}
+
+
+@pytest.mark.parametrize(
+    "patterns",
+    [
+        ("conformance/*-version", "conformance/broker-quorum-by-default", "conformance/object-store-*"),
+        ("isolation/own-database-only", "isolation/databases", "isolation/buckets-keys"),
+        ("contract/orders", "platform/shopping-journey", "edge/https-redirect", "observability/logs-request"),
+        ("failover/broker-leader",),
+    ],
+    ids=lambda patterns: patterns[0].partition("/")[0],
+)
+def test_claims_hold_and_are_judged_alike_from_the_files(sim: Sim, patterns: tuple[str, ...], tmp_path: Path) -> None:
+    sim("run", *patterns, "--reuse", "--strict", "--seed", 1, "--report", tmp_path)
+    verdicts = _verdicts(tmp_path)
+    assert len(verdicts) >= len(patterns)
+    assert {verdict for verdict, _ in verdicts.values()} == {"PASS"}, verdicts
+    assert json.loads(sim("judge", tmp_path / "latest", "--json"))["differences"] == []
+
+
+def test_a_killed_server_fails_the_run_by_name_until_it_is_healed(sim: Sim, tmp_path: Path) -> None:
+    run = ("run", "conformance/servers-running", "--reuse", "--report", tmp_path)
+    sim("fault", "inject", "kill", "redis")
+    try:
+        assert "redis" in sim(*run, code=1)
+    finally:
+        sim("fault", "heal", "--all")
+    sim(*run)
+
+
+def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: LiveStack) -> None:
+    sim("seed", "--seed", 1, "--products", 5)
+    url = json.loads(sim("env", "--format", "json"))["GATEWAY_URL"]
+    trace = "0af7651916cd43dd8448eb211c80319c"
+    headers = {"traceparent": f"00-{trace}-b7ad6b7169203331-01"}
+    assert requests.get(f"{url}/api/products", headers=headers, timeout=DEADLINE_S).json()["items"]
+    assert poll(lambda: "products-service" in sim("logs", "--trace", trace), stack.clock, deadline_s=DEADLINE_S)
+    assert "browse" in sim("load", "--rate", 5, "--duration", "3s", "--mix", "browse=1", "--seed", 1, "--json")
+
+
+def test_the_dashboard_shows_the_servers(stack: LiveStack) -> None:
+    with _page(stack) as url:
+        _until(f"{url}parts/servers", lambda text: _DATABASE in text)
+
+
+def test_a_backup_brings_a_row_back_and_a_reset_removes_it(sim: Sim, tmp_path: Path) -> None:
+    _sql(sim, "CREATE TABLE smoke (id INT PRIMARY KEY); INSERT INTO smoke VALUES (7);")
+    made = json.loads(sim("backup", "orders", "--to", tmp_path, "--json"))["id"]
+    _sql(sim, "DROP TABLE smoke;")
+    sim("restore", tmp_path / made)
+    assert _sql(sim, "SELECT id FROM smoke;") == ["7"]
+    sim("reset")
+    assert "smoke" not in _sql(sim, "SHOW TABLES;")
