@@ -34,11 +34,12 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.cli.dashboard.problems import alert_sources  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not (found.plan.of_kind("prometheus") and found.plan.of_kind("alert-sink")):
         raise BadInput(f"The stack {found.id} has no monitoring.", next_step="start one without --only")
-    rules = any_prometheus(found, lambda server: server.rules())
+    rules, sources = any_prometheus(found, lambda server: (server.rules(), alert_sources(server.query("ALERTS"))))
     if name is not None and name not in rules:
         near = difflib.get_close_matches(name, rules, n=3, cutoff=0.4) or rules
         raise BadInput(f"No alert is called {name!r}.", next_step=f"one of {', '.join(near)}")
@@ -46,9 +47,13 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
     messages = found.servers.alert_sink().messages(name or "")[-last:]
     if as_json:
         documents = [{**_fields(message), "channel": message.channel} for message in messages]
-        click.echo(json.dumps({"alerts": states, "messages": documents}, indent=2, ensure_ascii=False))
+        click.echo(
+            json.dumps({"alerts": states, "sources": sources, "messages": documents}, indent=2, ensure_ascii=False)
+        )
         return
     click.echo(summary(states))
+    for alert in sorted(states.keys() & sources.keys()):
+        click.echo(f"{alert} is about {', '.join(sources[alert])}.")
     for message in messages:
         click.echo(f"\n{message_text(message)}")
 

@@ -36,13 +36,15 @@ def dev(
     """Run SERVICE from your own source on this machine, in its stand-in's place, until Ctrl-C.
 
     It gets the variables that sim env prints. Requests of the gateway come through the service's queue, as
-    compose/CONTRACT.md says; HTTP requests to the service's name and port reach it, too.
+    compose/CONTRACT.md says; HTTP requests to the service's name and port reach it, too. Its output is also in sim
+    logs and on the dashboard.
 
     \b
     sim dev orders --command 'uvicorn orders:app --port $PORT' --watch src
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.local_output import copied_to, output_file  # noqa: PLC0415
     from sim.backends.containers.local_program import LocalProgram  # noqa: PLC0415
     from sim.backends.containers.local_service import in_place_of  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
@@ -59,7 +61,13 @@ def dev(
     listens = port or _free_port()
     ports = {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(_free_port())}
     variables = service_variables(found.plan, pods[0], published, found.secrets, ports)
-    with LocalProgram(command, variables, listens) as program, ExitStack() as replaced:
+    log = output_file(found.id, pods[0].name)
+    with (
+        copied_to(log, 1) as stdout,
+        copied_to(log, 2) as stderr,
+        LocalProgram(command, variables, listens, (stdout, stderr)) as program,
+        ExitStack() as replaced,
+    ):
         program.wait_listening()
         program.note_source(watch)  # replacing the stand-in takes seconds
         for pod in pods:

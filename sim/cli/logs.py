@@ -50,6 +50,7 @@ def logs(
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.backends.containers.local_output import output_file  # noqa: PLC0415
     from sim.backends.containers.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
     from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.servers.kinds import trace_stores  # noqa: PLC0415
@@ -59,7 +60,8 @@ def logs(
     since_s = None if since is None else _age_s(since)
     found = open_stack(connect(), resolve_stack_id(stack))
     servers = _chosen(names, found.plan, shop_only=trace is not None)
-    if len(servers) == 1 and not (follow or since or grep or trace or level or collected):
+    plain = not (follow or since or grep or trace or level or collected)
+    if len(servers) == 1 and plain and not output_file(found.id, servers[0]).exists():
         click.echo(found.engine.logs(servers[0], tail=tail or "all"), nl=False)
         return
     now = now_s()

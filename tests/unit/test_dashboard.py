@@ -54,7 +54,9 @@ class _SilentStack:
 
     id = "no-such-stack"
     plan = PLAN
-    engine = SimpleNamespace(logs=lambda _server, tail: _LOG)  # noqa: ARG005 - the engine's signature
+    engine = SimpleNamespace(
+        stack_id="no-such-stack", log_stream=lambda *_, **__: [f"2026-01-01T00:00:00.0Z {_LOG}".encode()]
+    )
 
     def __getattr__(self, name: str) -> Any:
         raise RigError(f"{name} does not answer.")
@@ -160,17 +162,16 @@ def test_injecting_an_unknown_fault_is_refused() -> None:
 
 
 def test_html_and_terminal_codes_in_server_output_are_shown_as_plain_text(site: _Site) -> None:
-    log = _get(f"{site.url}logs/redis")
-    assert log.headers["content-type"].startswith("text/plain")
-    assert log.text == "<script>alert(1)</script> red"
+    log = _get(f"{site.url}parts/log?server=redis").text
+    assert "&lt;script&gt;alert(1)&lt;/script&gt; red<" in log
     site.commands.start("restart", "redis")
     shown = _get(f"{site.url}parts/command").text
     assert "&lt;script&gt;" in shown
     assert "<script>" not in shown
-    assert _get(f"{site.url}logs/nobody").status_code == 400
+    assert _get(f"{site.url}parts/log?server=nobody").status_code == 400
 
 
-@pytest.mark.parametrize("part", ["servers", "queues", "alerts", "requests", "board"])
+@pytest.mark.parametrize("part", ["broken", "stuck", "servers", "queues", "alerts", "requests", "board"])
 def test_page_part_of_a_stack_that_does_not_answer_is_503_with_the_reason(site: _Site, part: str) -> None:
     answer = _get(f"{site.url}parts/{part}")
     assert answer.status_code == 503

@@ -23,13 +23,15 @@ _NOT_SOURCE = frozenset({"__pycache__", "node_modules", "vendor", "venv"})
 
 
 class LocalProgram:
-    """``command`` is a shell command; ``port`` is where it listens.
+    """``command`` is a shell command; ``port`` is where it listens; ``output`` its stdout and stderr.
 
     A ``with`` block ends the program and its children.
     """
 
-    def __init__(self, command: str, environment: Mapping[str, str], port: int) -> None:
-        self._command, self._port = command, port
+    def __init__(
+        self, command: str, environment: Mapping[str, str], port: int, output: tuple[int, int] = (1, 2)
+    ) -> None:
+        self._command, self._port, self._output = command, port, output
         self._environment = {**os.environ, **environment}
         self._process: subprocess.Popen[bytes] | None = None
         self._noted: frozenset[tuple[str, int]] | None = None
@@ -44,7 +46,12 @@ class LocalProgram:
     def start(self) -> None:
         # A process group of its own: a signal reaches what the shell started, too, and Ctrl-C reaches sim first.
         self._process = subprocess.Popen(
-            ["sh", "-c", self._command], env=self._environment, stdin=subprocess.DEVNULL, process_group=0
+            ["sh", "-c", self._command],
+            env=self._environment,
+            stdin=subprocess.DEVNULL,
+            stdout=self._output[0],
+            stderr=self._output[1],
+            process_group=0,
         )
 
     def stop(self) -> None:

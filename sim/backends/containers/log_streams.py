@@ -8,8 +8,10 @@ import threading
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from functools import partial
 
+from sim.backends.containers.local_output import kept_output, output_file
 from sim.backends.containers.pods import PodEngine
 
 _END = object()
@@ -28,12 +30,17 @@ def merge_logs(
     engine: PodEngine, servers: Sequence[str], *, since_s: float | None, until_s: float, tail: int | None
 ) -> Iterator[LogLine]:
     """Every line between two Unix times, oldest first; with ``tail``, only the last lines of each server."""
-    return heapq.merge(
-        *(
-            _lines(server, engine.log_stream(server, since_s=since_s, until_s=until_s, tail=tail, follow=False))
-            for server in servers
-        )
-    )
+    since, until = (f"{datetime.fromtimestamp(at_s, UTC):%Y-%m-%dT%H:%M:%S.%f}" for at_s in (since_s or 0, until_s))
+
+    def of_container(server: str) -> Iterator[LogLine]:
+        return _lines(server, engine.log_stream(server, since_s=since_s, until_s=until_s, tail=tail, follow=False))
+
+    def of_program(server: str) -> Iterator[LogLine]:
+        """What a program wrote that ``sim dev`` ran in the server's place."""
+        lines = _lines(server, [kept_output(output_file(engine.stack_id, server), tail)])
+        return (line for line in lines if since <= line.stamp < until)
+
+    return heapq.merge(*map(of_container, servers), *map(of_program, servers))
 
 
 def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) -> Iterator[LogLine]:

@@ -27,7 +27,7 @@ from starlette.staticfiles import StaticFiles
 
 from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
-from sim.cli.dashboard.parts import PARTS, View, log_text, page, trace_text
+from sim.cli.dashboard.parts import PARTS, View, page
 from sim.errors import BadInput, SimError
 from sim.report.html import TEMPLATES, page_environment
 
@@ -56,8 +56,6 @@ class Dashboard:
             Route("/dashboard.css", self._style),
             Route("/dashboard.js", self._script),
             Route("/parts/{part}", self._part),
-            Route("/logs/{server}", self._log),
-            Route("/traces/{trace}", self._trace),
             Route("/actions/{action}", self._act, methods=["POST"]),
             Mount("/reports", StaticFiles(directory=self.view.reports, check_dir=False)),
         ]
@@ -90,12 +88,6 @@ class Dashboard:
         if name not in PARTS:
             raise HTTPException(404)
         return _rendered(name, PARTS[name](self.view, self.commands, request.query_params))
-
-    def _log(self, request: Request) -> Response:
-        return PlainTextResponse(log_text(self.view, request.path_params["server"]))
-
-    def _trace(self, request: Request) -> Response:
-        return PlainTextResponse(trace_text(self.view, request.path_params["trace"]))
 
     async def _act(self, request: Request) -> Response:
         name = request.path_params["action"]

@@ -9,19 +9,19 @@ from typing import Any
 
 from sim.actions.faults.table import FAULTS
 from sim.backends.containers import active_faults
-from sim.backends.containers.log_streams import merge_logs, now_s
 from sim.backends.containers.stack import LiveStack
 from sim.cli.dashboard.boards import any_prometheus, drawn, values
 from sim.cli.dashboard.commands import Commands
+from sim.cli.dashboard.logs import log_view, trace_store
+from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
-from sim.errors import BadInput
 from sim.record import ServerRow
 from sim.report.failed_requests import traced_view
-from sim.report.printable import tail
 from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
-from sim.servers.kinds import KINDS, TRACED_KINDS, trace_stores
-from sim.servers.trace_protocol import TraceServer
+from sim.servers.kinds import KINDS
+from sim.servers.log_protocol import LEVELS
+from sim.servers.rabbitmq.client import RabbitCluster
 from sim.topology.boards.grafana import board_documents
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
@@ -29,8 +29,6 @@ from sim.topology.plan.zones import ZONES
 from sim.topology.policy.matrix import matrix_text
 from sim.topology.policy.table import expected_table
 
-_LOG_LINES = 200
-_LOG_COLUMNS = 2000
 _REQUESTS = 5
 _PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}
 
@@ -63,44 +61,30 @@ def page(view: View) -> Mapping[str, Any]:
         "namespace": plan.namespace,
         "boards": {name: board["title"] for name, board in board_documents(view.topology).items()},
         "periods": _PERIODS,
+        "levels": tuple(LEVELS)[1:],
         "faults": {name: kind.summary for name, kind in FAULTS.items()},
         "targets": {"Servers": [server.name for server in plan.servers], "Zones": ZONES},
     }
 
 
-def log_text(view: View, server: str) -> str:
-    """The newest lines of a server's log."""
-    if server not in {known.name for known in view.stack.plan.servers}:
-        raise BadInput(f"This stack has no {server!r}.", next_step="reload the page")
-    text = view.stack.engine.logs(server, tail=_LOG_LINES)
-    return tail(text, _LOG_LINES, _LOG_COLUMNS) or "This server has written nothing."
+def _broken(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    rows = view.servers.rows()
+    unchecked = sum(row.state == "checking" for row in rows)
+    return {"broken": broken_servers(rows, view.stack.plan), "count": len(rows), "unchecked": unchecked}
 
 
-def trace_text(view: View, trace_id: str) -> str:
-    """A request's log lines, from all servers that requests pass."""
-    store = _trace_store(view)
-    trace = store.trace(trace_id) if store else None
-    if trace is None:
-        raise BadInput("This trace is not known any more.", next_step="reload the page")
-    servers = [server.name for server in view.stack.plan.servers if server.kind in TRACED_KINDS]
-    lines = merge_logs(view.stack.engine, servers, since_s=trace.began_s - 1, until_s=now_s(), tail=None)
-    found = "\n".join(f"{line.server}  {line.text}" for line in lines if trace_id in line.text)
-    return tail(found, _LOG_LINES, _LOG_COLUMNS) or "No server wrote a line with this trace's id."
-
-
-def _trace_store(view: View) -> TraceServer | None:
-    stores = trace_stores(view.stack.plan)
-    return view.stack.servers.client(stores[0].name) if stores else None
+def _log(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return log_view(view.stack, chosen)
 
 
 def _requests(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    store, gateways = _trace_store(view), view.stack.plan.of_kind("gateway")
+    store, gateways = trace_store(view.stack), view.stack.plan.of_kind("gateway")
     failed = store.find(gateways[0].app, failed=True, most=_REQUESTS) if store and gateways else ()
     return {"requests": list(map(traced_view, failed))}
 
 
 def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    rows = view.servers.rows()
+    rows = worst_first(view.servers.rows())
     return {
         "rows": rows,
         "ports": {row.name: _ports(row) for row in rows},
@@ -122,10 +106,14 @@ def _ports(row: ServerRow) -> Sequence[Port]:
 
 def _queues(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     if not view.stack.plan.of_kind("rabbitmq"):
-        return {"depths": {}, "most": 0}
-    depths = view.stack.servers.broker().depths()
-    ordered = sorted(depths.items(), key=lambda queue: (-queue[1], queue[0]))
-    return {"depths": dict(ordered), "most": max(depths.values(), default=0)}
+        return {"queues": (), "most": 0}
+    broker: RabbitCluster = view.stack.servers.client(view.stack.plan.of_kind("rabbitmq")[0].name)
+    depths = broker.depths()
+    return {"queues": queues_of(depths, broker.consumer_counts()), "most": max(depths.values(), default=0)}
+
+
+def _stuck(view: View, commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return {"stuck": [queue for queue in _queues(view, commands, chosen)["queues"] if queue.stuck]}
 
 
 def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -136,10 +124,10 @@ def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Map
 
 
 def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    rules = any_prometheus(view.stack, lambda server: server.rules())
+    rules, sources = any_prometheus(view.stack, lambda server: (server.rules(), alert_sources(server.query("ALERTS"))))
     summaries = {rule.name: rule.summary for rule in view.topology.monitoring.prometheus.rules}
     active = {name: rule for name, rule in rules.items() if rule["state"] in {"firing", "pending"}}
-    return {"active": active, "summaries": summaries, "known": len(rules)}
+    return {"active": active, "sources": sources, "summaries": summaries, "known": len(rules)}
 
 
 def _faults(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -171,6 +159,9 @@ def _last_runs(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> M
 
 
 PARTS: Mapping[str, Callable[[View, Commands, Mapping[str, str]], Mapping[str, Any]]] = {
+    "broken": _broken,
+    "stuck": _stuck,
+    "log": _log,
     "requests": _requests,
     "servers": _servers,
     "queues": _queues,

@@ -211,6 +211,11 @@ class RabbitCluster:
             poll_s=_REPORT_PERIOD_S,
         )
 
+    def consumer_counts(self) -> Mapping[str, int]:
+        """By queue, as of the management API's last sample; a queue that it has not sampled yet is missing."""
+        known = self._management.ask_any("queues", self._application.vhost)
+        return {str(queue["name"]): int(queue["consumers"]) for queue in known if "consumers" in queue}
+
     def waiting(self, queue: str) -> int:
         found = self._management.find("queues", self._application.vhost, queue) or {}
         return self._on_any(lambda link: count_ready(link, queue, str(found.get("type", ""))))

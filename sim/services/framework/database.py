@@ -23,7 +23,9 @@ from sim.services.framework.outcomes import Contention
 from sim.services.framework.service import Row
 from sim.services.framework.settings import DatabaseSettings
 from sim.services.framework.span_conventions import sql as described
-from sim.services.framework.spans import SpanKind, operation
+from sim.services.framework.span_conventions import sql_connect
+from sim.services.framework.spans import SpanKind, operation, record
+from sim.services.framework.tracing import current_trace
 
 _CONNECT_TIMEOUT_S: Final = 2.0
 _STATEMENT_TIMEOUT_S: Final = 4.0
@@ -129,13 +131,13 @@ class Database:
     def session(self) -> Iterator[Session]:
         """Commits on exit, rolls back on an exception. Raises Contention, or Problem 503 when the database is down."""
         if not (self.dependency.up and self.ready):
-            raise unavailable("The database")
-        committing = False
+            raise self._unreachable(0.0)
+        committing, began_s = False, time.perf_counter()
         try:
             session = Session(self._take(), self._connect)
         except pymysql.err.Error as error:
             self.dependency.suspect()
-            raise unavailable("The database") from error
+            raise self._unreachable(time.perf_counter() - began_s) from error
         with self._lock:
             self.in_use += 1
         healthy = False
@@ -160,6 +162,13 @@ class Database:
             raise
         finally:
             self._give_back(session.connection, healthy=healthy)
+
+    def _unreachable(self, waited_s: float) -> Problem:
+        """No statement was sent, so without this span the request's trace would not show which server failed it."""
+        if trace := current_trace():
+            server = sql_connect(self._settings.host, self._settings.port, self._settings.name)
+            record(trace.child(), SpanKind.CLIENT, server, waited_s, "DatabaseUnreachable")
+        return unavailable("The database")
 
     @contextmanager
     def migrating(self) -> Iterator[Session]:

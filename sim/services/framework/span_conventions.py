@@ -74,6 +74,11 @@ def sql(statement: str, connection: Any) -> Description:
     return f"{operation} {table}".rstrip(), attributes
 
 
+def sql_connect(host: str, port: int, database: str) -> Description:
+    attributes: dict[str, str | int] = {"db.system.name": "mysql", "db.namespace": database}
+    return f"connect {host}", attributes | {"server.address": host, "server.port": port}
+
+
 @lru_cache(maxsize=_STATEMENTS)
 def _statement(statement: str) -> tuple[str, str, str]:
     """Operation, first table, and the text on one line."""

@@ -21,7 +21,7 @@ _PARTS = (
     "choices?board=ecommerce-mysql",
     "queues",
     "network",
-    "faults",
+    "broken",
     "runs",
     "requests",
 )
@@ -61,7 +61,7 @@ def test_the_page_shows_the_stack_and_restarts_a_server(platform: LiveStack) -> 
         rows = _until(f"{url}parts/servers", lambda text: re.search(ready, text))
         gateway = platform.engine.endpoint(platform.plan.of_kind("gateway")[0].name, "http")
         assert f'href="http://{gateway}/docs"' in rows
-        assert requests.get(f"{url}logs/redis", timeout=DEADLINE_S).text
+        assert "<time>" in requests.get(f"{url}parts/log?server=redis", timeout=DEADLINE_S).text
         origin = "/".join(url.split("/")[:3])
         sent = requests.post(
             f"{url}actions/restart", {"target": "redis"}, headers={"origin": origin}, timeout=DEADLINE_S

@@ -65,12 +65,28 @@ def test_log_is_opened_by_keyboard_and_its_markup_stays_text(served: tuple[Brows
     browser = _opened(served, _DESKTOP)
     _tab_to(browser, "#log-redis")
     browser.press(ENTER)
-    browser.wait_for(f"document.querySelector('dialog[open] pre')?.textContent.includes({_MARKUP!r})")
+    browser.wait_for(f"document.querySelector('dialog[open] .log')?.textContent.includes({_MARKUP!r})")
     assert browser.value("document.getElementById('from-a-log')") is None
     browser.value("(part('servers').shown = '', refresh(part('servers')))")
     browser.press(ESCAPE)
     browser.wait_for(f"{_FOCUSED}.id === 'log-redis'")
     assert browser.script_errors() == []
+
+
+def test_the_first_screen_names_a_killed_database(served: tuple[Browser, str], platform: LiveStack) -> None:
+    database = "orders-service-mysql"
+    first = "document.querySelector('.problems li')"
+    platform.control.kill(database)
+    try:
+        for width, height in ((1400, 900), (390, 740)):
+            browser = _opened(served, (width, height))
+            browser.wait_for(f"{first}?.querySelector('strong').textContent === {database!r}")
+            assert browser.value(f"{first}.getBoundingClientRect().bottom") < height
+            assert browser.value("document.documentElement.scrollWidth") <= width
+    finally:
+        platform.control.start(database)
+        platform.wait_ready(database)
+        platform.wait_ready("orders-service")
 
 
 def test_scenario_is_run_by_keyboard_and_its_report_is_listed(served: tuple[Browser, str]) -> None:

@@ -1,9 +1,11 @@
 // Each part of the page is fetched by itself, so that one that is slow holds up no other.
 const log = document.getElementById("log");
 
+const logChoices = log.querySelector("form"), logLines = document.getElementById("log-lines");
+
 const choices = (part) => {
-  const form = document.querySelector(".choices[data-for]");
-  return ["board", "choices"].includes(part.dataset.part) ? `?${new URLSearchParams(new FormData(form))}` : "";
+  const form = part === logLines ? logChoices : document.querySelector('.choices[data-for="board"]');
+  return part === logLines || ["board", "choices"].includes(part.dataset.part) ? `?${new URLSearchParams(new FormData(form))}` : "";
 };
 
 // Returns a function that focuses this element, or the one that has taken its place in a refreshed part.
@@ -30,7 +32,7 @@ const refresh = async (part) => {
   part.waiting = true;
   let text = "The dashboard does not answer. Is sim dashboard still running?", good = false;
   try {
-    const answer = await fetch(`parts/${part.dataset.part}${choices(part)}`);
+    const answer = await fetch(`parts/${part === logLines ? "log" : part.dataset.part}${choices(part)}`);
     text = await answer.text();
     good = answer.ok;
   } catch { /* `text` has the message */ }
@@ -51,7 +53,7 @@ for (const each of document.querySelectorAll("[data-part]")) {
 }
 
 document.addEventListener("change", async (event) => {
-  if (!event.target.closest("[data-for]")) return;
+  if (!event.target.closest('[data-for="board"]')) return;
   if (event.target.name === "board") {
     part("choices").replaceChildren();
     part("choices").shown = "";
@@ -63,26 +65,44 @@ document.addEventListener("change", async (event) => {
 document.addEventListener("submit", async (event) => {
   event.preventDefault();
   const form = event.target;
+  if (form === logChoices) return;
   if (form.dataset.confirm && !confirm(form.dataset.confirm)) return;
   const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
   if (!answer.ok) alert(await answer.text());
   refresh(part("command"));
 });
 
-const readLog = async (path, name) => {
-  log.dataset.path = path;
-  log.querySelector("h2").textContent = name;
-  const answer = await fetch(path);
-  const lines = log.querySelector("pre");
-  lines.textContent = await answer.text();
-  lines.scrollTop = lines.scrollHeight;
+// A reader who has scrolled up, or selected text, is not disturbed by new lines.
+const atEnd = () => logLines.scrollHeight - logLines.scrollTop - logLines.clientHeight < 8;
+
+const readLog = async () => {
+  const { server, trace } = logChoices.elements;
+  log.querySelector("h2").textContent = trace.value ? `Trace ${trace.value}` : server.value || "All servers";
+  await refresh(logLines);
+  if (!trace.value) logLines.scrollTop = logLines.scrollHeight;
 };
 
+setInterval(() => {
+  const follows = log.open && logChoices.elements.follow.checked && !document.hidden;
+  if (follows && !logLines.waiting && atEnd() && document.getSelection().isCollapsed) readLog();
+}, 2000);
+
+let typing;
+logChoices.addEventListener("input", (event) => {
+  if (event.target.name === "server") logChoices.elements.trace.value = "";
+  clearTimeout(typing);
+  typing = setTimeout(readLog, 250);
+});
+
 document.addEventListener("click", (event) => {
-  const button = event.target.closest("button"), { log: server, trace } = button?.dataset ?? {};
-  if (server || trace) log.onclose = refocusing(button);
-  if (server) log.showModal(), readLog(`logs/${encodeURIComponent(server)}`, server);
-  if (trace) log.showModal(), readLog(`traces/${encodeURIComponent(trace)}`, trace);
-  if (button?.matches("[data-log-again]")) readLog(log.dataset.path, log.querySelector("h2").textContent);
+  const button = event.target.closest("button, [data-log]"), { log: server, trace } = button?.dataset ?? {};
   if (button?.matches("[data-close]")) log.close();
+  if (server === undefined && !trace) return;
+  event.preventDefault();
+  logChoices.reset();
+  logChoices.elements.server.value = server ?? "";
+  logChoices.elements.trace.value = trace ?? "";
+  logLines.innerHTML = logLines.shown = "";
+  if (!log.open) log.onclose = refocusing(button), log.showModal();
+  readLog();
 });

@@ -1,0 +1,72 @@
+"""What is broken in a stack, by name: servers, the sources of alerts, and queues that nobody reads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from sim.record import ServerRow
+from sim.topology.plan.model import Plan
+
+_WAITING = ("starting", "checking")
+_NAMING_LABELS = ("server", "pod", "container", "instance", "queue", "sans")
+"""The labels by which an alert names its source, the most telling first."""
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenServer:
+    """``down``: its container does not run. ``waits_for``: the broken servers that it needs."""
+
+    name: str
+    state: str
+    down: bool
+    needed_by: tuple[str, ...]
+    waits_for: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Queue:
+    name: str
+    messages: int
+    consumers: int | None
+    """None when the broker has not counted them yet."""
+
+    @property
+    def stuck(self) -> bool:
+        return self.messages > 0 and self.consumers == 0
+
+
+def worst_first(rows: Iterable[ServerRow]) -> list[ServerRow]:
+    """Those that do not run, then those that are not ready, then the rest; each in their order."""
+    return sorted(rows, key=lambda row: (row.state in {"ready", "checking"}, row.state in _WAITING))
+
+
+def broken_servers(rows: Iterable[ServerRow], plan: Plan) -> list[BrokenServer]:
+    """Causes before their consequences."""
+    states = {row.name: row.state for row in rows if row.state not in {"ready", "checking"}}
+    found = [
+        BrokenServer(
+            name,
+            state,
+            down=state not in _WAITING,
+            needed_by=tuple(dict.fromkeys(one.app for one in plan.servers if name in one.after)),
+            waits_for=tuple(needed for needed in plan.server(name).after if needed in states),
+        )
+        for name, state in states.items()
+    ]
+    return sorted(found, key=lambda one: (not one.down, bool(one.waits_for)))
+
+
+def alert_sources(series: Iterable[tuple[Mapping[str, str], float]]) -> Mapping[str, Sequence[str]]:
+    """Alert → what it is about, from the samples of Prometheus' ``ALERTS``."""
+    found: dict[str, set[str]] = {}
+    for labels, _ in series:
+        if source := next((labels[name] for name in _NAMING_LABELS if labels.get(name)), ""):
+            found.setdefault(labels.get("alertname", ""), set()).add(source)
+    return {alert: sorted(sources) for alert, sources in found.items()}
+
+
+def queues_of(depths: Mapping[str, int], consumers: Mapping[str, int]) -> list[Queue]:
+    """Stuck queues first, then the fullest."""
+    queues = (Queue(name, messages, consumers.get(name)) for name, messages in depths.items())
+    return sorted(queues, key=lambda queue: (not queue.stuck, -queue.messages, queue.name))
