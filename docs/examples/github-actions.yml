@@ -1,0 +1,42 @@
+# Copy to .github/workflows/sim.yml, name your manifests in MANIFESTS, and set the repository variable SIM_SOURCE to
+# where pip finds sim, such as git+https://git.example.com/platform/sim@COMMIT.
+name: Verify the manifests
+
+on:
+  pull_request:
+
+permissions:
+  contents: read
+  security-events: write # for the findings beside the changed lines
+
+env:
+  MANIFESTS: k8s/overlays/production
+
+jobs:
+  verify:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # --against reads the target branch
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - name: Install sim
+        env:
+          SIM_SOURCE: ${{ vars.SIM_SOURCE }}
+        run: pip install "$SIM_SOURCE" && sim doctor
+      - name: Verify
+        run: >-
+          sim verify "$MANIFESTS" --against "origin/$GITHUB_BASE_REF"
+          --sarif sim.sarif --markdown "$GITHUB_STEP_SUMMARY"
+      - uses: github/codeql-action/upload-sarif@v3
+        if: ${{ !cancelled() && hashFiles('sim.sarif') != '' }}
+        with:
+          sarif_file: sim.sarif
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: sim-report
+          path: reports/
