@@ -1,4 +1,4 @@
-"""A recorded run of the first release: today's checks give it the same verdicts and are as strict as with new runs."""
+"""A recorded run of each release: today's checks give it the same verdicts and are as strict as with new runs."""
 
 from __future__ import annotations
 
@@ -31,8 +31,11 @@ Change = Callable[[Observation], Observation | None]
 
 @pytest.fixture(scope="module")
 def recorded_run(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    directory = tmp_path_factory.mktemp("released")
-    with tarfile.open(_ARCHIVE) as archive:
+    return _unpacked(_ARCHIVE, tmp_path_factory.mktemp("released"))
+
+
+def _unpacked(path: Path, directory: Path) -> Path:
+    with tarfile.open(path) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python has it from 3.11.4 on
         archive.extractall(directory)  # noqa: S202 - the project's own file
     (found,) = directory.iterdir()
@@ -56,9 +59,10 @@ def _detail(o: Observation, **changed: Any) -> Observation:
     return replace(o, detail={**o.detail, **changed})
 
 
-def test_recorded_run_gets_the_same_verdicts_and_numbers(recorded_run: Path) -> None:
+@pytest.mark.parametrize("archive", [_ARCHIVE, _ARCHIVE.with_name("released_run_0_2.tar.gz")], ids=["0.1", "0.2"])
+def test_recorded_run_gets_the_same_verdicts_and_numbers(archive: Path, tmp_path: Path) -> None:
     """A run announces in its history what it will try, and a check may require new attempts only of runs that do."""
-    result = CliRunner().invoke(judge, [str(recorded_run), "--json"])
+    result = CliRunner().invoke(judge, [str(_unpacked(archive, tmp_path)), "--json"])
     assert json.loads(result.stdout)["differences"] == []
     assert result.exit_code == 0
 

@@ -1,17 +1,23 @@
-"""What the first release offered still exists: commands, flags, exit codes, keys of files, names to import."""
+"""What the releases offered still exists: commands, flags, exit codes, keys of files, names to import."""
 
 from __future__ import annotations
 
 import dataclasses
 import importlib
+import inspect
+import json
 from pathlib import Path
+from pkgutil import resolve_name
 
 import click
 import pytest
 
 from scenarios import SCENARIOS
 from sim import errors, history, record
+from sim.actions.faults.kill import Kill
 from sim.cli.app import cli
+from sim.cli.docs import pages
+from sim.manifests.audit.rules.table import RULES
 
 # Command → its flags, as the first release had them.
 _FLAGS = {
@@ -69,6 +75,9 @@ _IMPORTS = {
     "scenarios": "SCENARIOS",
 }
 
+_SECOND = json.loads(Path(__file__).with_name("released_surface_0_2.json").read_text(encoding="utf-8"))
+"""What 0.2.0 offered, read from that release itself; each value is words with spaces between them."""
+
 
 def _command(words: str) -> click.Command:
     found: click.Command = cli
@@ -108,6 +117,43 @@ def test_names_that_scenario_authors_import_still_exist(module: str) -> None:
     found = importlib.import_module(module)
     missing = [name for name in _IMPORTS[module].split() if not hasattr(found, name)]
     assert not missing
+
+
+def test_commands_of_the_second_release_still_have_their_flags() -> None:
+    for words, flags in _SECOND["commands"].items():
+        offered = {option for one in _command(words).params for option in (*one.opts, *one.secondary_opts)}
+        assert set(flags.split()) <= offered, words
+
+
+def test_modules_of_the_second_release_still_have_their_names() -> None:
+    for module, names in _SECOND["names"].items():
+        assert set(names.split()) <= set(dir(importlib.import_module(module))), module
+
+
+def test_faults_are_the_same_classes_under_their_released_module() -> None:
+    """A second copy would have classes of its own, which no isinstance accepts."""
+    assert resolve_name("sim.faults.kill:Kill") is resolve_name("sim.faults:kill.Kill") is Kill
+
+
+def test_objects_of_the_second_release_still_have_their_members() -> None:
+    for name, members in _SECOND["members"].items():
+        kind = resolve_name(name)
+        assert set(members.split()) <= {*dir(kind), *getattr(kind, "__annotations__", ())}, name
+
+
+def test_released_parameters_keep_their_order_and_new_ones_are_optional() -> None:
+    for name, words in _SECOND["parameters"].items():
+        released, parameters = words.split(), inspect.signature(resolve_name(name)).parameters
+        assert set(released) <= parameters.keys(), name
+        positional = [one.name for one in parameters.values() if one.kind is not one.KEYWORD_ONLY]
+        kept = [one for one in released if one in positional]
+        assert positional[: len(kept)] == kept, name
+        assert all(one.default is not one.empty for one in parameters.values() if one.name not in released), name
+
+
+def test_pages_and_audit_rules_of_the_second_release_still_exist() -> None:
+    assert set(_SECOND["pages"].split()) <= pages(Path(__file__).parents[2]).keys()
+    assert set(_SECOND["audit_rules"].split()) <= {rule.name for rule in RULES}
 
 
 def test_released_scenario_names_still_exist() -> None:
