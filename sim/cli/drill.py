@@ -12,7 +12,7 @@ import click
 from rich.console import Console
 
 from sim.backends.preparing import StackOptions, read_topology_file
-from sim.backends.table import runtimes
+from sim.backends.table import BACKENDS, runtimes
 from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.run_view import DRILLS, run_output
@@ -25,7 +25,7 @@ from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, r
 from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
-from sim.run.pipeline import RunRequest, run_scenarios, running_topology
+from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
@@ -153,7 +153,8 @@ def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario
     """Those of the stack's topology, or of the file's."""
     known = SCENARIOS
     if stack or topology_path:
-        known = scenarios_for((running_topology(stack)[0] if stack else read_topology_file(topology_path)).topology)
+        file = BACKENDS["docker"].find(stack, None, say).file if stack else read_topology_file(topology_path)
+        known = scenarios_for(file.topology)
     return {name: scenario for name, scenario in known.items() if scenario.group == DRILLS}
 
 
