@@ -153,5 +153,6 @@ def docs(session: nox.Session) -> None:
     session.run("sim", "render", "compose", "compose")
     session.run("sim", "render", "contract", "compose")
     session.run("sim", "render", "commands", "docs/reference")
+    session.run("sim", "render", "fields", "docs/reference")
     session.run("sim", "render", "scenarios", "docs/reference/scenarios")
     session.run("sim", "render", "audit-rules", "docs/reference")

@@ -26,6 +26,7 @@ GROUPS = {
         "dev": ("sim.cli.dev", "dev", "Run a service from your own source in its stand-in's place."),
         "restart": ("sim.cli.restart", "restart", "Restart servers or services, and wait until they are ready."),
         "reset": ("sim.cli.reset", "reset", "Reset a stack to its state after start-up, in seconds."),
+        "init": ("sim.cli.init", "init", "Write a first topology from a Compose file or manifests."),
     },
     "Look inside": {
         "dashboard": ("sim.cli.dashboard.command", "dashboard", "Show a stack on one live page, with buttons."),

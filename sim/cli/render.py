@@ -193,6 +193,15 @@ def audit_rules(*, directory: Path) -> None:
     _write(directory / "audit-rules.md", render_audit_rules(), 0o644)
 
 
+@render.command()
+@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
+def fields(*, directory: Path) -> None:
+    """Write topology-fields.md, every key of a topology file."""
+    from sim.manifests.render.field_reference import render_fields  # noqa: PLC0415 - only this command needs it
+
+    _write(directory / "topology-fields.md", render_fields(), 0o644)
+
+
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
     from sim.backends.containers.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write

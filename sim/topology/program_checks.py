@@ -19,7 +19,7 @@ _SECRET_NAME = re.compile(r"[A-Za-z0-9][-_A-Za-z0-9]*")
 _NEEDS_FIELD = {
     "database": contract.WITH_DATABASE,
     "cacheUse": contract.WITH_CACHE,
-    "bucket": {**contract.WITH_BUCKET, **contract.BUCKET_URLS},
+    "bucket": {**contract.WITH_BUCKET, **contract.BUCKET_URLS, programs.ENDPOINT_HOST: ""},
 }
 
 

@@ -32,6 +32,7 @@ _FIRST = (
     "test_wheel.py",
     "test_developing.py",
     "test_drills.py",
+    "test_own_services.py",
     "test_sabotage.py",
     "test_drill_controls.py",
     "test_testing.py",

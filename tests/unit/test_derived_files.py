@@ -10,6 +10,7 @@ from sim.manifests.audit.reference import render_audit_rules
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
+from sim.manifests.render.field_reference import render_fields
 from sim.report.scenario_table import render_scenarios
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
@@ -43,6 +44,10 @@ def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> 
         *SERVICE_SIGNALS.values(),
     )
     assert not [name for name in named if f"`{name}`" not in page]
+
+
+def test_committed_field_reference_is_up_to_date() -> None:
+    assert (ROOT / "docs/reference/topology-fields.md").read_text() == render_fields()
 
 
 def test_committed_scenario_table_is_up_to_date() -> None:

@@ -227,3 +227,8 @@ def test_kustomize_has_the_probe_the_migration_and_no_secret_in_clear() -> None:
     assert template["DSN"].endswith(":{{ .sim_PRODUCTS_SERVICE_MYSQL_PASSWORD }}@products-service-mysql:3306")
     assert [one["kind"] for one in service_objects(PLAN.server("mailer"), OWN, {})] == ["Deployment"]
     assert {one["metadata"]["name"] for one in host_name_services(PLAN, OWN)} == {"rabbitmq", "products-db"}
+
+
+def test_the_guide_shows_the_examples_own_topology() -> None:
+    guide = (EXAMPLE.parents[1] / "guides" / "own-services.md").read_text()
+    assert (EXAMPLE / "topology.yaml").read_text().partition("\n")[2] in guide

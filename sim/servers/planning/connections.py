@@ -10,6 +10,7 @@ from sim.errors import BadInput
 from sim.servers.kinds import KINDS, trace_stores
 from sim.servers.service.environment import expanded
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
+from sim.topology.programs import ENDPOINT_HOST
 
 PublishedPort = Callable[[str, int], int]
 """(server, container port) → the port published for it. Raises SimError when the server has none."""
@@ -38,6 +39,8 @@ def service_variables(
         if other.app != service.app:
             found |= server_variables(other, published, secrets)
     found |= {**_urls(found), **(changed or {})}
+    if ENDPOINT_HOST in found:
+        found[ENDPOINT_HOST] = urlsplit(found["AWS_ENDPOINT_URL"]).netloc
     if service.program:
         own = expanded(service.program.templates, {**given, **found})
         found |= {name: with_secrets(value, secrets) for name, value in own.items()}

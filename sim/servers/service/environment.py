@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Iterable, Mapping
+from urllib.parse import urlsplit
 
 from sim.servers.jaeger.plan import otlp_endpoint
 from sim.servers.rabbitmq.plan import node_host, node_names
@@ -26,6 +27,7 @@ from sim.topology.model import Gateway, Service, Topology
 from sim.topology.names import cache_of, service_fqdn
 from sim.topology.plan.access import broker_secret, bucket_users, cache_users, exchange
 from sim.topology.plan.draft import Draft, secret_name
+from sim.topology.programs import ENDPOINT_HOST
 
 AUTH = "auth"
 """Key of the service that signs tokens and creates the first administrator."""
@@ -80,6 +82,8 @@ def with_own_variables(
     templates = programs.templates(topology, program)
     referred = {name for template in templates.values() for name in programs.REFERENCE.findall(template)}
     given |= {name: value for name, value in common.items() if name in referred or not program.keeps_contract}
+    if ENDPOINT_HOST in referred:
+        given[ENDPOINT_HOST] = urlsplit(given["AWS_ENDPOINT_URL"]).netloc
     # Whoever has the tokens' key can sign in as anybody, so a program gets it only if it asks.
     given |= {name: value for name, value in _tokens(topology).items() if name in referred}
     return given, given | expanded(templates, given)

@@ -1,0 +1,246 @@
+"""Reads the services of Compose files. Variables come from ``.env`` beside the first file, never from this shell."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from dotenv import dotenv_values
+
+from sim.errors import BadInput
+from sim.manifests.discover.credentials import credentials_of
+from sim.manifests.discover.model import Value
+from sim.manifests.discover.recognition import recognize
+from sim.manifests.first_topology.part import Build, Part, Variable
+from sim.manifests.read.values import entries, mapping
+from sim.topology.extending import merged
+from sim.topology.load import topology_text
+from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.topology.problems import refuse
+
+FILE_NAMES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
+_SERVICES = re.compile(r"^services\s*:", re.MULTILINE)
+_INTERPOLATION = re.compile(r"\$(?:\$|(\w+)|\{(\w+)(?:(:?[-?+])((?:[^{}]|\{[^{}]*\})*))?\})")
+_LOCAL_URL = re.compile(r"(?:https?://)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)(?::([0-9]{1,5}))?(/[!#-&(-{}~]*)?")
+_EXPOSE = re.compile(r"^\s*EXPOSE\s+(.*)", re.MULTILINE | re.IGNORECASE)
+_MEMORY = re.compile(r"([0-9]{1,12}(?:\.[0-9]+)?)\s*([kmg]?)b?", re.IGNORECASE)
+_NOT_TAKEN = (
+    "volumes",
+    "configs",
+    "secrets",
+    "extends",
+    "network_mode",
+    "user",
+    "working_dir",
+    "cap_add",
+    "privileged",
+)
+_MOST_VALUES = 200_000
+
+
+def compose_file(path: Path) -> Path | None:
+    """The Compose file that ``path`` is, or that it holds under a usual name."""
+    if path.is_dir():
+        return next((path / name for name in FILE_NAMES if (path / name).is_file()), None)
+    return path if path.is_file() and _SERVICES.search(topology_text(path)) else None
+
+
+def read_compose(files: Sequence[Path]) -> list[Part]:
+    """Later files override earlier ones. Raises BadInput for a file that is not YAML."""
+    services: Plain = {}
+    sources: dict[str, str] = {}
+    for file in files:
+        document = _document(file)
+        own = mapping(mapping(_with_merge_keys(document.data)).get("services"))
+        services = merged(services, {name: _with_mappings(mapping(one)) for name, one in own.items()})
+        sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
+    reader = _Reader(files[0].absolute().parent)
+    found = {name: mapping(one) for name, one in mapping(services).items()}
+    for name in (name for name, one in found.items() if not {"image", "build", "extends"} & one.keys()):
+        raise BadInput(
+            f"{sources[name]}: {name} has neither an image nor a build.",
+            next_step="if this file overrides another, name that one before it",
+        )
+    awaited = {
+        name
+        for one in found.values()
+        for name, how in mapping(one.get("depends_on")).items()
+        if mapping(how).get("condition") == "service_completed_successfully"
+    }
+    return [replace(reader.part(name, one, sources[name]), runs_once=name in awaited) for name, one in found.items()]
+
+
+def _document(file: Path) -> MarkedDocument:
+    text = topology_text(file)
+    document = next(read_marked_documents(text, max_values=_MOST_VALUES, extended=True), MarkedDocument())
+    if document.problems:
+        refuse(str(file), text, document.problems)
+    return document
+
+
+def _with_merge_keys(data: Plain) -> Plain:
+    if not isinstance(data, dict):
+        return data
+    own = {key: _with_merge_keys(value) for key, value in data.items() if key != "<<"}
+    bases = data.get("<<", [])
+    for base in bases if isinstance(bases, list) else [bases]:
+        own = {**mapping(_with_merge_keys(base)), **own}
+    return own
+
+
+def _with_mappings(service: Mapping[str, Plain]) -> dict[str, Plain]:
+    """Lists that Compose merges by name, as mappings. A variable without a value takes it from ``.env``."""
+    found = {**service, "environment": _pairs(service.get("environment"))}
+    if isinstance(service.get("depends_on"), list):
+        found["depends_on"] = {str(name): {} for name in entries(service["depends_on"])}
+    return found
+
+
+def _pairs(given: Plain) -> dict[str, Plain]:
+    pairs: dict[str, Plain] = dict(mapping(given))
+    for name, equals, value in (str(entry).partition("=") for entry in entries(given)):
+        pairs[name] = value if equals else None
+    return {name: f"${{{name}}}" if value is None else value for name, value in pairs.items()}
+
+
+class _Reader:
+    """``folder`` is the project's: relative paths and ``.env`` are there."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._dotenv = _env_file(folder / ".env")
+
+    def part(self, name: str, service: Mapping[str, Plain], source: str) -> Part:
+        image, build = self._text(service.get("image")), self._build(service.get("build"))
+        variables = self._variables(service)
+        command, args = self._words(service.get("entrypoint")), self._words(service.get("command"))
+        readiness, probed = self._readiness(mapping(service.get("healthcheck")))
+        ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed(build))))
+        # A folder that is built is the team's own program, whichever port it has.
+        server = recognize(image, ports, name=name) if image and not build else None
+        networks = map(mapping, mapping(service.get("networks")).values())
+        hosts = (service.get("container_name"), *(alias for one in networks for alias in entries(one.get("aliases"))))
+        limits = mapping(mapping(mapping(service.get("deploy")).get("resources")).get("limits"))
+        part = Part(
+            name,
+            source,
+            image,
+            build,
+            command,
+            args,
+            variables,
+            ports,
+            hosts=tuple(filter(None, map(self._text, hosts))),
+            depends_on=(
+                *mapping(service.get("depends_on")),
+                *(str(one).split(":")[0] for one in entries(service.get("links"))),
+            ),
+            readiness=readiness,
+            memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
+            not_taken=tuple(key for key in _NOT_TAKEN if service.get(key)),
+        )
+        if server is None:
+            return part
+        values = {key: Value(variable.text) for key, variable in variables.items()}
+        return replace(part, kind=server.kind, credentials=credentials_of(server.kind, values))
+
+    def _value(self, given: Plain) -> Variable:
+        """With Compose's interpolation."""
+        unknown, private = False, False
+
+        def value(found: re.Match[str]) -> str:
+            nonlocal unknown, private
+            name, operator = found[1] or found[2], found[3] or ""
+            if name is None:
+                return "$"
+            known = self._dotenv.get(name)
+            is_set = bool(known) if operator.startswith(":") else known is not None
+            if operator.endswith("+") or (operator.endswith("-") and not is_set):
+                return _INTERPOLATION.sub(value, found[4]) if is_set or operator.endswith("-") else ""
+            unknown, private = unknown or not is_set, private or is_set
+            return known or ""
+
+        text = _INTERPOLATION.sub(value, str(given).lower() if isinstance(given, bool) else str(given))
+        return Variable(None if unknown else text, private)
+
+    def _text(self, given: Plain) -> str:
+        return "" if given is None or isinstance(given, dict | list) else self._value(given).text or ""
+
+    def _variables(self, service: Mapping[str, Plain]) -> dict[str, Variable]:
+        given = service.get("env_file")
+        found: dict[str, Variable] = {}
+        for entry in entries(given) or [given]:
+            if path := self._text(mapping(entry).get("path", entry)):
+                found |= {name: Variable(text, private=True) for name, text in _env_file(self._folder / path).items()}
+        return found | {name: self._value(value) for name, value in mapping(service.get("environment")).items()}
+
+    def _words(self, given: Plain) -> tuple[str, ...]:
+        """What ``.env`` would put in stays as it is written, because it may be a secret."""
+        try:
+            words = shlex.split(given) if isinstance(given, str) else entries(given)
+        except ValueError:
+            words = [given]
+        values = ((str(word), self._value(word)) for word in words)
+        return tuple(written if one.private or one.text is None else one.text for written, one in values)
+
+    def _build(self, given: Plain) -> Build | None:
+        if not given:
+            return None
+        build = mapping(given) or {"context": given}
+        values = {name: self._value(value) for name, value in _pairs(build.get("args")).items()}
+        return Build(
+            self._folder / (self._text(build.get("context")) or "."),
+            self._text(build.get("dockerfile")) or "Dockerfile",
+            {name: one.text for name, one in values.items() if one.text and not one.private},
+            self._text(build.get("target")),
+        )
+
+    def _ports(self, service: Mapping[str, Plain]) -> Iterator[int]:
+        for entry in (*entries(service.get("ports")), *entries(service.get("expose"))):
+            own = re.split(r":(?![^{]*\})", str(mapping(entry).get("target", entry)))[-1]
+            yield from _port_numbers(self._text(own))
+
+    def _readiness(self, check: Mapping[str, Plain]) -> tuple[dict[str, str | int | list[str]], tuple[int, ...]]:
+        """(the topology's readiness, the port that it asks)."""
+        test = check.get("test")
+        words = list(self._words(["CMD-SHELL", test] if isinstance(test, str) else test))
+        if len(words) < 2 or check.get("disable"):
+            return {}, ()
+        line = " ".join(words[1:])
+        if re.search(r"\b(curl|wget)\b", line) and (url := _LOCAL_URL.search(line)):
+            return {"httpPath": url[2] or "/"}, tuple(_port_numbers(url[1] or "80"))
+        return {"command": ["sh", "-c", line] if words[0] == "CMD-SHELL" else words[1:]}, ()
+
+
+def _env_file(path: Path) -> Mapping[str, str | None]:
+    try:
+        return dotenv_values(path, interpolate=False) if path.is_file() else {}
+    except (OSError, ValueError) as error:
+        raise BadInput(f"{path}: cannot be read: {getattr(error, 'strerror', None) or 'not UTF-8'}.") from error
+
+
+def _exposed(build: Build | None) -> Iterator[int]:
+    if build is None:
+        return
+    try:
+        text = (build.folder / build.dockerfile).read_text(encoding="utf-8", errors="replace")
+    except (OSError, ValueError):
+        return  # a build from Git, or a folder that is not checked out
+    for line in _EXPOSE.findall(text):
+        yield from _port_numbers(line)
+
+
+def _port_numbers(text: str) -> Iterator[int]:
+    """TCP ports; of a range the first."""
+    for word in text.split():
+        if (found := re.fullmatch(r"([0-9]{1,5})(?:-[0-9]+)?(?:/tcp)?", word)) and 0 < int(found[1]) < 2**16:
+            yield int(found[1])
+
+
+def _bytes(text: str) -> int | None:
+    """Compose's units are binary."""
+    found = _MEMORY.fullmatch(text)
+    return round(float(found[1]) * 1024 ** " kmg".index(found[2].lower() or " ")) if found else None

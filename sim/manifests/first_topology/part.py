@@ -1,0 +1,57 @@
+"""One container of a team's platform, as a Compose file and manifests both describe it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from sim.manifests.discover.model import Credentials, ServerKind
+
+
+@dataclass(frozen=True, slots=True)
+class Variable:
+    """``text`` is None where the files do not say. ``private``: it comes from a Secret or an ``.env`` file."""
+
+    text: str | None = field(repr=False)
+    private: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Build:
+    folder: Path
+    dockerfile: str = "Dockerfile"
+    arguments: Mapping[str, str] = field(default_factory=dict)
+    target: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """``hosts`` are its further DNS names. ``ports`` are its own, the likeliest for HTTP first.
+
+    ``readiness`` has the keys of the topology's. ``not_taken`` names what it has and a topology cannot say.
+    """
+
+    name: str
+    source: str
+    image: str = ""
+    build: Build | None = None
+    command: tuple[str, ...] = ()
+    args: tuple[str, ...] = ()
+    variables: Mapping[str, Variable] = field(default_factory=dict)
+    ports: tuple[int, ...] = ()
+    hosts: tuple[str, ...] = ()
+    depends_on: tuple[str, ...] = ()
+    readiness: Mapping[str, str | int | list[str]] = field(default_factory=dict)
+    migration: tuple[str, ...] = ()
+    memory_bytes: int | None = None
+    runs_once: bool = False
+    not_taken: tuple[str, ...] = ()
+    kind: ServerKind | None = None
+    credentials: Credentials = field(default_factory=Credentials)
+
+    @property
+    def label(self) -> str:
+        """Its name as Kubernetes allows it, with room for the endings of pods and databases."""
+        return re.sub(r"[^a-z0-9]+", "-", self.name.lower())[:50].strip("-") or "service"

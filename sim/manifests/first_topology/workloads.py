@@ -1,0 +1,80 @@
+"""Reads the workloads that discovery found in manifests. Of a pod's containers the first counts."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Container, Credentials, Workload
+from sim.manifests.first_topology.part import Part, Variable
+from sim.manifests.read.values import entries, mapping
+from sim.topology.marked_yaml import Plain
+from sim.topology.quantities import parse_memory_bytes
+
+MIGRATES = "migrat"
+"""In the name or the command of a container that migrates a database."""
+
+
+def read_workloads(inventory: Inventory) -> list[Part]:
+    found = (_part(inventory, workload) for workload in inventory.workloads)
+    return list({part.name: part for part in found if part}.values())
+
+
+def _part(inventory: Inventory, workload: Workload) -> Part | None:
+    server = next((one for one in inventory.servers if one.workload.id == workload.id), None)
+    main = [one for one in workload.containers if not one.init]
+    if not main:
+        return None
+    container, place = server.container if server else main[0], inventory.locate(workload.id)
+    services = [one for one in inventory.services if any(each.id == workload.id for each in one.workloads)]
+    targets = [port.target_in(workload) for one in services for port in one.ports if port.name != "metrics"]
+    readiness, probed = _readiness(container)
+    declared = [number for number, name in container.ports.items() if name != "metrics"]
+    migrating = [one for one in workload.containers if one.init and MIGRATES in " ".join((one.name, *_line(one)))]
+    has = {"further containers": len(main) > 1, "volumes": any(one.kind != "emptyDir" for one in container.mounts)}
+    return Part(
+        workload.name,
+        f"{Path(place.file).name}:{place.line}",
+        container.image,
+        command=_words(container.spec.get("command")),
+        args=_words(container.spec.get("args")),
+        variables={name: Variable(value.text, value.from_secret) for name, value in container.variables.items()},
+        ports=tuple(dict.fromkeys(port for port in (probed, *targets, *declared) if port and 0 < port < 2**16)),
+        hosts=tuple(one.id.name for one in services),
+        readiness=readiness,
+        migration=_line(migrating[0]) if migrating and migrating[0].image == container.image else (),
+        memory_bytes=_memory_bytes(container),
+        runs_once=workload.runs_to_completion,
+        not_taken=tuple(what for what, there in has.items() if there),
+        kind=server.kind if server else None,
+        credentials=server.credentials if server else Credentials(),
+    )
+
+
+def _words(given: Plain) -> tuple[str, ...]:
+    return tuple(map(str, entries(given)))
+
+
+def _line(container: Container) -> tuple[str, ...]:
+    return (*_words(container.spec.get("command")), *_words(container.spec.get("args")))
+
+
+def _readiness(container: Container) -> tuple[dict[str, str | int | list[str]], int | None]:
+    """(the topology's readiness, the port that it asks). A probe by TCP is the topology's default."""
+    probe = mapping(container.spec.get("readinessProbe") or container.spec.get("livenessProbe"))
+    if command := _words(at(probe, "exec", "command")):
+        return {"command": list(command)}, None
+    http = mapping(probe.get("httpGet"))
+    given = (http or mapping(probe.get("tcpSocket"))).get("port")
+    port = given if isinstance(given, int) else next((n for n, name in container.ports.items() if name == given), None)
+    path = "/" + str(http.get("path") or "").lstrip("/")
+    return ({"httpPath": path} if http and port else {}), port
+
+
+def _memory_bytes(container: Container) -> int | None:
+    limit = at(container.spec, "resources", "limits", "memory")
+    with suppress(ValueError):
+        return parse_memory_bytes(limit) if limit else None
+    return None
