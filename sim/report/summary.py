@@ -125,8 +125,9 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
     if result.name in record.minutes:
         parts.append(f"--minutes {record.minutes[result.name]:g}")
     starts_a_stack = not {"--reuse", "--compose"} & set(record.options)
-    if starts_a_stack and record.environment != _USUAL_ENVIRONMENT:
-        parts.append(f"--env {record.environment}")
+    environment = result.environment or record.environment
+    if starts_a_stack and environment != _USUAL_ENVIRONMENT:
+        parts.append(f"--env {environment}")
     parts.append(f"--seed {record.seed}")
     if starts_a_stack:
         parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")

@@ -38,7 +38,7 @@ class Scheduler:
     _started_at: datetime | None = None
     _not_run: list[tuple[Sequence[Scenario], str]] = field(default_factory=list)
     _announced: int = 0
-    _ended_by: KeyboardInterrupt | SimError | None = None
+    _ended_by: KeyboardInterrupt | Exception | None = None
 
     def execute(self, batches: Sequence[Batch]) -> None:
         """An interrupt or an error ends this, and is raised by :meth:`report`."""
@@ -52,11 +52,11 @@ class Scheduler:
             except KeyboardInterrupt as interrupt:
                 self._ended_by = interrupt
                 return
-            except SimError as error:
+            except Exception as error:  # noqa: BLE001 - a mistake of sim's must not cost the earlier batches their report
                 started = len(self._results) > before
                 if not started:
                     self._not_run.append((batch.scenarios, str(error)))
-                if started or batch.main:
+                if started or batch.main or not isinstance(error, SimError):
                     self._not_run += [(later.scenarios, str(error)) for later in batches[number + 1 :]]
                     self._ended_by = error
                     return
@@ -75,7 +75,7 @@ class Scheduler:
         record = self.run.report(
             self._results, self._started_at or datetime.now(UTC), durations, interrupted=interrupted
         )
-        if isinstance(ended_by, SimError):
+        if isinstance(ended_by, Exception):
             self.output.say(f"Report of the scenarios that ran before: {self.run.directory / PAGE_FILE}")
         if ended_by is not None:
             raise ended_by

@@ -20,6 +20,7 @@ from sim.checks.judging import judge_run
 from sim.errors import RigError
 from sim.history import Outcome, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, LeftOut, Record, read_record
+from sim.report.summary import rerun_command
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output
 from sim.run.pipeline import RunRequest, run_scenarios
@@ -198,6 +199,7 @@ def test_batches_are_in_one_report_that_can_be_judged_again(tmp_path: Path) -> N
         "development",
         {"redis", "object-store"},
     )
+    assert "--env production" in rerun_command(record, record.scenarios[0])
     times_s = [o.t_s for o in read_history(tmp_path / record.run_id / HISTORY_FILE)]
     assert times_s == sorted(times_s)
     assert judge_run(tmp_path / record.run_id, _KNOWN) == record
@@ -235,12 +237,13 @@ def test_main_stack_that_does_not_start_is_an_error_and_leaves_no_folder(
     assert not list(tmp_path.iterdir())
 
 
-def test_first_batch_is_reported_when_the_next_is_interrupted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(BACKENDS, "fake", _FailingInProduction(KeyboardInterrupt()))  # type: ignore[arg-type]
-    with pytest.raises(KeyboardInterrupt):
+@pytest.mark.parametrize("error", [KeyboardInterrupt, ZeroDivisionError])
+def test_first_batch_is_reported_when_the_next_is_interrupted_or_meets_a_bug(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: type[BaseException]
+) -> None:
+    monkeypatch.setitem(BACKENDS, "fake", _FailingInProduction(error()))  # type: ignore[arg-type]
+    with pytest.raises(error):
         _run(tmp_path, "pings/0", "pings/production")
     (record,) = map(read_record, tmp_path.glob(f"*/{RECORD_FILE}"))
-    assert ([result.verdict for result in record.scenarios], record.interrupted) == (
-        [Status.PASS, Status.UNKNOWN],
-        True,
-    )
+    assert [result.verdict for result in record.scenarios] == [Status.PASS, Status.UNKNOWN]
+    assert record.interrupted is (error is KeyboardInterrupt)
