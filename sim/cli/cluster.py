@@ -43,6 +43,7 @@ cluster.add_command(power)
 @click.option("--nodes", type=click.IntRange(1, _MOST_NODES), metavar="N", help="How many nodes.  [default: 3]")
 @click.option("--zones", metavar="NAME,…", help="The zones that the nodes are spread over.  [default: a,b,c]")
 @options.topology_option
+@options.server_versions_option
 @click.option("--stack", "name", default="", metavar="ID", help="Name the cluster.  [default: cluster]")
 @options.json_option
 def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name: str, as_json: bool) -> int:

@@ -66,6 +66,7 @@ _METRIC_COLUMNS = 20
 @options.topology_option
 @options.environment_option
 @options.limits_option
+@options.server_versions_option
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="For builds: repeat a comparison's choices.")
 @click.option(
     "--report",

@@ -69,6 +69,7 @@ _HEADINGS = {
     help="Where the run's folder goes; the runbook is in it.",
 )
 @options.topology_option
+@options.server_versions_option
 @click.pass_context
 def drill(
     context: click.Context,

@@ -46,6 +46,7 @@ def images(context: click.Context) -> None:
 
 @images.command("list")
 @lock_option
+@options.server_versions_option
 @options.json_option
 def list_images(*, lock_path: Path = LOCK_FILE, as_json: bool = False) -> None:
     """Show what is present for each component, and its fidelity to the document."""
@@ -84,13 +85,14 @@ def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
 @images.command()
 @click.argument("components", nargs=-1, metavar="[COMPONENT]…")
 @lock_option
+@options.server_versions_option
 @click.option("--offline", is_flag=True, help="Ask no image registry; packages may still be fetched for local builds.")
 @click.option(
     "--from-source",
     "from_source",
     multiple=True,
     metavar="NAME",
-    help="Build NAME (minio, jaeger, kube-state-metrics) from source; MinIO from conda-forge, with micromamba.",
+    help="Build NAME (minio, jaeger, kube-state-metrics) with Go, where no package has it.",
 )
 @options.json_option
 def ensure(
@@ -154,6 +156,7 @@ def _write(path: Path, text: str) -> None:
 @images.command()
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False))
 @lock_option
+@options.server_versions_option
 def export(*, file: Path, lock_path: Path) -> None:
     """Write all images a stack runs from into FILE, for an offline machine."""
     from sim.backends.containers.engine import connect  # noqa: PLC0415

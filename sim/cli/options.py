@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import Any, TypeVar
 
 import click
 
+from sim.backends.images import server_versions
 from sim.errors import BadInput
 from sim.support.hints import for_stack
 from sim.support.project import STACK_VARIABLE, default_stack, find_project
@@ -54,6 +56,21 @@ def limits_option(command: Command) -> Command:
         show_default=True,
         help="Memory and CPU limits: each component's documented ones (of services, the environment's memory); the"
         " environment's on all; or none.",
+    )(command)
+
+
+def server_versions_option(command: Command) -> Command:
+    def choose(_context: click.Context, _option: click.Parameter, value: str | None) -> None:
+        if value:
+            os.environ[server_versions.VARIABLE] = value
+
+    return click.option(
+        "--server-versions",
+        type=click.Choice(server_versions.CHOICES),
+        expose_value=False,
+        callback=choose,
+        help="MySQL 8.0 and RabbitMQ 3.12 as documented, or the newer MySQL 9 and RabbitMQ 4, to try an upgrade."
+        f"  [default: ${server_versions.VARIABLE}, else documented]",
     )(command)
 
 

@@ -61,6 +61,7 @@ _WORKER = "sim.cli.worker"
 @options.topology_option
 @options.environment_option
 @options.limits_option
+@options.server_versions_option
 @options.image_option
 @options.policies_option
 @click.option("--only", multiple=True, metavar="NAME,…", help="On a stack of just what these services or servers need.")

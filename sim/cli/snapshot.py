@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from sim.backends.preparing import StackOptions, check_budget, images_for
+from sim.backends.preparing import check_budget
 from sim.cli import options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
 from sim.cli.up import print_started
-from sim.errors import RigError
 from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.topology.load import parse_topology
 
@@ -91,27 +90,17 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
 
 
 def _with_local_images(client: docker.DockerClient, plan: Plan, topology: Topology) -> Plan:
-    """The plan as saved where the engine has all its images, else with those that this machine can get.
+    """The plan with the saved images where the engine has them, else with the same versions as this machine gets them.
 
     Raises RigError when one of them is other software or another version: it could not read the saved data.
     """
-    from sim.backends.images.store import is_present  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.images.saved import image_as_saved  # noqa: PLC0415 - drivers are imported only when needed
 
-    if all(is_present(client, server.image.reference) for server in plan.servers):
-        return plan
-    names = tuple(server.name for server in plan.servers)
-    images = images_for(topology, StackOptions(environment=plan.environment, only=names), say)
-    for server in plan.servers:
-        saved, here = server.image, images.get(server.image.component)
-        if here is None or (here.software, here.version) != (saved.software, saved.version):
-            raise RigError(
-                f"{server.name} ran {saved.software} {saved.version} ({saved.reference}), which this machine lacks.",
-                evidence=f"here: {here.software} {here.version}" if here else "",
-                next_step="sim images export FILE where the snapshot was saved, then sim images import FILE here",
-            )
+    saved = dict.fromkeys([*(server.image for server in plan.servers), plan.pause_image, plan.tools_image])
+    here = {image: image_as_saved(client, image, topology, say) for image in saved if image}
     return replace(
         plan,
-        servers=tuple(replace(server, image=images[server.image.component]) for server in plan.servers),
-        pause_image=images["pause"],
-        tools_image=images["network-tools"],
+        servers=tuple(replace(server, image=here[server.image]) for server in plan.servers),
+        pause_image=here[plan.pause_image],
+        tools_image=plan.tools_image and here[plan.tools_image],
     )

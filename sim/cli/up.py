@@ -42,6 +42,7 @@ _READY_AGAIN_S = 10.0
 @options.topology_option
 @options.environment_option
 @options.limits_option
+@options.server_versions_option
 @options.image_option
 @options.policies_option
 @click.option(

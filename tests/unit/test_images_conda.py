@@ -1,4 +1,4 @@
-"""A program from conda-forge: only the locked file, only from that channel, and a next step without micromamba."""
+"""A program from conda-forge: only the locked file, and only from that channel."""
 
 from __future__ import annotations
 
@@ -7,12 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.images.candidate import candidates
 from sim.backends.images.conda import conda_binary, conda_programs
-from sim.backends.images.lock import load_lock
-from sim.backends.images.resolution import ImageUnavailableError, eligible_candidates, obtain_best
-from sim.errors import RigError
-from tests.unit.test_images_resolution import ImageSources
+from sim.backends.images.resolution import ImageUnavailableError
 
 _PACKAGE = "thing=1.0=h0_0"
 _SHA256 = hashlib.sha256(b"program").hexdigest()
@@ -52,23 +48,3 @@ def test_each_of_several_programs_is_checked(tmp_path: Path) -> None:
 def test_any_other_file_is_refused(tmp_path: Path, name: str, sha256: str | None, reason: str) -> None:
     with pytest.raises(ImageUnavailableError, match=reason):
         conda_binary(_PACKAGE, name, tmp_path, sha256=sha256)
-
-
-def test_missing_micromamba_is_named(micromamba: Path, tmp_path: Path) -> None:
-    micromamba.unlink()
-    with pytest.raises(ImageUnavailableError, match="no micromamba"):
-        conda_binary(_PACKAGE, "thing", tmp_path, sha256=_SHA256)
-
-
-def test_cluster_without_an_image_names_the_build_from_source_and_does_not_make_it() -> None:
-    sources = ImageSources()
-    with pytest.raises(RigError) as refused:
-        obtain_best(candidates(load_lock(), "object-store-cluster"), sources, sources, frozenset(), lambda _: None)
-    assert sources.tried.count("minio") == 1
-    assert "sim images ensure object-store-cluster --from-source minio" in refused.value.next_step
-
-
-def test_requested_minio_for_the_single_store_is_the_package_first_then_the_go_module() -> None:
-    ways = eligible_candidates(candidates(load_lock(), "object-store"), frozenset({"minio"}))
-    builds = [(bool(way.build.conda), bool(way.build.go_module)) for way in ways if way.build]
-    assert builds == [(True, False), (False, True)]

@@ -50,7 +50,7 @@ def test_local_builds_keep_their_names_whatever_image_the_topology_names() -> No
 def test_build_of_the_named_software_comes_first() -> None:
     """For a MariaDB image, a MySQL build is only a stand-in."""
     builds = [candidate for candidate in candidates(load_lock(), "mysql", "mariadb:11") if candidate.build]
-    assert [(candidate.software, candidate.fidelity) for candidate in builds] == [
+    assert list(dict.fromkeys((candidate.software, candidate.fidelity) for candidate in builds)) == [
         ("mariadb", Fidelity.SAME_SOFTWARE),
         ("mysql", Fidelity.STAND_IN),
     ]

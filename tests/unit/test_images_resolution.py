@@ -18,6 +18,11 @@ DIGEST = "sha256:" + "0123456789abcdef" * 4
 NOTHING: frozenset[str] = frozenset()
 
 
+@pytest.fixture(autouse=True)
+def _on_x86(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sim.backends.images.candidate.machine", lambda: "x86_64")
+
+
 def _locked(component: str) -> Lock:
     return parse_lock(with_digests(LOCK_FILE.read_text(), {component: DIGEST}), "locked")
 
@@ -55,12 +60,13 @@ def test_image_sources_are_tried_in_order_documented_mirrors_recipe_stand_in() -
         "mysql:8.0",
         "public.ecr.aws/docker/library/mysql:8.0",
         "mirror.gcr.io/library/mysql:8.0",
+        "mysql-conda",
         "mysql",
         "mariadb",
     ]
     assert (image.software, image.fidelity) == ("mariadb", Fidelity.STAND_IN)
     assert "stands in for mysql:8.0" in image.reason
-    assert len(progress) == 4
+    assert len(progress) == 5
 
 
 def test_error_for_an_unavailable_image_names_every_source_and_the_last_log() -> None:
@@ -80,7 +86,7 @@ def test_present_documented_image_is_preferred_to_a_present_local_build() -> Non
 def test_documented_image_pulled_by_the_user_replaces_a_present_local_build() -> None:
     """``as_it_is`` only reports, so it still names the build that is in use."""
     ordered = candidates(load_lock(), "mysql")
-    sources = ImageSources(local=["mysql"], pulled_by_others=["mysql:8.0"])
+    sources = ImageSources(local=["mysql-conda"], pulled_by_others=["mysql:8.0"])
     assert find_present(ordered, sources) is None
     listed = find_present(ordered, sources, as_it_is=True)
     assert listed is not None
@@ -93,14 +99,16 @@ def test_present_stand_in_is_not_used_while_the_same_software_may_be_built() -> 
     assert obtain_best(candidates(load_lock(), "mysql"), sources, sources, NOTHING, lambda _l: None).software == "mysql"
 
 
-def test_present_stand_in_is_used_if_better_builds_are_made_only_on_request() -> None:
-    """MinIO is built from source only if the user asks for it."""
+def test_present_stand_in_is_used_if_better_builds_are_made_only_on_request(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On Arm, where no package of MinIO is locked, it is built from source only if the user asks for it."""
+    monkeypatch.setattr("sim.backends.images.candidate.machine", lambda: "aarch64")
     image = find_present(candidates(load_lock(), "object-store"), ImageSources(local=["seaweedfs"]))
     assert image is not None
     assert (image.software, image.fidelity) == ("seaweedfs", Fidelity.STAND_IN)
 
 
-def test_source_build_is_made_only_on_request_and_then_without_fallback() -> None:
+def test_source_build_is_made_only_on_request_and_then_without_fallback(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sim.backends.images.candidate.machine", lambda: "aarch64")
     ordered = candidates(load_lock(), "object-store")
     sources = ImageSources(obtainable=["seaweedfs", "minio"])
     assert obtain_best(ordered, sources, sources, NOTHING, lambda _l: None).software == "seaweedfs"

@@ -170,7 +170,11 @@ def test_documented_references_name_their_component() -> None:
         "library/mysql:8.0": "mysql",
         topology.object_store.image: "object-store-cluster",
         "sim/service:latest": "service",
-        "mysql:5.7": None,
+        "mysql:5.7": "mysql",
+        "docker.io/library/redis": "redis",
+        "quay.io/minio/mc:RELEASE.2024-01-01T00-00-00Z": "object-store-client",
+        "busybox:1.36@sha256:" + "0" * 64: "busybox",
+        "bitnami/mysql:8.0": None,
         "sim/service:mine": None,
     }
     assert {reference: component_of(reference, lock, topology) for reference in components} == components

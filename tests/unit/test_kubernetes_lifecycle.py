@@ -122,12 +122,8 @@ def test_engine_without_this_machines_network_is_refused(engine: Any, reason: st
         prerequisites.require_local_engine(engine)
 
 
-def test_image_is_built_only_on_request_and_needs_micromamba(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_image_is_built_only_on_request() -> None:
     assert prerequisites.COMPONENT not in load_lock().servers
-    monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr(prerequisites, "resolve_present", lambda *_, **__: {})
-    with pytest.raises(RigError, match=r"no micromamba on the PATH(.|\n)*sim images import"):
-        prerequisites.cluster_images(_engine(), print)
 
 
 def test_credentials_are_the_owners_alone_and_nobody_can_sign_for_the_agent() -> None:

@@ -2,7 +2,8 @@
 
 Read ``lock.yaml`` (the required images), ``candidate.py`` (the ways to get each), ``resolution.py`` (their order) and
 ``ensure.py`` (pulling and building); then ``golden.py`` for initialised data directories, ``custom.py`` for real
-services' images in place of stand-ins, and ``archive.py`` for machines without network access.
+services' images in place of stand-ins, ``official.py`` for what manifests expect of an image, and
+``archive.py`` for machines without network access.
 
 Plans and reports import only :mod:`sim.topology.resolved_image`.
 """

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.backends.images.lock import BuildEntry, Component, Lock
 from sim.backends.images.naming import builds_for, renamed
+from sim.backends.images.processor import machine
 from sim.backends.images.recipe import recipe_key, short_key
 from sim.backends.images.reference import pinned
+from sim.backends.images.server_versions import ServerVersions
 from sim.verdict import Fidelity
 
 REPOSITORY = "sim"
@@ -34,19 +36,28 @@ class Candidate:
     build: BuildEntry | None = None
 
 
-def candidates(lock: Lock, component: str, named: str = "") -> tuple[Candidate, ...]:
+def candidates(
+    lock: Lock, component: str, named: str = "", versions: ServerVersions = "documented"
+) -> tuple[Candidate, ...]:
     """Documented image, mirrors, local builds.
 
     Raises BadInput for an unknown component. ``named`` is the image that a topology sets instead of the lock's.
+    With the ``newer`` versions, a component that has such a build has no other way.
     """
     entry = lock.component(component)
     below = base_key(lock)
     own = renamed(component, entry, named)
-    builds = builds_for(component, entry, named)
-    return (
-        *_pulls(component, own),
-        *(_built(component, own, build, fidelity, below) for build, fidelity in builds),
+    builds = [
+        _built(component, own, build, fidelity, below)
+        for build, fidelity in builds_for(component, entry, named)
+        if not build.conda_packages or machine() in build.conda_packages
+    ]
+    newer = tuple(
+        replace(way, reason=f"built from {way.build.made_from}; the newer version was asked for, not {own.image}")
+        for way in builds
+        if versions == "newer" and way.build and way.build.newer
     )
+    return newer or (*_pulls(component, own), *builds)
 
 
 def base_pulls(lock: Lock) -> tuple[Candidate, ...]:

@@ -1,18 +1,68 @@
-"""Takes programs from a conda-forge package, with this machine's micromamba and its configured mirror."""
+"""Takes programs from conda-forge: whole packages that are locked by file, or single programs with micromamba."""
 
 from __future__ import annotations
 
+import asyncio
 import os
-import shutil
-from collections.abc import Mapping
+import tarfile
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from sim.backends.images.processor import machine
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import run_tool, sha256_of
-from sim.backends.images.wheels import machine
+from sim.backends.images.tools import run_tool
+from sim.errors import RigError
+from sim.support.conda_forge import CHANNEL, DEADLINE_S, download, sha256_of
+from sim.support.programs import program_path
 
-_CHANNEL = "conda-forge"
-_DEADLINE_S = 600
+_DOWNLOADS_AT_ONCE = 4
+
+
+def conda_prefix(packages: Mapping[str, str], folder: Path, target: str) -> Path:
+    """Install ``packages`` (file → sha256) below the folder, to run from ``target``. Raises ImageUnavailableError."""
+    try:
+        with ThreadPoolExecutor(_DOWNLOADS_AT_ONCE) as pool:
+            files = list(pool.map(lambda file: download(file, packages[file], folder), packages))
+    except RigError as error:
+        raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
+    try:
+        asyncio.run(_install(files, next(iter(packages)).partition("/")[0], folder, target))
+    except Exception as error:  # rattler's errors have no common base
+        raise ImageUnavailableError(f"the packages of {CHANNEL} could not be unpacked", str(error)) from error
+    return folder / "prefix"
+
+
+async def _install(files: Sequence[Path], platform: str, folder: Path, target: str) -> None:
+    import rattler  # noqa: PLC0415 - most runs build nothing
+
+    await rattler.install(
+        [await rattler.RepoDataRecord.from_package_archive(file) for file in files],
+        folder / "prefix",
+        cache_dir=folder / "packages",
+        platform=rattler.Subdir(platform),
+        execute_link_scripts=False,
+        show_progress=False,
+        alternative_target_prefix=target,
+    )
+
+
+def packed(prefix: Path, patterns: Sequence[str], target: Path) -> Path:
+    """A tar of what the patterns match below the prefix, owned by root and readable by all."""
+
+    def for_all(member: tarfile.TarInfo) -> tarfile.TarInfo:
+        member.mode = 0o755 if member.isdir() or member.mode & 0o100 else 0o644
+        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+        return member
+
+    with tarfile.open(target, "w") as tar:
+        for pattern in patterns:
+            paths = sorted(prefix.glob(pattern))
+            if not paths:
+                raise ImageUnavailableError(f"the packages have nothing like {pattern}")
+            for path in paths:
+                tar.add(path, str(path.relative_to(prefix)), filter=for_all)
+    return target
 
 
 def conda_binary(package: str, name: str, folder: Path, *, sha256: str | None) -> Path:
@@ -28,15 +78,16 @@ def conda_programs(package: str, locked: Mapping[str, str | None], folder: Path)
     """
     if None in locked.values():
         raise ImageUnavailableError(f"no checksum of {package} is locked for {machine()}")
-    micromamba = shutil.which("micromamba")
-    if micromamba is None:
-        raise ImageUnavailableError(f"there is no micromamba on the PATH to get it from {_CHANNEL} with")
+    try:
+        micromamba = str(program_path("micromamba"))
+    except RigError as error:
+        raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
     prefix = folder / "environment"
     # The download does not stay in the user's package cache.
     environment = {**os.environ, "CONDA_PKGS_DIRS": str(folder / "packages")}
-    source = ["--override-channels", "--channel", _CHANNEL, "--no-deps"]
+    source = ["--override-channels", "--channel", CHANNEL, "--no-deps"]
     command = [micromamba, "create", "--yes", "--quiet", "--prefix", str(prefix), *source, package]
-    run_tool(command, _DEADLINE_S, f"micromamba could not install {package}", environment)
+    run_tool(command, DEADLINE_S, f"micromamba could not install {package}", environment)
     return {name: _verified(prefix / "bin" / name, package, sha256) for name, sha256 in locked.items()}
 
 

@@ -22,6 +22,7 @@ from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
+from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import LABEL_COMPONENT, LABEL_VERSION, LocalImages, local_images
 from sim.errors import BadInput, RigError
 from sim.topology.resolved_image import ResolvedImage
@@ -42,23 +43,39 @@ def ensure_images(
     client: docker.DockerClient | None = None,
     lock: Lock | None = None,
     named: Mapping[str, str] | None = None,
+    versions: ServerVersions | None = None,
 ) -> Mapping[str, ResolvedImage]:
     """Every requested component's image, pulled or built when it is missing.
 
     ``named``: component → the topology's own image reference. One that differs from the lock's is requested from its
     registry before a local build replaces it. ``offline`` contacts no registry. ``from_source`` names builds that are
     made only on request. Raises BadInput for an unknown component, and RigError when an image is not available, after
-    the others were tried.
+    the others were tried. ``versions`` are by default those that the user chose.
     """
     lock = lock or load_lock()
     given = _changed(lock, named or {})
+    versions = versions or chosen_versions()
     wanted = {
-        name: eligible_candidates(candidates(lock, name, given.get(name, "")), from_source)
+        name: eligible_candidates(candidates(lock, name, given.get(name, ""), versions), from_source)
         for name in dict.fromkeys(components)
     }
     _check_requests(lock, from_source)
     client = client or connect()
-    local = local_images(client)
+    return ensure_ways(wanted, say=say, client=client, lock=lock, offline=offline, from_source=from_source, given=given)
+
+
+def ensure_ways(
+    wanted: Mapping[str, Sequence[Candidate]],
+    *,
+    say: Say,
+    client: docker.DockerClient,
+    lock: Lock,
+    offline: bool = False,
+    from_source: frozenset[str] = frozenset(),
+    given: Mapping[str, str] | None = None,
+) -> Mapping[str, ResolvedImage]:
+    """As ``ensure_images``, with each component's ways to try; ``given`` are the images that differ from the lock's."""
+    local, given = local_images(client), given or {}
     resolved: dict[str, ResolvedImage] = {}
     for name, ways in wanted.items():
         # An explicitly requested build is made even when a lesser or pulled image is present.
@@ -84,8 +101,8 @@ def resolve_present(
     """The images of these components that the engine has; missing ones are left out. Nothing is pulled or built."""
     lock = lock or load_lock()
     local = local_images(client or connect())
-    names = lock.components if components is None else components
-    present = {name: find_present(candidates(lock, name), local, as_it_is=True) for name in names}
+    names, versions = lock.components if components is None else components, chosen_versions()
+    present = {name: find_present(candidates(lock, name, "", versions), local, as_it_is=True) for name in names}
     return {name: image for name, image in present.items() if image is not None}
 
 

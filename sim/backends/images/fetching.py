@@ -8,11 +8,13 @@ import zipfile
 from collections.abc import Callable
 from pathlib import Path
 
-from sim.backends.images.conda import conda_binary, conda_programs
+from sim.backends.images.conda import conda_binary, conda_prefix, conda_programs, packed
 from sim.backends.images.lock import RECIPES, BuildEntry
+from sim.backends.images.processor import machine
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import cache_folder, run_tool
-from sim.backends.images.wheels import download_wheel, locked_wheels, machine
+from sim.backends.images.tools import run_tool
+from sim.backends.images.wheels import download_wheel, locked_wheels
+from sim.support.conda_forge import cache_folder
 
 _GO_DEADLINE_S = 3600
 _CHUNK_BYTES = 1 << 20
@@ -24,6 +26,9 @@ def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None]) -> dict[s
     if entry.requirements is not None and entry.python is not None:
         wheels = locked_wheels(RECIPES / entry.recipe / entry.requirements, entry.python, say)
         files |= {f"wheels/{name}": path for name, path in wheels.items()}
+    if entry.conda_files:
+        prefix = conda_prefix(entry.conda_packages[machine()], folder, f"/opt/{entry.software}")
+        files["prefix.tar"] = packed(prefix, entry.conda_files, folder / "prefix.tar")
     if entry.put is not None:
         files[entry.put] = _binary(entry, entry.put, folder, say)
     for package, programs in entry.conda_programs.items():
@@ -35,6 +40,8 @@ def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None]) -> dict[s
 def _binary(entry: BuildEntry, name: str, folder: Path, say: Callable[[str], None]) -> Path:
     if entry.go_module is not None:
         return _go_binary(entry.go_module, entry.go_ldflags or "", name, say)
+    if entry.conda_packages:
+        return conda_prefix(entry.conda_packages[machine()], folder, "/usr/local") / "bin" / name
     if entry.conda is not None:
         return conda_binary(entry.conda, name, folder, sha256=entry.conda_sha256.get(machine()))
     return _from_wheel(entry, name, folder)
@@ -65,7 +72,7 @@ def _go_binary(module: str, ldflags: str, name: str, say: Callable[[str], None])
     building = cache.with_name(cache.name + ".part")
     shutil.rmtree(building, ignore_errors=True)
     building.mkdir(parents=True)
-    environment = {**os.environ, "CGO_ENABLED": "0", "GOFLAGS": "-trimpath", "GOWORK": "off"}
+    environment = {**os.environ, "CGO_ENABLED": "0", "GOOS": "linux", "GOFLAGS": "-trimpath", "GOWORK": "off"}
     # As a dependency of an empty module: "go install" refuses a module with replace directives, such as Jaeger's.
     for step in (
         ("mod", "init", "build"),

@@ -25,6 +25,7 @@ Sha256 = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 Reference = Annotated[str, StringConstraints(pattern=REFERENCE)]
 Name = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]*$")]
 CondaPackage = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9._-]*=[0-9][a-z0-9.]*=[a-z0-9_]+$")]
+CondaFile = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+/[a-z0-9][a-z0-9._-]*\.(conda|tar\.bz2)$")]
 # Only paths inside the project.
 InnerPath = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_]+(/[A-Za-z0-9_.-]*[A-Za-z0-9_-])+$")]
 
@@ -42,7 +43,10 @@ class BuildEntry(_Strict):
     and ``conda_sha256`` the hash of its program by processor; for several programs, ``conda_programs`` has such hashes
     by package and program. ``sources`` (files and folders of the package) are added under their own paths, ``sim/…``.
     ``requirements`` is a file of the recipe that pins Python libraries by hash; their wheels for ``python`` are added
-    under ``wheels/``.
+    under ``wheels/``. ``conda_packages`` are whole packages by processor, each file with its hash; what
+    ``conda_files`` matches of them is added as ``prefix.tar``, to be unpacked in ``/opt/<software>``, unless ``put``
+    names one program. ``series`` is the start of the version that the build gives, and ``newer`` marks the build of
+    ``--server-versions newer``.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -62,6 +66,12 @@ class BuildEntry(_Strict):
     conda: CondaPackage | None = None
     conda_sha256: Mapping[str, Sha256] = {}
     conda_programs: Mapping[CondaPackage, Mapping[Name, Mapping[str, Sha256]]] = {}
+    conda_packages: Mapping[str, Mapping[CondaFile, Sha256]] = {}
+    conda_files: tuple[
+        Annotated[str, StringConstraints(pattern=r"^[a-z]+(/[A-Za-z0-9_*-][A-Za-z0-9_.*-]*)*$")], ...
+    ] = ()
+    series: tuple[int, ...] = ()
+    newer: bool = False
     go_module: (
         Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")] | None
     ) = None
@@ -77,7 +87,8 @@ class BuildEntry(_Strict):
 
     @model_validator(mode="after")
     def _fetched_is_put(self) -> BuildEntry:
-        if (self.put is None) != (self.wheel is None and self.conda is None and self.go_module is None):
+        one_program = self.wheel or self.conda or self.go_module or (self.conda_packages and not self.conda_files)
+        if (self.put is None) == bool(one_program):
             raise ValueError("'put' names the file that 'wheel', 'conda' or 'go_module' gives: give both or neither")
         if (self.python is None) != (self.requirements is None):
             raise ValueError("'python' is the version whose wheels 'requirements' asks for: give both or neither")

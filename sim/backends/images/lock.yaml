@@ -4,6 +4,8 @@
 #
 # `section` is the section of the documentation that names the image; null: it names none, and we chose one.
 # `fidelity` of a build: same-software (another version or build of that server) or stand-in (other software).
+# `series` is the start of a build's version; `newer` marks the one that --server-versions newer runs.
+# An edit of a build renames its image, so that image archives of earlier releases no longer have it: add one instead.
 schema: 1
 
 # The base image of the local builds.
@@ -26,7 +28,36 @@ components:
     mirrors: [public.ecr.aws/docker/library/mysql:8.0, mirror.gcr.io/library/mysql:8.0]
     version: [mysqld, --version]
     build:
-      - {recipe: mysql, software: mysql, fidelity: same-software, from: Debian unstable packages}
+      - recipe: mysql-conda
+        software: mysql
+        series: [8, 0]
+        fidelity: same-software
+        from: conda-forge's packages
+        conda_files: &mysql-files
+          [bin/mysql, bin/mysqld, bin/mysqladmin, bin/mysqlbinlog, bin/mysqlcheck, bin/mysqldump, bin/mysql_tzinfo_to_sql,
+           share/mysql, lib/plugin, lib/libicudata.so*, lib/libicui18n.so*, lib/libicuuc.so*, lib/libprotobuf-lite.so*,
+           lib/libabsl*.so*, lib/libevent*.so*, lib/libedit.so*, lib/libncurses.so*, lib/libtinfo.so*]
+        conda_packages:
+          x86_64:
+            linux-64/mysql-server-8.0.33-he45e2b4_6.conda:
+              9d8baf26c618fb3d5698aacdd840486f95086698d3a3bc1d548fbbc30dca039e
+            linux-64/mysql-client-8.0.33-h545f5f4_6.conda:
+              e5946067f2fd3cebe0414b5fe17e8469ed9e03bde1ac832da75ef7e71a958405
+            linux-64/mysql-common-8.0.33-hf1915f5_6.conda:
+              c8b2c5c9d0d013a4f6ef96cb4b339bfdc53a74232d8c61ed08178e5b1ec4eb63
+            linux-64/icu-73.2-h59595ed_0.conda:
+              e12fd90ef6601da2875ebc432452590bc82a893041473bc1c13ef29001a73ea8
+            linux-64/libprotobuf-4.24.4-hf27288f_0.conda:
+              3e0f6454190abb27edd2aeb724688ee440de133edb02cbb17d5609ba36aa8be0
+            linux-64/libabseil-20230802.1-cxx17_h59595ed_0.conda:
+              8729021a93e67bb93b4e73ef0a132499db516accfea11561b667635bcd0507e7
+            linux-64/libevent-2.1.12-h5348a74_2.conda:
+              f874779772878f3b509c607de9089c282f71232fde4cac876fc660d29670f28d
+            linux-64/libedit-3.1.20260512-pl5321h373387f_0.conda:
+              45301f14f4eb66da57cfaf2d265f3eeee73f8b07e99614ee3afc5b26eea91126
+            linux-64/ncurses-6.6-hdb14827_1.conda:
+              5d46557214ed184381dafe835b7c94a474a1c3b307a08a250b1ea4779b44ffb3
+      - {recipe: mysql, software: mysql, series: [9], newer: true, fidelity: same-software, from: Debian unstable packages}
       - {recipe: mariadb, software: mariadb, fidelity: stand-in, from: Debian trixie packages}
 
   # Only stacks that were asked for the InnoDB cluster run it. Oracle's own image configures itself from metadata that
@@ -48,7 +79,21 @@ components:
     mirrors: [public.ecr.aws/docker/library/rabbitmq:3.12-management, mirror.gcr.io/library/rabbitmq:3.12-management]
     version: [rabbitmqctl, version]
     build:
-      - {recipe: rabbitmq, software: rabbitmq, fidelity: same-software, from: Debian trixie packages}
+      - recipe: rabbitmq-conda
+        software: rabbitmq
+        series: [3, 12]
+        fidelity: same-software
+        from: conda-forge's packages
+        conda_files: &rabbitmq-files
+          [lib/rabbitmq, lib/erlang/bin, lib/erlang/releases, lib/erlang/erts-*/bin, lib/erlang/lib/*/ebin,
+           lib/erlang/lib/*/priv]
+        conda_packages:
+          x86_64:
+            linux-64/rabbitmq-server-3.12.13-ha770c72_0.conda:
+              2d84aee34d7808498ed0d4567d32b5ee22bd1dfffacebbfda9f336035ecfdd69
+            linux-64/erlang-26.2.5-pl5321h18de2be_2.conda:
+              819c01c9b0ec0df9f5167ad5ac6beade19f5500eb0dbfda81f7a0239cf31849a
+      - {recipe: rabbitmq, software: rabbitmq, series: [4], newer: true, fidelity: same-software, from: Debian trixie packages}
 
   object-store:
     image: minio/minio:latest
@@ -63,10 +108,10 @@ components:
         software: minio
         fidelity: same-software
         from: conda-forge's package
-        on_request: minio
-        conda: &minio-package minio-server=2025.01.20.14.49.07=hbcca054_1
-        conda_sha256: &minio-sha256
-          x86_64: 4796c8444a65301727494bf2be4dadf18edaf5078e6018089bcf42cbbbfce6cf
+        conda_packages:
+          x86_64:
+            linux-64/minio-server-2025.01.20.14.49.07-hbcca054_1.conda:
+              64ec235861580506d91aea596e7459afe2587322567246a35b247318606db43b
         put: minio
       - recipe: minio
         software: minio
@@ -109,8 +154,9 @@ components:
         software: minio
         fidelity: same-software
         from: conda-forge's package
-        conda: *minio-package
-        conda_sha256: *minio-sha256
+        conda: minio-server=2025.01.20.14.49.07=hbcca054_1
+        conda_sha256:
+          x86_64: 4796c8444a65301727494bf2be4dadf18edaf5078e6018089bcf42cbbbfce6cf
         put: minio
 
   redis:
@@ -352,6 +398,36 @@ components:
           coredns=1.8.4=ha8f183a_0:
             coredns:
               x86_64: c14c6f4a6aeabacd6fd5e4c29fd0047b008a87aa81bab68f952d202e0ba04ea7
+
+  # Only for manifests that name them; a cluster gets them when a pod does.
+  object-store-client:
+    image: minio/mc:latest
+    software: mc
+    digest: null
+    mirrors: [quay.io/minio/mc:latest]
+    version: [mc, --version]
+    optional: true
+    build:
+      - recipe: mc
+        software: mc
+        fidelity: same-software
+        from: conda-forge's package
+        conda_packages:
+          x86_64:
+            linux-64/minio-client-2025.08.13.08.35.41-hfc2019e_0.conda:
+              5dc8fdb7306c97d7243328350cc43b44a7f4e1c08b3d0bf22df18d3adb476c39
+        put: mc
+        version: [echo, RELEASE.2025-08-13T08-35-41Z]  # this build does not know its own
+
+  busybox:
+    image: busybox:latest
+    software: busybox
+    digest: null
+    mirrors: [public.ecr.aws/docker/library/busybox:latest, mirror.gcr.io/library/busybox:latest]
+    version: [busybox, --help]
+    optional: true
+    build:
+      - {recipe: busybox, software: busybox, fidelity: same-software, from: Debian trixie packages}
 
   # For comparisons and tests; `sim images ensure` skips them unless they are named.
   compose:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.backends.images.lock import BuildEntry, Component
-from sim.backends.images.reference import repository_of
+from sim.backends.images.reference import repository_of, version_in
 from sim.topology.software import software_of
 from sim.verdict import Fidelity
 
@@ -44,5 +44,17 @@ def builds_for(component: str, entry: Component, reference: str) -> Iterator[tup
         yield from ((build, build.fidelity) for build in entry.build)
         return
     software = software_of(component, reference)
-    yield from ((build, Fidelity.SAME_SOFTWARE) for build in entry.build if build.software == software)
+    if repository_of(reference) in map(repository_of, (entry.image or "", *entry.mirrors)):
+        software = entry.software
+    same = sorted((b for b in entry.build if b.software == software), key=lambda b: _distance(b, version_in(reference)))
+    yield from ((build, Fidelity.SAME_SOFTWARE) for build in same)
     yield from ((build, Fidelity.STAND_IN) for build in entry.build if build.software != software)
+
+
+def _distance(build: BuildEntry, version: tuple[int, ...]) -> tuple[int, ...]:
+    """Sorts the latest series that the tag can mean first; then later series, nearest first; then earlier ones."""
+    shared = min(len(version), len(build.series))
+    latest_first = tuple(-number for number in build.series)
+    if version[:shared] == build.series[:shared]:
+        return (0, *latest_first)
+    return (1, *build.series) if build.series > version else (2, *latest_first)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 REFERENCE = r"^(?:[A-Za-z0-9.-]+(?::[0-9]+)?/)?[a-z0-9]+(?:[._/-]+[a-z0-9]+)*(?::[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$"
 _DEFAULT_REGISTRY = "docker.io"
 
@@ -29,3 +31,15 @@ def short_reference(reference: str) -> str:
 def pinned(reference: str, digest: str | None) -> str:
     """The reference to pull: by digest where there is one."""
     return f"{repository_of(reference)}@{digest}" if digest else reference
+
+
+def tag_of(reference: str) -> str:
+    """Empty when the reference has none."""
+    bare = reference.partition("@")[0]
+    return bare[len(repository_of(bare)) + 1 :]
+
+
+def version_in(reference: str) -> tuple[int, ...]:
+    """The numbers at the start of the tag: ``rabbitmq:3.12-management`` → ``(3, 12)``; none for ``latest``."""
+    found = re.match(r"v?(\d+(?:\.\d+)*)", tag_of(reference))
+    return tuple(map(int, found[1].split("."))) if found else ()

@@ -1,12 +1,9 @@
-"""Runs local programs that help to build an image, and locates the cache for their results."""
+"""Runs local programs that help to build an image."""
 
 from __future__ import annotations
 
-import hashlib
-import os
 import subprocess
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 
 from sim.backends.images.resolution import ImageUnavailableError
 
@@ -27,13 +24,3 @@ def run_tool(
         raise ImageUnavailableError(f"{failure}: {error}") from error
     if done.returncode:
         raise ImageUnavailableError(failure, (done.stderr or done.stdout)[-_TAIL:])
-
-
-def cache_folder() -> Path:
-    """The user's cache folder for sim; it may not exist yet."""
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sim"
-
-
-def sha256_of(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import importlib.util
 import os
-import platform
 import re
 import shutil
 import sys
@@ -14,22 +13,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from sim.backends.images.processor import machine
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import cache_folder, run_tool, sha256_of
+from sim.backends.images.tools import run_tool
+from sim.support.conda_forge import cache_folder, sha256_of
 
 _DEADLINE_S = 300
 _PINNED = re.compile(r"^[A-Za-z0-9._-]+==", re.MULTILINE)
 _HASH = re.compile(r"--hash=sha256:([0-9a-f]{64})")
-# The same processor has one name in the engine's API and another in wheel names.
-_MACHINES = {"arm64": "aarch64", "amd64": "x86_64"}
 # Newest first: a wheel for an older C library also runs on Debian's newer one.
 _PLATFORMS = ("manylinux_2_34", "manylinux_2_28", "manylinux_2_17", "manylinux2014")
-
-
-def machine() -> str:
-    """The processor's name in wheel file names."""
-    found = platform.machine().lower()
-    return _MACHINES.get(found, found)
 
 
 def download_wheel(wheel: str, folder: Path, *, sha256: str | None) -> Path:

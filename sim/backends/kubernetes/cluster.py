@@ -9,6 +9,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from sim.backends.containers import cluster_state, labels, state
+from sim.backends.images.server_versions import ServerVersions
 from sim.backends.kubernetes.api import ApiAccess
 from sim.errors import BadInput, RigError
 
@@ -32,6 +33,8 @@ class Cluster:
     pause_image: str
     tools_image: str
     control_plane_image: str
+    server_versions: ServerVersions | None = None
+    """None for a cluster that was made before there was a choice."""
 
     @property
     def folder(self) -> Path:

@@ -1,14 +1,18 @@
-"""What a manifest's image reference means: for a documented image, the one that the rig runs in its place."""
+"""What a manifest's image reference means: for an image that sim knows, the one that runs in its place."""
 
 from __future__ import annotations
 
+import threading
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from sim.backends.images.candidate import REPOSITORY
+from sim.backends.images.candidate import REPOSITORY, candidates
 from sim.backends.images.ensure import Say, ensure_images
-from sim.backends.images.lock import Lock, load_lock
-from sim.backends.images.mysql_entrypoint import with_entrypoint
-from sim.backends.images.reference import short_reference
+from sim.backends.images.lock import Component, Lock, load_lock
+from sim.backends.images.official import like_official
+from sim.backends.images.reference import repository_of, short_reference
+from sim.backends.images.server_versions import ServerVersions, chosen_versions
+from sim.backends.images.store import local_images
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images
@@ -16,27 +20,59 @@ from sim.topology.software import component_images
 if TYPE_CHECKING:
     import docker
 
+    from sim.backends.kubernetes.cluster import Cluster
+
 # Manifests run MinIO's own command line, which the single store's stand-in does not have.
 _INSTEAD = {"object-store": "object-store-cluster"}
+_ANY_TAG = ("mysql", "rabbitmq", "redis", "object-store-cluster", "object-store-client", "busybox")
+"""The closest build runs for every tag of these components' repositories."""
+_BUSY: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
+"""By component: two tags often share one build."""
 
 
 def resolve_documented(
-    client: docker.DockerClient, topology: Topology, reference: str, say: Say
+    client: docker.DockerClient, topology: Topology, reference: str, say: Say, cluster: Cluster | None = None
 ) -> ResolvedImage | None:
-    """The image to run, pulled or built if it is missing; None for a reference that the rig does not know."""
-    lock, named = load_lock(), component_images(topology)
+    """The image to run, pulled or built if it is missing; None for a reference that sim does not know.
+
+    A ``cluster`` keeps the server versions that it was made with.
+    """
+    lock, named = load_lock(), dict(component_images(topology))
     component = component_of(reference, lock, topology)
     if component is None:
         return None
-    image = ensure_images([component], say=say, client=client, lock=lock, named=named)[component]
-    return with_entrypoint(image, topology.database_server.args, say, client) if component == "mysql" else image
+    if short_reference(reference) not in _references(component, lock.components[component], topology):
+        named[component] = reference.removeprefix("docker.io/").removeprefix("library/")
+    if cluster is None:
+        versions = chosen_versions()
+    else:
+        versions = cluster.server_versions or _before_the_choice(client, lock, component, named.get(component, ""))
+    with _BUSY[component]:
+        found = ensure_images([component], say=say, client=client, lock=lock, named=named, versions=versions)
+        return like_official(client, found[component], reference, say)
 
 
 def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:
     """The lock's component that the reference names: by its image, a mirror, the topology's image or ``sim/NAME``."""
-    named, wanted = component_images(topology), short_reference(reference)
+    wanted = short_reference(reference)
     for name, entry in lock.components.items():
-        known = (entry.image, *entry.mirrors, named.get(name), f"{REPOSITORY}/{name}")
-        if wanted in {short_reference(image) for image in known if image}:
+        if wanted in _references(name, entry, topology):
             return _INSTEAD.get(name, name)
+    for name in _ANY_TAG:
+        entry = lock.components[name]
+        if repository_of(wanted) in {repository_of(image) for image in (entry.image, *entry.mirrors) if image}:
+            return name
     return None
+
+
+def _references(name: str, entry: Component, topology: Topology) -> set[str]:
+    own = (f"{REPOSITORY}/{alias}" for alias in (name, *(key for key, other in _INSTEAD.items() if other == name)))
+    known = (entry.image, *entry.mirrors, component_images(topology).get(name), *own)
+    return {short_reference(image) for image in known if image}
+
+
+def _before_the_choice(client: docker.DockerClient, lock: Lock, component: str, named: str) -> ServerVersions:
+    """A cluster of an earlier release ran the pulled image where there was one, and else the newer build."""
+    local = local_images(client)
+    pulled = any(way.pull and local.present(way) for way in candidates(lock, component, named))
+    return "documented" if pulled else "newer"

@@ -17,6 +17,7 @@ from sim.backends.containers.engine import engine_message
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.subnets import choose_subnet, create_pod_network
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
+from sim.backends.images.server_versions import chosen_versions
 from sim.backends.kubernetes.agent_process import agent_unready, require_not_exited, spawn_agent
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.cluster import DEFAULT_ID, Cluster, load_cluster, save_cluster
@@ -143,6 +144,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
             pause_image=images["pause"].reference,
             tools_image=images["network-tools"].reference,
             control_plane_image=images[COMPONENT].reference,
+            server_versions=chosen_versions(),
         )
         try:
             create_pod_network(client, cluster.network, subnet, cluster.labels())

@@ -148,7 +148,9 @@ class RabbitCluster:
             self._on_any(lambda link: link.declare_queue(name, arguments, timeout_s=_CALL_TIMEOUT_S))
             return
         # The documented locator is min-masters, which would balance leaders instead of placing this one on ``node``.
-        pinned = {"x-queue-leader-locator": "client-local", **(arguments or {})}
+        # Before 4.0, a classic queue refuses the newer name of the argument.
+        classic = (arguments or {}).get("x-queue-type") == "classic"
+        pinned = {f"x-queue-{'master' if classic else 'leader'}-locator": "client-local", **(arguments or {})}
         link = self._dial(node, _DIAL_TIMEOUT_S)
         try:
             link.declare_queue(name, pinned, timeout_s=_CALL_TIMEOUT_S)

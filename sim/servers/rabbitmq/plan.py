@@ -40,6 +40,8 @@ _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _SHORT_PATTERNS_SINCE = (4, 2, 8)
 """The length limit for patterns applies from this release on; in 4.3 from 4.3.2 on (``rabbit_re``)."""
 _LONGEST_PATTERN = 1024
+_WITHOUT_DEFAULT_QUEUE_TYPE = (((3, 0), (3, 12)), ((3, 12, 1), (3, 12, 14)), ((3, 13, 0), (3, 13, 3)))
+"""Releases that refuse to boot with this setting. A tag such as ``3.12`` names the last of its series, which has it."""
 
 
 def node_names(draft: Draft) -> tuple[str, ...]:
@@ -180,6 +182,9 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
         "log.console.level": "info",
         "log.file": "false",
     }
+    version = draft.images["rabbitmq"].version_tuple
+    if any(first <= version < end for first, end in _WITHOUT_DEFAULT_QUEUE_TYPE):
+        del values["default_queue_type"]  # the virtual host has the same default
     if limit_bytes is not None:
         # Otherwise the node would calculate its memory watermark from the host's memory instead of its limit. The
         # cluster operator also sets this key from the limit, so the documented deployment has it, too.
@@ -196,8 +201,10 @@ def _definitions(draft: Draft) -> str:
     users = broker_users(draft.topology)
     unclaimed = unclaimed_exchange(broker)
     queues, bindings = declared_queues(draft.topology, coordinated=not draft.declares_queues)
+    queue_type = {"default_queue_type": broker.default_queue_type}
     definitions = {
-        "vhosts": [{"name": broker.vhost, "default_queue_type": broker.default_queue_type}],
+        # Before 4.0 the type is read from the metadata alone.
+        "vhosts": [{"name": broker.vhost, **queue_type, "metadata": queue_type}],
         "users": [
             {"name": ADMIN_USER, "password": f"${{{ADMIN_SECRET}}}", "tags": ["administrator"]},
             {"name": APPLICATION_USER, "password": f"${{{USER_SECRET}}}", "tags": []},

@@ -5,15 +5,14 @@ from __future__ import annotations
 import fcntl
 import platform
 import random
-import shutil
 import socket
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from sim.backends.images.ensure import ensure_images, resolve_present
-from sim.backends.images.tools import cache_folder
 from sim.errors import RigError
+from sim.support.conda_forge import cache_folder
 from sim.topology.plan.model import LOOPBACK
 from sim.topology.resolved_image import ResolvedImage
 
@@ -50,11 +49,6 @@ def cluster_images(client: docker.DockerClient, say: Callable[[str], None]) -> M
     present = resolve_present(_COMPONENTS, client=client)
     if len(present) == len(_COMPONENTS):
         return present
-    if COMPONENT not in present and shutil.which("micromamba") is None:
-        raise RigError(
-            "The control plane's image is not present, and there is no micromamba on the PATH to build it with.",
-            next_step="install micromamba, which fetches Kubernetes from conda-forge; or sim images import FILE",
-        )
     cache_folder().mkdir(parents=True, exist_ok=True)
     # Of two clusters that start at once, the second waits and finds the image.
     with (cache_folder() / f"{COMPONENT}.lock").open("w") as lock:

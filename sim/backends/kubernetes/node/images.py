@@ -41,10 +41,9 @@ class Images:
             image = self._local(self._context.cluster.pause_image, container)
             about = f'Image "{asked}" is a stand-in: it answers 200 on its ports, and ignores commands and exec probes'
             return Image(STAND_IN, image.id, image.user), about
-        component = component_of(asked, self._known, self._topology)
         resolved = None
-        if component is not None:
-            future = self._resolving(component, asked)
+        if component_of(asked, self._known, self._topology) is not None:
+            future = self._resolving(asked)
             if not future.done():
                 future.add_done_callback(lambda _: wake())
                 return None
@@ -57,7 +56,7 @@ class Images:
         try:
             return self._local(resolved.reference, container), "; ".join(filter(None, (about, resolved.reason)))
         except CannotStartError:
-            self._resolved.pop(component or "", None)  # removed from the engine since: the next attempt builds it
+            self._resolved.pop(asked, None)  # removed from the engine since: the next attempt builds it
             raise
 
     def _local(self, reference: str, container: Object) -> Image:
@@ -70,20 +69,21 @@ class Images:
             )
         return Image(reference, found["Id"], (found.get("Config") or {}).get("User", ""))
 
-    def _resolving(self, component: str, reference: str) -> Future[ResolvedImage | None]:
+    def _resolving(self, reference: str) -> Future[ResolvedImage | None]:
         with self._lock:
-            if time.monotonic() - self._failed_s.get(component, float("inf")) > _RETRY_AFTER_S:
-                del self._failed_s[component], self._resolved[component]
-            if component not in self._resolved:
-                future = self._resolved[component] = Future()
-                arguments = (component, reference, future)
-                threading.Thread(target=self._resolve, args=arguments, name=f"image {component}", daemon=True).start()
-            return self._resolved[component]
+            if time.monotonic() - self._failed_s.get(reference, float("inf")) > _RETRY_AFTER_S:
+                del self._failed_s[reference], self._resolved[reference]
+            if reference not in self._resolved:
+                future = self._resolved[reference] = Future()
+                arguments = (reference, future)
+                threading.Thread(target=self._resolve, args=arguments, name=f"image {reference}", daemon=True).start()
+            return self._resolved[reference]
 
-    def _resolve(self, component: str, reference: str, future: Future[ResolvedImage | None]) -> None:
+    def _resolve(self, reference: str, future: Future[ResolvedImage | None]) -> None:
+        engine, cluster = self._context.engine, self._context.cluster
         try:
-            future.set_result(resolve_documented(self._context.engine, self._topology, reference, _log.info))
+            future.set_result(resolve_documented(engine, self._topology, reference, _log.info, cluster))
         except Exception as error:  # noqa: BLE001 - pods wait for the future, whatever went wrong
             _log.warning("image %s: %s", reference, error, exc_info=not isinstance(error, SimError))
-            self._failed_s[component] = time.monotonic()
+            self._failed_s[reference] = time.monotonic()
             future.set_exception(error)

@@ -1,0 +1,89 @@
+"""Which build runs: by default, with the newer versions, for a manifest's tag, and for saved data."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.backends.images.candidate import Candidate, candidates
+from sim.backends.images.lock import load_lock
+from sim.backends.images.official import ignored_flag
+from sim.backends.images.saved import could_give
+from sim.backends.images.server_versions import VARIABLE, chosen_versions
+from sim.errors import BadInput
+from sim.topology.resolved_image import ResolvedImage
+from sim.verdict import Fidelity
+
+_LOCK = load_lock()
+
+
+@pytest.fixture(autouse=True)
+def _on_x86(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sim.backends.images.candidate.machine", lambda: "x86_64")
+
+
+def _first_build(component: str, reference: str = "") -> Candidate:
+    return next(way for way in candidates(_LOCK, component, reference) if way.build)
+
+
+def _image(component: str, software: str, version: str, reason: str = "built from packages") -> ResolvedImage:
+    return ResolvedImage(component, "", "sim/x:1", "", software, version, Fidelity.SAME_SOFTWARE, reason)
+
+
+@pytest.mark.parametrize(
+    ("component", "reference", "series"),
+    [
+        ("mysql", "", (8, 0)),
+        ("mysql", "mysql:8.0.36-debian", (8, 0)),
+        ("mysql", "mysql:5.7", (8, 0)),
+        ("mysql", "mysql:9.1", (9,)),
+        ("mysql", "mysql:10", (9,)),
+        ("mysql", "mysql:latest", (9,)),
+        ("rabbitmq", "", (3, 12)),
+        ("rabbitmq", "rabbitmq:3.9-management-alpine", (3, 12)),
+        ("rabbitmq", "rabbitmq:management", (4,)),
+    ],
+)
+def test_the_build_closest_to_the_tag_comes_first(component: str, reference: str, series: tuple[int, ...]) -> None:
+    way = _first_build(component, reference)
+    assert way.build is not None
+    assert (way.build.series, way.fidelity) == (series, Fidelity.SAME_SOFTWARE)
+
+
+def test_newer_versions_never_fall_back_to_the_documented_ones() -> None:
+    for component, series in (("mysql", (9,)), ("rabbitmq", (4,))):
+        assert [way.build and way.build.series for way in candidates(_LOCK, component, "", "newer")] == [series]
+    assert candidates(_LOCK, "redis", "", "newer") == candidates(_LOCK, "redis")
+
+
+def test_builds_of_the_releases_keep_their_names() -> None:
+    """An image archive that a release exported has them under these names."""
+    names = {way.name for component in ("mysql", "rabbitmq", "redis") for way in candidates(_LOCK, component)}
+    assert {"sim/mysql:81ec300a28fcecf5", "sim/rabbitmq:baa398165258a9df", "sim/redis:356fbcee1898cdf4"} <= names
+
+
+@pytest.mark.parametrize(
+    ("saved", "recipes"),
+    [
+        (_image("mysql", "mysql", "9.7.4"), ["mysql"]),
+        (_image("mysql", "mysql", "8.0.33"), ["mysql-conda"]),
+        (_image("rabbitmq", "rabbitmq", "4.0.5"), ["rabbitmq"]),
+        (_image("object-store", "seaweedfs", "4.48", "seaweedfs from a wheel stands in"), ["seaweedfs"]),
+        (_image("mysql", "mysql", "8.0.44", "by tag"), [None, None, None, "mysql-conda"]),
+    ],
+)
+def test_saved_data_gets_the_series_that_wrote_it(saved: ResolvedImage, recipes: list[str | None]) -> None:
+    ways = [way for way in candidates(_LOCK, saved.component) if could_give(way, saved)]
+    assert [way.build and way.build.recipe for way in ways] == recipes
+
+
+def test_removed_flag_is_ignored_only_for_a_tag_that_knew_it() -> None:
+    newer = _image("mysql", "mysql", "9.7.4")
+    assert ignored_flag(newer, "mysql:8.0") == "--default-authentication-plugin"
+    assert not [tag for tag in ("8", "8.4", "9", "latest") if ignored_flag(newer, f"mysql:{tag}")]
+    assert not ignored_flag(_image("mysql", "mysql", "8.0.33"), "mysql:8.0")
+
+
+def test_wrong_setting_is_bad_input(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(VARIABLE, "latest")
+    with pytest.raises(BadInput, match="documented or newer"):
+        chosen_versions()
