@@ -2537,7 +2537,10 @@ configs:
        "vhosts": [
         {
          "name": "e-commerce",
-         "default_queue_type": "quorum"
+         "default_queue_type": "quorum",
+         "metadata": {
+          "default_queue_type": "quorum"
+         }
         }
        ],
        "users": [
@@ -2886,7 +2889,10 @@ configs:
        "vhosts": [
         {
          "name": "e-commerce",
-         "default_queue_type": "quorum"
+         "default_queue_type": "quorum",
+         "metadata": {
+          "default_queue_type": "quorum"
+         }
         }
        ],
        "users": [
@@ -3235,7 +3241,10 @@ configs:
        "vhosts": [
         {
          "name": "e-commerce",
-         "default_queue_type": "quorum"
+         "default_queue_type": "quorum",
+         "metadata": {
+          "default_queue_type": "quorum"
+         }
         }
        ],
        "users": [
