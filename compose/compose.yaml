@@ -26,6 +26,7 @@ services:
       RABBITMQ_USE_LONGNAME: 'true'
       RABBITMQ_ERLANG_COOKIE: ${RABBITMQ_ERLANG_COOKIE:?run sim render compose}
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
+      RABBITMQ_CTL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
     configs:
     - source: rabbitmq-cluster-server-0-0
       target: /etc/rabbitmq/rabbitmq.conf
@@ -84,6 +85,7 @@ services:
       RABBITMQ_USE_LONGNAME: 'true'
       RABBITMQ_ERLANG_COOKIE: ${RABBITMQ_ERLANG_COOKIE:?run sim render compose}
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
+      RABBITMQ_CTL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
     configs:
     - source: rabbitmq-cluster-server-1-0
       target: /etc/rabbitmq/rabbitmq.conf
@@ -142,6 +144,7 @@ services:
       RABBITMQ_USE_LONGNAME: 'true'
       RABBITMQ_ERLANG_COOKIE: ${RABBITMQ_ERLANG_COOKIE:?run sim render compose}
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
+      RABBITMQ_CTL_ERL_ARGS: +S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none
     configs:
     - source: rabbitmq-cluster-server-2-0
       target: /etc/rabbitmq/rabbitmq.conf

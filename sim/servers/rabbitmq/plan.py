@@ -114,6 +114,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
             "RABBITMQ_USE_LONGNAME": "true",
             "RABBITMQ_ERLANG_COOKIE": f"${{{COOKIE_SECRET}}}",
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS,
+            "RABBITMQ_CTL_ERL_ARGS": ERLANG_FLAGS,
             **_moved(
                 {"RABBITMQ_DIST_PORT": (broker.distribution_port, 25672), "ERL_EPMD_PORT": (broker.epmd_port, 4369)}
             ),

@@ -46,24 +46,21 @@ class QuorumQueues:
         A queue declared before all nodes had joined the cluster has no members on the later ones.
         """
         nodes = [str(node["name"]) for node in self._management.ask_any("nodes")]
-        grown: list[str] = []
-        for queue in self._management.ask_any("queues"):
-            missing = [node for node in nodes if node not in (queue.get("members") or nodes)]
-            if queue.get("type") == "quorum" and missing:
-                for node in missing:
-                    self._add_replica(str(queue["vhost"]), str(queue["name"]), node)
-                grown.append(str(queue["name"]))
-        return tuple(grown)
-
-    def _add_replica(self, vhost: str, queue: str, node: str) -> None:
-        """Raises Refused or Unreachable while the queue accepts no new member."""
+        lacking = [
+            (str(queue["vhost"]), str(queue["name"]), node)
+            for queue in self._management.ask_any("queues")
+            for node in nodes
+            if queue.get("type") == "quorum" and node not in (queue.get("members") or nodes)
+        ]
         try:
-            self._management.post(("queues", "quorum", vhost, queue, "replicas", "add"), {"node": node})
-        except Refused as refusal:
+            for vhost, queue, node in lacking:
+                self._management.post(("queues", "quorum", vhost, queue, "replicas", "add"), {"node": node})
+        except Refused as refusal:  # also while a queue accepts no new member
             if refusal.code not in _NO_SUCH_CALL:
                 raise
-            code, output = self._execute(
-                server_name(node), ("rabbitmq-queues", "add_member", queue, node, "-p", vhost), {}
-            )
-            if code != 0:
-                raise Unreachable(f"{queue} got no replica on {node}.", evidence=output[-300:]) from refusal
+            # Each start of the command costs a second of CPU, so it is one for a node, and not one for a queue.
+            for node in dict.fromkeys(node for _, _, node in lacking):
+                code, output = self._execute(server_name(node), ("rabbitmq-queues", "grow", node, "all"), {})
+                if code != 0:
+                    raise Unreachable(f"The queues got no replicas on {node}.", evidence=output[-300:]) from refusal
+        return tuple(dict.fromkeys(queue for _, queue, _ in lacking))
