@@ -69,7 +69,7 @@ class Backups:
 
     def latest_s(self, backup: Manifest) -> int:
         """The last second that the saved binary logs cover."""
-        return read_catalogue(self.place, self.key).latest_s(backup.servers)
+        return read_catalogue(self.place, self.key).latest_s(backup, backup.servers)
 
     def restore(self, backup: Manifest, table: LedgerTable, before_s: int | None = None) -> None:
         """Restore ``table``'s server into a spare one, and record its rows. ``before_s`` None: as of the backup."""

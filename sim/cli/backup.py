@@ -14,12 +14,14 @@ import click
 
 from sim.cli import backup_places as places
 from sim.cli import options
+from sim.cli.backup_progress import shown_progress
 from sim.cli.spinner import say
 from sim.clock import SystemClock
 from sim.errors import BadInput, SimError
 from sim.topology.quantities import format_duration, parse_duration_s
 
 if TYPE_CHECKING:
+    from sim.actions.backup.catalogue import Catalogue
     from sim.actions.backup.keys import BackupKey
     from sim.actions.backup.manifest import Manifest
     from sim.actions.backup.places import Place
@@ -82,14 +84,17 @@ def backup(
             if folder
             else places.bucket_place(places.running_stack(stack), create=False)
         )
-        _print_list(read_catalogue(place, key).backups, as_json=as_json)
+        _print_list(read_catalogue(place, key), as_json=as_json)
         return
     began_s, found = time.monotonic(), places.running_stack(stack)
     if scheduled:
         _follow_schedule(found, partial(_find, found.id, names, folder), key, full_every_s, logs_every_s)
         return
     servers, place = _find(found.id, names, folder)
-    manifest = back_up(servers, place, key, SystemClock(), stack=found.id, logs_only=logs_only)
+    with shown_progress(f"backing up stack {found.id}") as progress:
+        manifest = back_up(
+            servers, place, key, SystemClock(), stack=found.id, logs_only=logs_only, progress=progress, warn=say
+        )
     if as_json:
         click.echo(json.dumps(_row(manifest), indent=2))
         return
@@ -140,13 +145,24 @@ def _follow_schedule(
             click.echo(_line(made))
 
 
-def _print_list(backups: Sequence[Manifest], *, as_json: bool) -> None:
+def _print_list(catalogue: Catalogue, *, as_json: bool) -> None:
+    from sim.actions.backup.manifest import WrongKeyError  # noqa: PLC0415
+
+    unreadable = [
+        {"id": name, "wrong_key": isinstance(error, WrongKeyError), "reason": error.what}
+        for name, error in catalogue.unreadable.items()
+    ]
     if as_json:
-        click.echo(json.dumps({"schema": 1, "backups": [_row(one) for one in backups]}, indent=2))
+        listed = {"schema": 1, "backups": [_row(one) for one in catalogue.backups], "unreadable": unreadable}
+        click.echo(json.dumps(listed, indent=2))
         return
-    for one in backups:
+    for one in catalogue.backups:
         click.echo(_line(one))
-    if not backups:
+    for error in catalogue.unreadable.values():
+        click.echo(error.what)
+    if catalogue.with_other_keys:
+        click.echo("Give the key of whoever made them: --key FILE")
+    if not catalogue.backups and not unreadable:
         click.echo(options.hint("No backups yet: sim backup"))
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from sim.cli.spinner import say
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
@@ -39,9 +41,9 @@ def backup_key(given: Path | None) -> BackupKey:
 def running_stack(stack: str | None) -> LiveStack:
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
 
-    return open_stack(connect(), resolve_stack_id(stack))
+    return open_and_heal_stack(connect(), resolve_stack_id(stack))
 
 
 def folder_place(folder: Path, *, create: bool) -> FolderPlace:
@@ -80,7 +82,10 @@ def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClie
 
     The MySQL cluster counts as one server. Where the services use it, the single servers hold none of their data.
     """
-    from sim.servers.mysql_cluster import connect, plan  # noqa: PLC0415
+    from sim.backends.containers.log_reader import log_reader  # noqa: PLC0415
+    from sim.backends.containers.pod_containers import PodContainers  # noqa: PLC0415
+    from sim.backends.containers.stack import pod_settings  # noqa: PLC0415
+    from sim.servers.mysql_cluster import plan  # noqa: PLC0415
 
     on_cluster = plan.APP in _topology(stack).environments[stack.plan.environment].clusters
     singles = () if on_cluster else stack.plan.of_kind("mysql")
@@ -98,10 +103,11 @@ def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClie
             evidence=f"its services share {plan.APP}, which is backed up and restored as a whole" if on_cluster else "",
             next_step=f"one of {', '.join(offered)}",
         )
-    return {
-        name: connect.dump_client(stack.servers.connector) if name == plan.APP else stack.servers.dump_client(name)
-        for name in dict.fromkeys(called[name] for name in wanted)
-    }
+    found = {name: stack.servers.dump_client(name) for name in dict.fromkeys(called[name] for name in wanted)}
+    stack_labels = PodContainers(stack.engine.client, pod_settings(stack.saved)).stack_labels()
+    for client in found.values():
+        client.log_reader = partial(log_reader, stack.engine.client, stack_labels, say)
+    return dict(found)
 
 
 def _topology(stack: LiveStack) -> Topology:

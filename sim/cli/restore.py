@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,16 +13,19 @@ import click
 
 from sim.cli import backup_places as places
 from sim.cli import options
+from sim.cli.backup_progress import shown_progress
 from sim.cli.spinner import say
 from sim.clock import SystemClock
-from sim.errors import BadInput
+from sim.errors import BadInput, SimError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-    from sim.actions.backup.catalogue import Recovery
+    from sim.actions.backup.catalogue import Catalogue, Recovery
     from sim.actions.backup.keys import BackupKey
+    from sim.actions.backup.manifest import Manifest, ServerBackup
     from sim.actions.backup.places import Place
+    from sim.actions.backup.progress import Progress
     from sim.backends.containers.stack import LiveStack
     from sim.servers.dump_protocol import DumpClient
 
@@ -47,21 +52,19 @@ def restore(
 ) -> None:
     """Replace databases by those of BACKUP, all or those of NAME…: an id in `sim backup --list`, or DIR/ID.
 
-    All that is needed is read and checked, and what is there now is backed up; only then is anything overwritten.
-    Meanwhile the databases are closed to their services.
+    All that is needed is read and checked, and what is there now is backed up. Meanwhile the databases are closed to
+    their services. If the restore fails or is killed, every database gets back what it had.
     Without --at, every database is brought to the same instant, just after the backup was made.
     """
-    from sim.actions.backup.catalogue import LogsEndError, read_catalogue, shown  # noqa: PLC0415 - drivers, when needed
+    from sim.actions.backup.catalogue import shown  # noqa: PLC0415 - drivers are imported only when needed
     from sim.actions.backup.manifest import read_manifest  # noqa: PLC0415
-    from sim.actions.backup.restoring import RestoreFailedError, closed_to_clients, verify  # noqa: PLC0415
-    from sim.actions.backup.restoring import restore as restore_databases  # noqa: PLC0415
     from sim.backends.containers import state  # noqa: PLC0415
 
     before_s = _unix_s(at) if at and at != _LATEST else None
     key, given = places.backup_key(key_file), Path(backup)
     target = places.running_stack(into or stack)
     place: Place
-    if in_folder := given.is_dir() or len(given.parts) > 1:
+    if given.is_dir() or len(given.parts) > 1:
         place = places.folder_place(given.parent, create=False)
     else:
         place = places.bucket_place(places.running_stack(stack) if into else target, create=False)
@@ -70,41 +73,82 @@ def restore(
     saved = [one for one in made.servers if one.server in servers]
     if absent := servers.keys() - {one.server for one in saved}:
         raise BadInput(f"Backup {made.id} has nothing of {', '.join(sorted(absent))}.", next_step="sim backup --list")
-    with state.ownership(target.id):
-        checked: tuple[Recovery, ...] = ()
-        try:
-            checked = read_catalogue(place, key).recoveries(made, saved, before_s)
-            verify(checked, servers, place, key)
-        except LogsEndError:
-            if no_copy:
-                raise
-        # Block clients from here on: their writes would be lost.
-        with closed_to_clients(servers.values()):
-            # A backup of what is there now also saves the latest binary logs.
-            to_copy = [server for server in servers.values() if not no_copy and (not checked or server.tables())]
-            copy = _back_up_first(target, to_copy, place, key) if to_copy else ""
-            catalogue = read_catalogue(place, key)
-            recoveries = catalogue.recoveries(made, saved, catalogue.latest_s(saved) if at == _LATEST else before_s)
-            if recoveries != checked:
-                verify(recoveries, servers, place, key)
-        began_s = time.monotonic()
-        try:
-            restore_databases(recoveries, servers, place, key)
-        except RestoreFailedError as error:
-            before = f"; or what was there: sim restore {given.parent / copy if in_folder else copy}" if copy else ""
-            error.next_step = f"the same again{before}"
-            raise
+    began_s = time.monotonic()
+    with state.ownership(target.id), shown_progress(f"restoring {made.id}") as progress:
+        work = _Restore(target, servers, place, key, made, saved, progress)
+        recoveries = work.run(before_s, latest=at == _LATEST, copy=not no_copy)
     instants = ", ".join(sorted({shown(one.before_s) if one.before_s else "the backup" for one in recoveries}))
     click.echo(f"Stack {target.id}: {len(recoveries)} restored as of {instants}, in {time.monotonic() - began_s:.1f} s")
 
 
-def _back_up_first(target: LiveStack, servers: Sequence[DumpClient], place: Place, key: BackupKey) -> str:
-    """Back up what will be overwritten; returns the backup's id."""
-    from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+@dataclass(frozen=True, slots=True)
+class _Restore:
+    """``saved`` are the parts of the backup ``made`` that go into ``servers``."""
 
-    copy = back_up(servers, place, key, SystemClock(), stack=target.id).id
-    say(f"What is there now is backed up as {copy}")
-    return copy
+    target: LiveStack
+    servers: Mapping[str, DumpClient]
+    place: Place
+    key: BackupKey
+    made: Manifest
+    saved: Sequence[ServerBackup]
+    progress: Progress
+
+    def run(self, before_s: int | None, *, latest: bool, copy: bool) -> Sequence[Recovery]:
+        from sim.actions.backup import restoring  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.actions.backup.catalogue import LogsEndError, read_catalogue  # noqa: PLC0415
+        from sim.backends.containers.restore_guard import guarded_restore  # noqa: PLC0415
+
+        servers, place, key, progress = self.servers, self.place, self.key, self.progress
+        replays = self._can_replay(required=latest or before_s is not None)
+
+        def select(catalogue: Catalogue) -> tuple[Recovery, ...]:
+            if not replays:
+                return tuple(catalogue.recovery(one, None) for one in self.saved)
+            until_s = catalogue.latest_s(self.made, self.saved) if latest else before_s
+            return catalogue.recoveries(self.made, self.saved, until_s)
+
+        catalogue, checked = read_catalogue(place, key), tuple["Recovery", ...]()
+        with suppress(*([LogsEndError] if copy else [])):  # the copy saves the latest binary logs, too
+            checked = select(catalogue)
+            restoring.verify(checked, servers, place, key, progress)
+        logs_end_s = max(one.logged_until_s for backup in catalogue.backups for one in backup.servers)
+        try:
+            with (
+                guarded_restore(self.target, servers),
+                restoring.all_or_nothing(servers.values(), progress, logs_end_s=logs_end_s),
+            ):
+                self._back_up_first([one for one in servers.values() if copy and (not checked or one.tables())])
+                recoveries = select(read_catalogue(place, key))
+                if recoveries != checked:
+                    restoring.verify(recoveries, servers, place, key, progress)
+                restoring.load_and_replay(recoveries, servers, place, key, progress)
+        except restoring.RestoreFailedError as error:
+            if error.unfinished:  # the guard has since started those servers, and ended the restore there
+                error.what = f"The restore did not finish: {', '.join(error.unfinished)} failed, and is open again."
+            error.next_step = "the same again, or another backup: sim backup --list"
+            raise
+        return recoveries
+
+    def _can_replay(self, *, required: bool) -> bool:
+        """Raises SimError when ``mysqlbinlog`` cannot be had, if a point in time was asked for."""
+        try:
+            for one in self.saved:
+                if one.position:
+                    self.servers[one.server].require_replay()
+        except SimError as error:
+            if required:
+                raise
+            say(f"Each database will be as of its own dump: binary logs cannot be replayed. {error.what}")
+            return False
+        return True
+
+    def _back_up_first(self, servers: Sequence[DumpClient]) -> None:
+        from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+
+        if servers:
+            stack, clock = self.target.id, SystemClock()
+            copy = back_up(servers, self.place, self.key, clock, stack=stack, progress=self.progress, warn=say)
+            say(f"What is there now is backed up as {copy.id}")
 
 
 def _unix_s(text: str) -> int:

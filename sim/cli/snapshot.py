@@ -53,6 +53,8 @@ def save(*, file: Path, stack: str | None) -> None:
         watchdog.release()
     click.echo(f"{file}: stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s")
     click.echo("The file holds the stack's passwords: only you can read it (mode 0600).")
+    for vault in found.plan.of_kind("vault"):
+        click.echo(f"Not in it    what you wrote to {vault.name}: a new stack has only the entries that sim makes")
     click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
 
 

@@ -13,6 +13,9 @@ from sim.servers.endpoint import EndpointLookup, Exec, ExecStream
 from sim.servers.exporters import connect as metrics
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql_cluster.dumping import ClusterDumpClient
+from sim.servers.mysql_cluster.plan import APP as MYSQL_CLUSTER
+from sim.servers.mysql_cluster.plan import ROUTER as MYSQL_ROUTER
 from sim.servers.service import connect as service
 from sim.servers.settings import ServerSettings
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec
@@ -70,6 +73,8 @@ class LiveServers:
         return cast("MySqlServer", self.client(self._named(name, "mysql").name))
 
     def dump_client(self, name: str) -> MySqlDumpClient:
+        if name == MYSQL_CLUSTER:
+            return ClusterDumpClient(self.client(MYSQL_ROUTER), self.connector)
         server = self._named(name, "mysql")
         password = self.connector.secret(server, "root_password_secret")
         return MySqlDumpClient(name, password, self.connector.execute, self.connector.stream)

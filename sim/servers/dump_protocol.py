@@ -17,14 +17,30 @@ class LogPosition:
 
 @dataclass(frozen=True, slots=True)
 class Dump:
-    """``position`` is the binary log position of the dump; None when the server keeps no log."""
+    """``position`` is the binary log position of the dump; None when the server keeps no log.
+
+    ``notes`` say what it leaves out. Reading ``chunks`` raises SimError unless the dump is complete.
+    """
 
     position: LogPosition | None
     chunks: Iterator[bytes]
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreEnd:
+    """How a restore has left a server: with the backup's data, or with its own. ``lost``: what did not come back."""
+
+    replaced: bool
+    lost: tuple[str, ...] = ()
 
 
 class DumpClient(Protocol):
-    """One server's databases as a whole. Accounts and their privileges are left out: each server has its own."""
+    """One server's databases as a whole. Accounts and their privileges are left out: each server has its own.
+
+    A restore is a transaction: :meth:`begin_restore`, :meth:`load`, :meth:`replay`, :meth:`commit_restore`, and in any
+    case :meth:`end_restore`. The server records how far it has come, so another process can end it.
+    """
 
     name: str
 
@@ -66,14 +82,28 @@ class DumpClient(Protocol):
         """Raises BadInput when this server cannot replay binary logs."""
         ...
 
-    def close_to_clients(self) -> None:
-        """Disconnect every client, and admit none until :meth:`open_to_clients` or a restart."""
+    def is_complete(self, dump: Iterable[bytes]) -> bool:
+        """Whether a dump has its end marker. Reads all of it."""
         ...
 
-    def open_to_clients(self) -> None: ...
+    def begin_restore(self, restore_id: int) -> None:
+        """Disconnect every client, admit none and run no scheduled event. A later restore has a greater id."""
+        ...
 
     def load(self, dump: Iterable[bytes]) -> None:
-        """Replace all databases with the dump's."""
+        """Set all databases aside, and load the dump's in their place."""
+        ...
+
+    def commit_restore(self, restore_id: int) -> None:
+        """Decide that what this restore has loaded stays. Nothing, if it has loaded nothing here."""
+        ...
+
+    def committed_restores(self) -> frozenset[int]:
+        """Those that were committed and have not ended."""
+        ...
+
+    def end_restore(self) -> RestoreEnd:
+        """Drop what was set aside if the restore was committed, else put it back; then admit clients. Repeatable."""
         ...
 
     def replay(

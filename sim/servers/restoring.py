@@ -1,4 +1,4 @@
-"""Restores a credential, an entry of the secrets store or one of its policies to what the stack started with.
+"""Restores a credential, an entry of the secrets store or one of its policies, or clients' access to databases.
 
 The arguments come from a stored undo step (:mod:`sim.backends.undo`), so they name secrets and never contain one.
 """
@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from sim.errors import RigError
+from sim.errors import RigError, SimError
 from sim.servers.credentials import Credential, Rotator
+from sim.servers.ending_restores import end_restores
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
 from sim.servers.vault.protocol import SecretsSession, SecretsStore
@@ -24,7 +25,10 @@ def rotator_of(kind: ServerKind) -> Callable[[Servers, str, str], Rotator]:
 
 
 def restore_access(servers: Servers, server: ServerSpec, arguments: Sequence[str]) -> None:
-    """``credential USER SECRET SCOPE``, ``entry PATH USER SECRET`` or ``policy SERVICE PATH…``."""
+    """``credential USER SECRET SCOPE``, ``entry PATH USER SECRET``, ``policy SERVICE PATH…`` or ``databases NAME…``.
+
+    The last ends a restore, which has closed these databases to their clients.
+    """
     match arguments:
         case ("credential", user, secret, scope):
             rotator_of(server.kind)(servers, server.name, scope).restore(Credential(user, servers.secret(secret)))
@@ -32,6 +36,10 @@ def restore_access(servers: Servers, server: ServerSpec, arguments: Sequence[str
             operator_session(servers, server).write(path, {"username": user, "password": servers.secret(secret)})
         case ("policy", service, *paths):
             operator_session(servers, server).set_policy(service, tuple(paths))
+        case ("databases", *names):
+            for end in end_restores([servers.dump_client(name) for name in names]).values():
+                if isinstance(end, SimError):
+                    raise end
         case _:
             raise RigError(f"{server.name}: unknown undo step {' '.join(arguments)!r}.", next_step="sim down, sim up")
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from sim.actions.backup.backing_up import back_up
+from sim.actions.backup.backing_up import LogGapError, back_up
 from sim.actions.backup.catalogue import LogsEndError, read_catalogue
 from sim.actions.backup.content import read, store
 from sim.actions.backup.keys import DamagedError, new_key, own_key, read_key
@@ -26,6 +26,7 @@ from sim.cli.backup import backup as backup_command
 from sim.clock import SteppedClock
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
 from sim.servers.dump_protocol import DumpClient
+from sim.servers.ending_restores import end_restores
 from sim.servers.mysql.fake import EPOCH_S
 from sim.servers.planning.pods import build_plan
 from tests.unit.plan_sample import packaged
@@ -86,7 +87,7 @@ def test_any_second_after_a_full_backup_can_be_restored(platform: FakePlatform, 
     _write(platform, "third")
     _back_up(platform, place)
 
-    latest_s = read_catalogue(place, _KEY).latest_s(backup.servers)
+    latest_s = read_catalogue(place, _KEY).latest_s(backup, backup.servers)
     for before_s, expected in (
         (latest_s, {"first", "second", "third"}),
         (between_s, {"first", "second"}),
@@ -142,7 +143,7 @@ def test_failed_backup_leaves_no_files(platform: FakePlatform, place: FolderPlac
 
 
 class _FailingClient:
-    """A database client whose restore fails after the first chunk."""
+    """A database client whose restore fails when its dump is loaded."""
 
     def __init__(self, client: DumpClient, error: BaseException) -> None:
         self._client = client
@@ -152,24 +153,77 @@ class _FailingClient:
         return getattr(self._client, name)
 
     def load(self, dump: Iterable[bytes]) -> None:
-        next(iter(dump))
+        self._client.load(dump)
         raise self._error
 
 
 @pytest.mark.parametrize(("error", "code"), [(RigError("disk full"), 3), (KeyboardInterrupt(), EXIT_INTERRUPTED)])
-def test_interrupted_restore_reports_the_state_of_each_server(
+def test_failed_restore_leaves_every_server_as_it_was(
     platform: FakePlatform, place: FolderPlace, error: BaseException, code: int
 ) -> None:
-    """The incomplete server stays closed to its clients."""
+    """Also the one whose part was loaded; both are open to their clients again."""
     _write(platform, "row")
     backup = _back_up(platform, place)
+    _write(platform, "newer")
     recoveries = read_catalogue(place, _KEY).recoveries(backup, backup.servers)
     clients: dict[str, Any] = _clients(platform)
     clients[_NAMES[1]] = _FailingClient(clients[_NAMES[1]], error)
-    with pytest.raises(RestoreFailedError, match="deliveries-service-mysql: incomplete") as failed:
+    with pytest.raises(RestoreFailedError, match="Every database is as it was") as failed:
         restore(recoveries, clients, place, _KEY)
     assert failed.value.exit_code == code
-    assert platform.databases[_NAMES[1]].variables["offline_mode"] == "ON"
+    assert [_rows(client) for client in _clients(platform).values()] == [{"row", "newer"}] * 2
+    assert {database.variables["offline_mode"] for database in platform.databases.values()} == {"OFF"}
+
+
+@pytest.mark.parametrize(("commits", "rows"), [(0, {"row", "newer"}), (1, {"row"})])
+def test_abandoned_restore_ends_alike_on_all_servers(platform: FakePlatform, commits: int, rows: set[str]) -> None:
+    """One commit means that every server had loaded its part."""
+    clients = list(_clients(platform).values())
+    _write(platform, "row")
+    dumps = [list(client.dump().chunks) for client in clients]
+    _write(platform, "newer")
+    for client, dump in zip(clients, dumps, strict=True):
+        client.begin_restore(7)
+        client.load(dump)
+    for client in clients[:commits]:
+        client.commit_restore(7)
+    end_restores(clients)
+    assert [_rows(client) for client in clients] == [rows, rows]
+
+
+def test_purged_logs_are_noticed_when_logs_are_saved(platform: FakePlatform, place: FolderPlace) -> None:
+    """A full backup warns and goes on; a schedule takes one by itself."""
+    clients, warnings = list(_clients(platform).values()), list[str]()
+
+    def purge() -> None:
+        clients[0].rotate_log()
+        clients[0].expire_logs()
+
+    _back_up(platform, place)
+    purge()
+    with pytest.raises(LogGapError, match=r"deleted binary logs after binlog\.000001"):
+        _back_up(platform, place, logs_only=True)
+    back_up(clients, place, _KEY, platform.processes.clock, stack="dev", warn=warnings.append)
+    assert ["cannot be restored" in warning for warning in warnings] == [True]
+    purge()
+    assert _kinds(_scheduled(platform, lambda: (clients, place)), 2) == "FL"
+
+
+def test_logs_of_another_stack_with_the_same_server_are_not_used(platform: FakePlatform, place: FolderPlace) -> None:
+    """As those of a stack from a snapshot, which has the original's UUID."""
+    backup, clock = _back_up(platform, place), platform.processes.clock
+    clock.sleep_s(5)
+    other = back_up(list(_clients(platform).values()), place, _KEY, clock, stack="clone")
+    with pytest.raises(LogsEndError):
+        read_catalogue(place, _KEY).recoveries(backup, backup.servers, other.instant_s)
+
+
+def test_list_calls_a_wrong_key_a_wrong_key(platform: FakePlatform, place: FolderPlace, tmp_path: Path) -> None:
+    backup = _back_up(platform, place)
+    own_key(tmp_path / "other.key")
+    listed = CliRunner().invoke(backup_command, ["--list", "--to", place.name, "--key", str(tmp_path / "other.key")])
+    assert f"Wrong key: backup {backup.id}" in listed.output
+    assert "No backups yet" not in listed.output
 
 
 def test_backup_content_is_returned_only_if_every_part_is_intact(place: FolderPlace) -> None:
@@ -201,7 +255,7 @@ def test_manifest_with_another_key_or_format_is_refused_with_a_hint(platform: Fa
     place.write(name, text.replace(b'"schema": 1', b'"schema": 2'))
     with pytest.raises(BadInput, match="has format 2"):
         read_manifest(place, _KEY, backup.id)
-    assert read_catalogue(place, _KEY).unreadable == (backup.id,)
+    assert list(read_catalogue(place, _KEY).unreadable) == [backup.id]
 
 
 def test_backup_key_is_generated_once_and_readable_only_by_its_owner(tmp_path: Path) -> None:
@@ -255,7 +309,7 @@ def test_schedule_takes_a_full_backup_before_it_is_overdue_and_continues_after_a
 
     catalogue = read_catalogue(place, _KEY)
     oldest = catalogue.backups[0]
-    _restore(platform, place, oldest, catalogue.latest_s(oldest.servers))
+    _restore(platform, place, oldest, catalogue.latest_s(oldest, oldest.servers))
     assert all(_rows(client) == {"first", "second"} for client in _clients(platform).values())
 
     place.remove("")

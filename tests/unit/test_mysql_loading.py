@@ -52,3 +52,12 @@ def test_index_that_the_table_needs_at_creation_stays(definition: str) -> None:
     """For a foreign key, for ``AUTO_INCREMENT``, or as the primary key."""
     dump = f"CREATE TABLE `t` (\n  {definition}\n) ENGINE=InnoDB;\n/*!40000 ALTER TABLE `t` ENABLE KEYS */;\n".encode()
     assert b"".join(indexes_last([dump])) == dump
+
+
+def test_index_that_an_earlier_tables_foreign_key_needs_stays() -> None:
+    """MySQL refuses to create the parent without it."""
+    dump = (
+        b"CREATE TABLE `line` (\n  `sku` int,\n  CONSTRAINT `f` FOREIGN KEY (`sku`) REFERENCES `shop`.`t` (`sku`)\n);\n"
+        b"CREATE TABLE `t` (\n  `sku` int,\n  KEY `k` (`sku`)\n);\n/*!40000 ALTER TABLE `t` ENABLE KEYS */;\n"
+    )
+    assert b"".join(indexes_last([dump])) == dump

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
 from sim.actions.backup.content import Content
 from sim.actions.backup.keys import BackupKey
-from sim.actions.backup.manifest import Manifest, ServerBackup, backup_ids, read_manifest
+from sim.actions.backup.manifest import Manifest, ServerBackup, WrongKeyError, backup_ids, read_manifest
 from sim.actions.backup.places import Place
 from sim.errors import BadInput
 from sim.servers.dump_protocol import LogPosition
@@ -32,17 +32,21 @@ class Recovery:
     logs: tuple[tuple[str, Content], ...] = ()
     before_s: int = 0
 
-    @property
-    def contents(self) -> tuple[Content, ...]:
-        return (self.dump, *(content for _, content in self.logs))
-
 
 @dataclass(frozen=True, slots=True)
 class Catalogue:
-    """``backups`` oldest first; ``unreadable``: the ids of those that are damaged or have another key."""
+    """``backups`` oldest first; ``unreadable``: by id, the error of each that is damaged or has another key."""
 
     backups: tuple[Manifest, ...]
-    unreadable: tuple[str, ...] = ()
+    unreadable: Mapping[str, BadInput] = field(default_factory=dict)
+
+    def of_stack(self, stack: str) -> Catalogue:
+        """A stack from a snapshot has the server UUIDs of the original, but must never get its binary logs."""
+        return replace(self, backups=tuple(one for one in self.backups if one.stack == stack))
+
+    @property
+    def with_other_keys(self) -> int:
+        return sum(isinstance(error, WrongKeyError) for error in self.unreadable.values())
 
     def last_log(self, identity: str) -> str:
         """The newest binary log that was saved of this server; empty when there is none."""
@@ -52,16 +56,21 @@ class Catalogue:
         """When this server's newest full backup was taken, as Unix time; 0 when there is none."""
         return max((one.dumped_s for one in self._of(identity) if one.dump), default=0.0)
 
-    def latest_s(self, servers: Sequence[ServerBackup]) -> int:
-        """The last second to which all of them can be restored."""
-        return int(min(max(found.logged_until_s for found in self._of(one.identity)) for one in servers))
+    def logged_until_s(self, identity: str) -> float:
+        return max(found.logged_until_s for found in self._of(identity))
+
+    def latest_s(self, backup: Manifest, servers: Sequence[ServerBackup]) -> int:
+        """The last second to which these servers of a backup can all be restored."""
+        own = self.of_stack(backup.stack)
+        return int(min(own.logged_until_s(one.identity) for one in servers))
 
     def recoveries(
         self, backup: Manifest, servers: Sequence[ServerBackup], before_s: int | None = None
     ) -> tuple[Recovery, ...]:
         """How to restore some of a backup's servers to one second; without one, to the backup's own instant."""
+        own = self.of_stack(backup.stack)
         return tuple(
-            self.recovery(one, backup.instant_s if before_s is None and one.position else before_s) for one in servers
+            own.recovery(one, backup.instant_s if before_s is None and one.position else before_s) for one in servers
         )
 
     def recovery(self, one: ServerBackup, before_s: int | None) -> Recovery:
@@ -86,7 +95,7 @@ class Catalogue:
         saved = self._of(one.identity)
         reaching = [found for found in saved if found.logs and found.logged_until_s >= before_s]
         if not reaching:
-            until_s = max(found.logged_until_s for found in saved)
+            until_s = self.logged_until_s(one.identity)
             raise LogsEndError(
                 f"The binary logs saved of {one.server} end at {shown(until_s)}, before {shown(before_s)}.",
                 next_step=_MORE_LOGS,
@@ -111,16 +120,19 @@ class Catalogue:
 def read_catalogue(place: Place, key: BackupKey) -> Catalogue:
     """Read every backup in ``place``. One that is damaged or has another key does not affect the others."""
 
-    def manifest(backup_id: str) -> Manifest | None:
+    def manifest(backup_id: str) -> Manifest | BadInput:
         try:
             return read_manifest(place, key, backup_id)
-        except BadInput:
-            return None
+        except BadInput as error:
+            return error
 
     ids = backup_ids(place.keys())
     with ThreadPoolExecutor(_READERS) as pool:
         found = dict(zip(ids, pool.map(manifest, ids), strict=True))
-    return Catalogue(tuple(m for m in found.values() if m), tuple(name for name, m in found.items() if m is None))
+    return Catalogue(
+        tuple(one for one in found.values() if isinstance(one, Manifest)),
+        {name: one for name, one in found.items() if isinstance(one, BadInput)},
+    )
 
 
 def log_number(log: str) -> int:

@@ -21,6 +21,10 @@ _SCHEMA = 1
 _FILE = "/manifest.json"
 
 
+class WrongKeyError(BadInput):
+    """The backup may be intact, but it was made with another key."""
+
+
 @dataclass(frozen=True, slots=True)
 class ServerBackup:
     """One server's part. Times are Unix times by the server's clock.
@@ -92,8 +96,8 @@ def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
     except (ValueError, KeyError, TypeError, ValidationError) as error:
         raise _altered(place, backup_id, str(error)[:200]) from error
     if manifest.key != key.name:
-        raise BadInput(
-            f"Backup {backup_id} was encrypted with key {manifest.key}, not with {key.name}.",
+        raise WrongKeyError(
+            f"Wrong key: backup {backup_id} was encrypted with key {manifest.key}, not with {key.name}.",
             next_step="--key FILE with the key of whoever made it",
         )
     if manifest.id != backup_id or not hmac.compare_digest(str(signature), key.sign(_canonical(told))):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -82,7 +83,11 @@ class FolderPlace:
             target.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             draft.touch(mode=0o600)
             draft.write_bytes(content)
+            _sync(draft)
             draft.replace(target)
+            # After a power failure, a manifest must not be there without the parts that it lists.
+            for folder in Path(key).parents:
+                _sync(self._folder / folder)
 
     def read(self, key: str) -> bytes | None:
         with self._explained():
@@ -108,3 +113,11 @@ class FolderPlace:
             raise RigError(
                 f"{self._folder} cannot be used for backups.", evidence=str(error), next_step="another folder, or space"
             ) from error
+
+
+def _sync(path: Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
-from sim.actions.backup.backing_up import back_up
+from sim.actions.backup.backing_up import LogGapError, back_up
 from sim.actions.backup.catalogue import read_catalogue
 from sim.actions.backup.keys import BackupKey
 from sim.actions.backup.manifest import Manifest
@@ -54,9 +54,12 @@ def _back_up_what_is_due(
     servers: Sequence[DumpClient], place: Place, key: BackupKey, clock: Clock, *, schedule: Schedule, stack: str
 ) -> Manifest | None:
     """What is due follows from the backups that exist, so a schedule that is started again just continues."""
-    catalogue = read_catalogue(place, key)
+    catalogue = read_catalogue(place, key).of_stack(stack)
     oldest_s = min(catalogue.last_dump_s(server.identity()) for server in servers)
     if servers[0].now_s() + schedule.tick_s > oldest_s + schedule.full_every_s:
         return back_up(servers, place, key, clock, stack=stack)
     with_logs = [server for server in servers if server.binary_logs()]
-    return back_up(with_logs, place, key, clock, stack=stack, logs_only=True) if with_logs else None
+    try:
+        return back_up(with_logs, place, key, clock, stack=stack, logs_only=True) if with_logs else None
+    except LogGapError:
+        return back_up(servers, place, key, clock, stack=stack)

@@ -7,13 +7,16 @@ out what they buffer.
 
 from __future__ import annotations
 
+import io
 import re
+import tarfile
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
+from secrets import token_hex
 from typing import TYPE_CHECKING
 
 from docker.errors import DockerException
@@ -28,6 +31,7 @@ from sim.backends.containers.snapshot_file import Snapshot, SnapshotWriter, writ
 from sim.backends.containers.stack import LiveStack, pod_settings
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
+from sim.servers.mysql.dumping import CLONE_FILE
 from sim.servers.rabbitmq.flushing import flush_metadata
 from sim.topology.plan.model import Plan, ServerSpec
 
@@ -36,6 +40,7 @@ if TYPE_CHECKING:
 
 _AT_ONCE = 4
 _PLAN = TypeAdapter(Plan)
+_WITH_BINARY_LOGS = ("mysql", "mysql-cluster")
 _CLIENTS = ("gateway", "service")
 
 
@@ -151,7 +156,19 @@ def _fill(stack: LiveStack, server: ServerSpec, snapshot: Snapshot) -> None:
         )["Id"]
         try:
             client.api.put_archive(made, str(path.parent), snapshot.data(server.name))
+            if server.kind in _WITH_BINARY_LOGS:
+                client.api.put_archive(made, str(path), _clone_mark())
         finally:
             client.api.remove_container(made, v=True, force=True)
     except (DockerException, RequestException) as error:
         raise RigError(f"The data of {server.name} could not be restored.", evidence=engine_message(error)) from error
+
+
+def _clone_mark() -> bytes:
+    """A tar archive with the file that makes a copied MySQL server another one for backups."""
+    mark, archive = token_hex(8).encode(), io.BytesIO()
+    member = tarfile.TarInfo(CLONE_FILE)
+    member.size = len(mark)
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        tar.addfile(member, io.BytesIO(mark))
+    return archive.getvalue()

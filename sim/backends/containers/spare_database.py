@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from docker.errors import DockerException
@@ -11,6 +12,7 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.exec_stream import stream_command
+from sim.backends.containers.log_reader import log_reader
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.servers.mysql.dumping import MySqlDumpClient
@@ -43,6 +45,7 @@ def spare_database(
             security_opt=["no-new-privileges"],
         )
         spare = _dump_client(client, container, name)
+        spare.log_reader = partial(log_reader, client, stack_labels)
         wait_until(lambda: _problem(spare), f"{name} ready", SystemClock(), deadline_s=_DEADLINE_S)
         yield spare
     except (DockerException, RequestException) as error:

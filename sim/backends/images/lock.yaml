@@ -71,6 +71,16 @@ components:
     build:
       - {recipe: mysql-router, software: mysql-router, fidelity: same-software, from: Debian unstable packages}
 
+  # The official mysql:8.0 has no mysqlbinlog. A restore into such a server runs the program from this image.
+  mysqlbinlog:
+    image: null
+    section: "5"
+    software: mysql
+    version: [mysqld, --version]
+    optional: true
+    build:
+      - {recipe: mysql, software: mysql, fidelity: same-software, from: Debian unstable packages}
+
   rabbitmq:
     image: rabbitmq:3.12-management
     section: "6"

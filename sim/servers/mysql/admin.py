@@ -46,7 +46,7 @@ class LocalAdmin:
             answer, end, _ = output.partition(_END)
             if end or not sql.startswith(_READS):
                 return tuple(
-                    tuple(_unescaped(cell) for cell in line.split("\t")) for line in answer.splitlines() if line
+                    tuple(unescaped(cell) for cell in line.split("\t")) for line in answer.splitlines() if line
                 )
         raise RigError(
             f"The output of mysql inside {self._server} was lost {_READINGS} times.", evidence=f"{code} {output}"
@@ -55,12 +55,8 @@ class LocalAdmin:
     def _run(self, sql: str) -> tuple[int, str]:
         environment = {"MYSQL_PWD": self._root_password, "SIM_SQL": sql}
         code, output = self._execute(self._server, ("sh", "-c", _SCRIPT), environment)
-        error = _ERROR.search(output)
-        if error is not None:
-            number, message = int(error.group(1)), error.group(2)
-            if number in _CANNOT_CONNECT:
-                raise Unreachable(f"{self._server} gave no answer on its local socket.", evidence=message)
-            raise Refused(f"{self._server} refused root ({number}).", str(number), evidence=message)
+        if error := client_error(self._server, output):
+            raise error
         if code != 0:
             raise RigError(f"The mysql client inside {self._server} failed (exit code {code}).", evidence=output[-300:])
         return code, output
@@ -86,6 +82,17 @@ class LocalAdmin:
         self.rows(f"DROP USER IF EXISTS {quoted_account(user, '%')}")
 
 
+def client_error(server: str, output: str) -> Refused | Unreachable | None:
+    """The error that the ``mysql`` client printed, if any."""
+    found = _ERROR.search(output)
+    if found is None:
+        return None
+    number, message = int(found[1]), found[2]
+    if number in _CANNOT_CONNECT:
+        return Unreachable(f"{server} gave no answer on its local socket.", evidence=message)
+    return Refused(f"{server} refused root ({number}).", str(number), evidence=message)
+
+
 def quoted_text(value: str) -> str:
     """``value`` as an SQL string literal that is safe in every SQL mode. Raises RigError for unsafe characters."""
     if not value.isprintable() or "\\" in value:
@@ -105,7 +112,7 @@ def quoted_account(user: str, host: str) -> str:
     return f"{quoted_text(user)}@{quoted_text(host)}"
 
 
-def _unescaped(cell: str) -> str:
+def unescaped(cell: str) -> str:
     """Undo the escapes of ``--batch``."""
     return re.sub(r"\\([ntr0\\])", lambda m: {"n": "\n", "t": "\t", "r": "\r", "0": "\0"}.get(m[1], m[1]), cell)
 

@@ -49,6 +49,15 @@ class FakeAccount:
 
 
 @dataclass(slots=True)
+class FakeRestore:
+    """A restore that has begun and not ended. ``set_aside`` is a dump of what was there."""
+
+    id: int
+    set_aside: bytes | None = None
+    committed: bool = False
+
+
+@dataclass(slots=True)
 class FakeMySqlState:
     """The server's stored data and settings. With ``skip_grant_tables`` on, every account may do everything.
 
@@ -73,6 +82,7 @@ class FakeMySqlState:
     booted: Mapping[str, str] = field(default_factory=dict)
     log_ends: list[int] = field(default_factory=list)
     expired_logs: int = 0
+    restore: FakeRestore | None = None
     entries: FakeEntries = field(init=False)
 
     def __post_init__(self) -> None:

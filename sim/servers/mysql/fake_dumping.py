@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
-from sim.errors import Refused
-from sim.servers.dump_protocol import Dump, LogPosition
+from sim.errors import Refused, RigError
+from sim.servers.dump_protocol import Dump, LogPosition, RestoreEnd
 from sim.servers.fake.processes import FakeProcesses
-from sim.servers.mysql.fake import EPOCH_S, SYSTEM_SCHEMAS, FakeMySqlState
+from sim.servers.mysql.fake import EPOCH_S, SYSTEM_SCHEMAS, FakeMySqlState, FakeRestore
 
 _LOAD_S = 1.5
 _LOG_NAME = "binlog.{:06d}"
@@ -75,16 +75,43 @@ class FakeDumpClient:
     def require_replay(self) -> None:
         """The model can always replay."""
 
-    def close_to_clients(self) -> None:
+    def is_complete(self, dump: Iterable[bytes]) -> bool:
+        return b"".join(dump).endswith(b"}")
+
+    def begin_restore(self, restore_id: int) -> None:
+        self._reach()
+        self._state.restore = FakeRestore(restore_id)
         self._state.variables["offline_mode"] = "ON"
 
-    def open_to_clients(self) -> None:
-        self._state.variables["offline_mode"] = "OFF"
-
     def load(self, dump: Iterable[bytes]) -> None:
-        self._reach()
-        content = json.loads(b"".join(dump))
+        if self._state.restore is None:
+            raise RigError(f"No restore of {self.name} has begun.")
+        self._state.restore.set_aside = b"".join(self.dump().chunks)
+        self._state.entries.ledgers.clear()
+        content = b"".join(dump)
         self._clock.sleep_s(_LOAD_S)
+        self._replace(content)
+
+    def commit_restore(self, restore_id: int) -> None:
+        self._reach()
+        if (restore := self._state.restore) and restore.id == restore_id and restore.set_aside:
+            restore.committed = True
+
+    def committed_restores(self) -> frozenset[int]:
+        self._reach()
+        restore = self._state.restore
+        return frozenset([restore.id] if restore and restore.committed else [])
+
+    def end_restore(self) -> RestoreEnd:
+        self._reach()
+        restore, self._state.restore = self._state.restore, None
+        if restore and restore.set_aside and not restore.committed:
+            self._replace(restore.set_aside)
+        self._state.variables["offline_mode"] = "OFF"
+        return RestoreEnd(replaced=bool(restore and restore.committed))
+
+    def _replace(self, dump: bytes) -> None:
+        content = json.loads(dump)
         self._state.schemas = {*SYSTEM_SCHEMAS, *content["schemas"]}
         self._state.entries.ledgers.clear()
         self._state.entries.ledgers |= content["ledgers"]

@@ -8,10 +8,9 @@ from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.connect import client as node_client
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.configuration import MEMBER, REPLICA
-from sim.servers.mysql_cluster.dumping import ClusterDumpClient
 from sim.servers.mysql_cluster.forming import form
 from sim.servers.mysql_cluster.node import Node
-from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER
+from sim.servers.mysql_cluster.plan import NODE_KIND
 from sim.servers.mysql_cluster.readiness import node_probe
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
@@ -24,11 +23,6 @@ def client(stack: Connector, router: ServerSpec) -> MySqlCluster:
     }
     nodes = {node.spec.name: node for role in (MEMBER, REPLICA) for node in _nodes(stack, role)}
     return MySqlCluster(router.name, stack.port(router, "mysql"), nodes, logins)
-
-
-def dump_client(stack: Connector) -> ClusterDumpClient:
-    """Unlike the other clients it connects at once, to choose a member. Raises Unreachable without a primary."""
-    return ClusterDumpClient(client(stack, stack.plan.server(ROUTER)), stack)
 
 
 def set_up(stack: Connector, _server: ServerSpec, _topology: Topology) -> None:

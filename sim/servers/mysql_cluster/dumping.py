@@ -8,8 +8,11 @@ from contextlib import suppress
 from sim.errors import RigError, Unreachable
 from sim.servers.connector import Connector
 from sim.servers.dump_protocol import LogPosition
-from sim.servers.mysql.dumping import MySqlDumpClient
+from sim.servers.mysql.admin import LocalAdmin
+from sim.servers.mysql.dumping import MySqlDumpClient, closing, opening
+from sim.servers.mysql.journal import Journal
 from sim.servers.mysql.replaying import statements_before
+from sim.servers.mysql.session import Run
 from sim.servers.mysql_cluster.client import MySqlCluster
 from sim.servers.mysql_cluster.plan import APP
 from sim.support.waiting import poll
@@ -21,7 +24,7 @@ class ClusterDumpClient(MySqlDumpClient):
     """Reads from the first member that is online, whatever its role.
 
     Each member's binary logs hold all transactions, but at positions of their own. Staying with one member lets the
-    saved logs continue across a change of the primary.
+    saved logs continue across a change of the primary. It connects at once, and raises Unreachable without a primary.
     """
 
     def __init__(self, cluster: MySqlCluster, stack: Connector) -> None:
@@ -32,29 +35,12 @@ class ClusterDumpClient(MySqlDumpClient):
 
     def rotate_log(self) -> None:
         """A secondary may lag behind, and the closed log must hold everything that was committed before."""
-        committed = self._cluster.transactions(self._require_primary())
-        if not poll(
-            lambda: self._cluster.has(self._server, committed), self._stack.clock, deadline_s=_CATCH_UP_DEADLINE_S
-        ):
+        if not self._catch_up(self._server):
             raise RigError(
                 f"{self._server} did not catch up with its primary within {_CATCH_UP_DEADLINE_S:.0f} s.",
                 next_step=f"sim logs {self._server}",
             )
         super().rotate_log()
-
-    def close_to_clients(self) -> None:
-        """Every member: any of them may become the primary meanwhile."""
-        for member in self._online():
-            self._on(member).close_to_clients()
-
-    def open_to_clients(self) -> None:
-        """Also a member that has left the group since it was closed. One that is down opens when it starts."""
-        for member in self._cluster.members:
-            with suppress(Unreachable):
-                self._on(member).open_to_clients()
-
-    def load(self, dump: Iterable[bytes]) -> None:
-        self._on(self._require_primary()).load(dump)
 
     def replay(
         self,
@@ -63,8 +49,33 @@ class ClusterDumpClient(MySqlDumpClient):
         before_s: int,
         through: Callable[[Iterator[bytes]], Iterator[bytes]] = iter,
     ) -> None:
-        primary = self._on(self._require_primary())
-        primary.replay_printed(logs, start, lambda statements: statements_before(through(statements), before_s))
+        self._replay_printed(logs, start, lambda statements: statements_before(through(statements), before_s))
+
+    def _close(self, journal: Journal) -> None:
+        """Every member: any of them may become the primary meanwhile."""
+        for member in self._online():
+            self._admin_of(member).rows(closing(journal))
+
+    def _open(self, journal: Journal) -> None:
+        """Also a member that has left the group since it was closed. One that is down opens when it starts."""
+        self._catch_up(*self._online())  # or the router would send readers to data that is half loaded
+        for member in self._cluster.members:
+            with suppress(Unreachable):
+                self._admin_of(member).rows(opening(journal))
+
+    def _writer(self) -> tuple[str, Run]:
+        primary = self._require_primary()
+        environment = {"MYSQL_PWD": self._root_password(primary)}
+        return primary, lambda argv, stdin: self._stack.stream(primary, argv, environment, stdin)
+
+    def _catch_up(self, *members: str) -> bool:
+        """Wait until they have what the primary has committed; whether they do."""
+        committed = self._cluster.transactions(self._require_primary())
+        return poll(
+            lambda: all(self._cluster.has(member, committed) for member in members),
+            self._stack.clock,
+            deadline_s=_CATCH_UP_DEADLINE_S,
+        )
 
     def _require_primary(self) -> str:
         if primary := self._cluster.primary():
@@ -77,8 +88,8 @@ class ClusterDumpClient(MySqlDumpClient):
                 if self._cluster.is_online(member):
                     yield member
 
-    def _on(self, member: str) -> MySqlDumpClient:
-        return MySqlDumpClient(member, self._root_password(member), self._stack.execute, self._stack.stream)
+    def _admin_of(self, member: str) -> LocalAdmin:
+        return LocalAdmin(member, self._root_password(member), self._stack.execute)
 
     def _root_password(self, member: str) -> str:
         return self._stack.secret(self._stack.plan.server(member), "root_password_secret")
