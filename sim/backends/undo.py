@@ -13,9 +13,13 @@ from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
+from sim.clock import SystemClock
 from sim.errors import RigError, SimError
+from sim.support.waiting import wait_until
 
-Verb = Literal["start", "unpause", "limit", "image", "network", "inside", "renew", "access"]
+Verb = Literal["start", "unpause", "limit", "shrink", "image", "network", "inside", "renew", "access"]
+_FULL = 0.95
+_RESTART_S = 240.0
 
 
 class _ServerState(Protocol):
@@ -23,11 +27,19 @@ class _ServerState(Protocol):
     def state(self) -> str: ...
 
 
+class _Usage(Protocol):
+    @property
+    def memory_bytes(self) -> int: ...
+
+
 class UndoControl(Protocol):
     """The part of :class:`sim.backends.control.Control` that undo steps need."""
 
     def state(self, server: str) -> _ServerState: ...
     def start(self, server: str) -> None: ...
+    def stop(self, server: str) -> None: ...
+    def usage(self, server: str) -> _Usage: ...
+    def ready(self, server: str) -> bool: ...
     def unpause(self, server: str) -> None: ...
     def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None: ...
     def replace(self, server: str, image: str) -> None: ...
@@ -45,6 +57,7 @@ class UndoStep:
     unlimited, None for unchanged); ``image`` restores the plan's image; ``network`` runs ``argv`` with ``stdin`` in the
     pod's network namespace, ``inside`` runs ``argv`` in the server's container; ``renew`` replaces the container by one
     with the stack's own secrets; ``access`` restores the credential, policy or databases that ``argv`` names.
+    ``shrink`` restores ``memory_bytes`` too, but restarts a server that holds more than that by now.
     """
 
     verb: Verb
@@ -54,7 +67,7 @@ class UndoStep:
     memory_bytes: int | None = None
     cpu_cores: float | None = None
 
-    def apply(self, control: UndoControl) -> None:
+    def apply(self, control: UndoControl) -> None:  # noqa: C901 - one case for each verb
         """Raises SimError when the step fails."""
         match self.verb:
             case "start":
@@ -65,6 +78,8 @@ class UndoStep:
                     control.unpause(self.server)
             case "limit":
                 control.limit(self.server, memory_bytes=self.memory_bytes, cpu_cores=self.cpu_cores)
+            case "shrink":
+                self._shrink(control, self.memory_bytes or 0)
             case "image":
                 control.replace(self.server, "")
             case "renew":
@@ -73,6 +88,23 @@ class UndoStep:
                 control.restore_access(self.server, self.argv)
             case "network" | "inside":
                 self._run(control)
+
+    def _shrink(self, control: UndoControl, limit_bytes: int) -> None:
+        """The kernel would refuse the limit, or kill the server. Members of a group are restarted one at a time."""
+        running = control.state(self.server).state == "running"
+        too_large = running and control.usage(self.server).memory_bytes > _FULL * limit_bytes
+        if too_large:
+            control.stop(self.server)
+        control.limit(self.server, memory_bytes=limit_bytes)
+        if too_large:
+            control.start(self.server)
+            wait_until(
+                lambda: None if control.ready(self.server) else "its readiness probe fails",
+                f"{self.server} ready again",
+                SystemClock(),
+                deadline_s=_RESTART_S,
+                poll_s=0.5,
+            )
 
     def _run(self, control: UndoControl) -> None:
         if self.verb == "network":

@@ -104,9 +104,10 @@ def test_a_row_of_34_mb_is_saved_and_replayed_within_the_memory_limit(server: Se
     before, backup = server.stack.engine.state(_NAME), server.back_up(tmp_path, "orders")
     server.sql("INSERT INTO a.file VALUES (2, REPEAT('x', 34 << 20))")
     saved = server.contents()
+    assert server.stack.engine.state(_NAME) == before
     server.sim("restore", str(backup), "--at", _next_second())
     assert server.contents() == saved
-    assert server.stack.engine.state(_NAME) == before
+    assert server.stack.engine.state(_NAME).memory_limit_bytes == before.memory_limit_bytes
 
 
 def test_a_scheduled_event_runs_again_only_after_the_restore(server: Server, tmp_path: Path) -> None:

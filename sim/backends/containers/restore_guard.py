@@ -30,7 +30,7 @@ def guarded_restore(stack: LiveStack, databases: Collection[str]) -> Iterator[No
         *(UndoStep("start", name) for name in running),
         UndoStep("access", next(iter(states)), ("databases", *databases)),
     )
-    limits = [UndoStep("limit", name, memory_bytes=limit) for name, limit in running.items() if limit]
+    limits = [UndoStep("shrink", name, memory_bytes=limit) for name, limit in running.items() if limit]
     began_at = datetime.now(UTC).isoformat(timespec="seconds")
     record = ActiveFault(RESTORE, tuple(databases), (*ending, *limits), began_at)
     with start_watchdog(stack.id) as watchdog:
