@@ -28,6 +28,7 @@ _FIRST = (
     "test_reset.py",
     "test_least_privilege.py",
     "test_jobs.py",
+    "test_restore.py",
     "test_backup.py",
     "test_wheel.py",
     "test_developing.py",

@@ -5,14 +5,24 @@
 from __future__ import annotations
 
 import json
+import math
 import subprocess
-from dataclasses import dataclass
+import time
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from sim.actions.backup.catalogue import read_catalogue
+from sim.actions.backup.content import read, store
+from sim.actions.backup.manifest import write_manifest
+from sim.actions.backup.places import FolderPlace
 from sim.backends.containers.stack import LiveStack
+from sim.cli.backup_places import backup_key
+from sim.clock import SystemClock
 from sim.servers.mysql.session import backticked, root_session
+from sim.support.waiting import poll
 from tests.docker.kept import SIM
 
+END = b"\n-- Dump completed"
 _OWN = "('mysql', 'sys', 'information_schema', 'performance_schema', 'mysql_innodb_cluster_metadata')"
 _DEFINITIONS = {
     "schemata": ("schema_name", "default_collation_name"),
@@ -67,6 +77,29 @@ class Server:
         done = subprocess.run(self.command(*arguments), capture_output=True, text=True, timeout=600, check=False)
         assert done.returncode == code, done.stderr
         return done
+
+
+def next_second() -> str:
+    second_s = math.ceil(time.time())
+    time.sleep(max(0.0, second_s - time.time()))
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second_s))
+
+
+def with_dump(backup: Path, name: str, change: tuple[bytes, bytes]) -> None:
+    """Sign the backup again, with the rest of one dump replaced from a certain text on."""
+    place, key = FolderPlace(backup.parent), backup_key(None)
+    manifest = next(one for one in read_catalogue(place, key).backups if one.id == backup.name)
+    (part,) = (one for one in manifest.servers if one.server == name)
+    assert part.dump
+    text = b"".join(read(place, key, part.dump))
+    dump = store(place, key, part.dump.name, [text[: text.index(change[0])] + change[1]])
+    servers = tuple(replace(one, dump=dump) if one is part else one for one in manifest.servers)
+    write_manifest(place, key, replace(manifest, servers=servers))
+
+
+def wait_for_sleep(server: Server) -> None:
+    asked = "SELECT id FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'"
+    assert poll(lambda: server.sql(asked), SystemClock(), deadline_s=180, poll_s=0.5)
 
 
 def _without_character_sets(words: list[str]) -> list[str]:

@@ -4,28 +4,21 @@
 
 from __future__ import annotations
 
-import math
 import os
 import signal
 import subprocess
 import time
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 from random import Random
 
 import pytest
 
-from sim.actions.backup.catalogue import read_catalogue
-from sim.actions.backup.content import read, store
-from sim.actions.backup.manifest import write_manifest
-from sim.actions.backup.places import FolderPlace
 from sim.backends.containers import active_faults, labels, state
 from sim.backends.containers.stack import open_stack
-from sim.cli.backup_places import backup_key
 from sim.clock import SystemClock
 from sim.support.waiting import poll
-from tests.docker.databases import Server
+from tests.docker.databases import END, Server, next_second, wait_for_sleep, with_dump
 from tests.docker.kept import SIM, kept_stack, removed_afterwards
 from tests.docker.random_schemas import RandomDatabase
 
@@ -58,24 +51,6 @@ def server(started: Server) -> Iterator[Server]:
         one.sql("; ".join(["DO 0", *(f"DROP DATABASE `{name.replace('`', '``')}`" for name in own)]))
 
 
-def _next_second() -> str:
-    second_s = math.ceil(time.time())
-    time.sleep(max(0.0, second_s - time.time()))
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second_s))
-
-
-def _with_dump(backup: Path, name: str, change: tuple[bytes, bytes]) -> None:
-    """Sign the backup again, with the rest of one dump replaced from a certain text on."""
-    place, key = FolderPlace(backup.parent), backup_key(None)
-    manifest = next(one for one in read_catalogue(place, key).backups if one.id == backup.name)
-    (part,) = (one for one in manifest.servers if one.server == name)
-    assert part.dump
-    text = b"".join(read(place, key, part.dump))
-    dump = store(place, key, part.dump.name, [text[: text.index(change[0])] + change[1]])
-    servers = tuple(replace(one, dump=dump) if one is part else one for one in manifest.servers)
-    write_manifest(place, key, replace(manifest, servers=servers))
-
-
 @pytest.mark.parametrize("seed", _SEEDS)
 def test_generated_databases_come_back_with_the_same_checksums(server: Server, tmp_path: Path, seed: int) -> None:
     """From the dump, and from the dump with its binary logs."""
@@ -83,7 +58,7 @@ def test_generated_databases_come_back_with_the_same_checksums(server: Server, t
     server.sql(database.creation())
     saved, backup = server.contents(), server.back_up(tmp_path, "orders")
     server.sql(database.changes())
-    changed, at = server.contents(), _next_second()
+    changed, at = server.contents(), next_second()
     assert changed != saved
     server.sim("restore", str(backup), "--at", at)
     assert server.contents() == changed
@@ -105,7 +80,7 @@ def test_a_row_of_34_mb_is_saved_and_replayed_within_the_memory_limit(server: Se
     server.sql("INSERT INTO a.file VALUES (2, REPEAT('x', 34 << 20))")
     saved = server.contents()
     assert server.stack.engine.state(_NAME) == before
-    server.sim("restore", str(backup), "--at", _next_second())
+    server.sim("restore", str(backup), "--at", next_second())
     assert server.contents() == saved
     assert server.stack.engine.state(_NAME).memory_limit_bytes == before.memory_limit_bytes
 
@@ -129,7 +104,7 @@ def test_a_scheduled_event_runs_again_only_after_the_restore(server: Server, tmp
 
     backup = server.back_up(tmp_path, "orders")
     ticks = wait_for_ticks()
-    server.sim("restore", str(backup), "--at", _next_second())
+    server.sim("restore", str(backup), "--at", next_second())
     assert wait_for_ticks()[: len(ticks)] == ticks
 
 
@@ -148,10 +123,29 @@ def test_a_backup_whose_reader_is_killed_fails_and_is_not_listed(server: Server,
     assert "view a.stale is left out" in server.sim("backup", "orders", "--to", str(tmp_path)).stderr
 
 
+def test_logs_are_replayed_into_a_server_without_mysqlbinlog(server: Server, tmp_path: Path) -> None:
+    """As the official mysql:8.0 is."""
+    container = server.stack.engine.client.containers.get(labels.container_name(server.stack.id, _NAME))
+    path = container.exec_run(["sh", "-c", "command -v mysqlbinlog"]).output.decode().strip()
+    container.exec_run(["mv", path, f"{path}.away"], user="root")
+    try:
+        assert container.exec_run(["sh", "-c", "command -v mysqlbinlog"]).exit_code
+        database = RandomDatabase(105)
+        server.sql(database.creation())
+        backup = server.back_up(tmp_path, "orders")
+        server.sql(database.changes())
+        found, at = server.contents(), next_second()
+        server.sql(f"DROP DATABASE {database.name}")
+        server.sim("restore", str(backup), "--at", at)
+        assert server.contents() == found
+    finally:
+        container.exec_run(["mv", f"{path}.away", path], user="root")
+
+
 def test_a_signed_dump_that_ends_early_is_refused(server: Server, tmp_path: Path) -> None:
     server.sql("CREATE TABLE a.t (id INT); INSERT INTO a.t VALUES (1), (2)")
     found, backup = server.contents(), server.back_up(tmp_path, "orders")
-    _with_dump(backup, _NAME, (b",(2)", b";\n"))
+    with_dump(backup, _NAME, (b",(2)", b";\n"))
     assert "ends before its last line" in server.sim("restore", str(backup), code=2).stderr
     assert server.contents() == found
 
@@ -164,7 +158,7 @@ def test_when_one_server_fails_all_get_back_what_they_had(server: Server, tmp_pa
     for one, database in zip((server, second), databases, strict=True):
         one.sql(database.changes())
     found = server.contents(), second.contents()
-    _with_dump(backup, _SECOND, (b"\n-- Dump completed", b"\nDO SLEEP(5); not SQL;\n-- Dump completed\n"))
+    with_dump(backup, _SECOND, (END, b"\nDO SLEEP(5); not SQL;" + END + b"\n"))
     told = server.sim("restore", str(backup), "--no-copy", code=3).stderr
     assert "Every database is as it was" in told
     assert "not SQL" in told
@@ -174,11 +168,11 @@ def test_when_one_server_fails_all_get_back_what_they_had(server: Server, tmp_pa
 def test_a_server_that_dies_during_a_restore_gets_back_what_it_had(server: Server, tmp_path: Path) -> None:
     server.sql(RandomDatabase(102).creation())
     backup = server.back_up(tmp_path, "orders")
-    _with_dump(backup, _NAME, (b"\n-- Dump completed", b"\nDO SLEEP(600);\n-- Dump completed\n"))
+    with_dump(backup, _NAME, (END, b"\nDO SLEEP(600);" + END + b"\n"))
     server.sql("CREATE TABLE a.newer (id INT); INSERT INTO a.newer VALUES (1)")
     found = server.contents()
     with subprocess.Popen(server.command("restore", str(backup), "--no-copy")) as restoring:
-        _wait_for_sleep(server)
+        wait_for_sleep(server)
         server.stack.engine.kill(_NAME)
         assert restoring.wait(180) == 3
     assert server.contents() == found
@@ -187,23 +181,18 @@ def test_a_server_that_dies_during_a_restore_gets_back_what_it_had(server: Serve
 def test_a_second_during_an_earlier_restore_has_the_data_from_before_that(server: Server, tmp_path: Path) -> None:
     """That restore is interrupted with Ctrl-C. The binary log has all its steps."""
     first, stuck = server.back_up(tmp_path, "orders"), server.back_up(tmp_path, "orders")
-    _with_dump(stuck, _NAME, (b"\n-- Dump completed", b"\nDO SLEEP(8);\n-- Dump completed\n"))
+    with_dump(stuck, _NAME, (END, b"\nDO SLEEP(8);" + END + b"\n"))
     server.sql(RandomDatabase(103).creation())
     found = server.contents()
     with subprocess.Popen(server.command("restore", str(stuck))) as restoring:
-        _wait_for_sleep(server)
-        during = _next_second()
+        wait_for_sleep(server)
+        during = next_second()
         restoring.send_signal(signal.SIGINT)
         assert restoring.wait(180) == 130
     assert server.contents() == found
     for at in (during, "latest"):
         server.sim("restore", str(first), "--at", at)
         assert server.contents() == found
-
-
-def _wait_for_sleep(server: Server) -> None:
-    asked = "SELECT id FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'"
-    assert poll(lambda: server.sql(asked), SystemClock(), deadline_s=180, poll_s=0.5)
 
 
 def test_a_killed_restore_leaves_the_old_data_or_the_whole_backup(server: Server, tmp_path: Path) -> None:
