@@ -31,6 +31,10 @@ _BULK = """CREATE TABLE bulk (id INT PRIMARY KEY, filler VARCHAR(4000), KEY (fil
 SET SESSION cte_max_recursion_depth = 20000;
 INSERT INTO bulk WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {rows})
 SELECT i, REPEAT(SHA2(i, 256), 60) FROM n"""
+_KILL_AFTER_5_MB = """while sleep 0.02; do for p in /proc/[0-9]*; do
+  read -r name < $p/comm && [ $name = mysql ] && { read -r _; read -r _ written; } < $p/io &&
+    ((written > 5000000)) && kill -9 ${p#/proc/} && exit
+done; done"""
 _STALE_VIEW = "CREATE TABLE gone (id INT PRIMARY KEY); CREATE VIEW stale AS SELECT id FROM gone; DROP TABLE gone"
 
 
@@ -111,14 +115,9 @@ def test_a_scheduled_event_runs_again_only_after_the_restore(server: Server, tmp
 def test_a_backup_whose_reader_is_killed_fails_and_is_not_listed(server: Server, tmp_path: Path) -> None:
     """Also with a stale view, which alone is only a warning."""
     server.sql(f"USE a; {_STALE_VIEW}; {_BULK.format(rows=10_000)}")
-    with subprocess.Popen(server.command("backup", "orders", "--to", str(tmp_path)), stderr=subprocess.PIPE) as backing:
-        assert poll(lambda: list(tmp_path.glob("*/*/dump/00000")), SystemClock(), deadline_s=120, poll_s=0.01)
-        backing.send_signal(signal.SIGSTOP)
-        kill = 'for p in /proc/[0-9]*; do [ "$(cat $p/comm)" != mysql ] || kill -9 ${p#/proc/}; done'
-        container = server.stack.engine.client.containers.get(labels.container_name(server.stack.id, _NAME))
-        container.exec_run(["sh", "-c", kill])
-        backing.send_signal(signal.SIGCONT)
-        assert backing.wait(120) == 3
+    container = server.stack.engine.client.containers.get(labels.container_name(server.stack.id, _NAME))
+    container.exec_run(["timeout", "120", "bash", "-c", _KILL_AFTER_5_MB], detach=True)
+    assert "exit code 137" in server.sim("backup", "orders", "--to", str(tmp_path), code=3).stderr
     assert "No backups yet" in server.sim("backup", "--list", "--to", str(tmp_path)).stdout
     assert "view a.stale is left out" in server.sim("backup", "orders", "--to", str(tmp_path)).stderr
 
