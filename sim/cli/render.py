@@ -59,7 +59,9 @@ def compose(*, directory: Path, topology_path: Path | None, environment: Environ
     wanted = StackOptions(topology_path, environment)
     images = images_for(document.topology, wanted, say) if local else documented_images(document.topology)
     plan = planner(document, wanted, images)(project_subnet(document.topology, environment))
-    _write(directory / "compose.yaml", render_compose(plan, document.topology, initialised=local), 0o644)
+    _write(
+        directory / "compose.yaml", render_compose(plan, document.topology, initialised=local, folder=directory), 0o644
+    )
     _keep_secrets(directory / ".env", plan)
 
 

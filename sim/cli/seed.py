@@ -123,7 +123,7 @@ def _of_stack(stack: str | None, email: str | None, password: str | None) -> Gat
         f"http://{found.engine.endpoint(running[0].name, 'http')}",
         email or facts.get("admin_email", _DEFAULT_EMAIL),
         password or secret,
-        frozenset(server.facts["service"] for server in found.plan.servers if server.kind == "service"),
+        frozenset(server.facts["service"] for server in found.plan.of_kind("service") if server.keeps_contract),
     )
 
 

@@ -57,7 +57,8 @@ class SecureAddress:
 class Welcome:
     """Addresses on this machine; empty or None if the stack does not run the server.
 
-    ``has_goods``: the stack has a catalogue, and an administrator can log in to fill it.
+    ``has_goods``: the stack has a catalogue, and an administrator can log in to fill it. ``own_gateway``: it is the
+    user's, so its paths are unknown. ``own_services`` are the keys of those that sim's gateway calls over HTTP.
     """
 
     stack: str
@@ -68,14 +69,18 @@ class Welcome:
     broker: str
     broker_login: Login | None
     consoles: Mapping[str, str]
+    own_gateway: bool = False
+    own_services: tuple[str, ...] = ()
 
     @property
     def docs(self) -> str:
-        return f"{self.gateway}{_DOCS}" if self.gateway else ""
+        return f"{self.gateway}{_DOCS}" if self.gateway and not self.own_gateway else ""
 
     @property
     def _path(self) -> str:
         """A path that needs no login."""
+        if self.own_gateway or self.own_services:
+            return "/" if self.own_gateway else f"/api/{self.own_services[0]}"
         return "/api/products?limit=3" if self.has_goods else "/health"
 
     def document(self) -> dict[str, object]:
@@ -95,7 +100,7 @@ class Welcome:
         """Lines for people, within 80 columns. The passwords are valid for this stack only."""
         shown: list[str] = []
         if self.gateway:
-            shown.append(f"Gateway      {self.gateway}  (documentation: {_DOCS})")
+            shown.append(f"Gateway      {self.gateway}{f'  (documentation: {_DOCS})' if self.docs else ''}")
             shown += _calls(self.gateway, self.administrator, secrets, path=self._path)
         if self.secure:
             shown += self.secure.lines(self._path)
@@ -112,7 +117,7 @@ class Welcome:
         if not self.gateway:
             return []
         who = f", sign in as {self.administrator.user}" if self.administrator else ""
-        return [f"Gateway      {self.gateway}{_DOCS}{who}"]
+        return [f"Gateway      {self.docs or self.gateway}{who}"]
 
 
 def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
@@ -150,6 +155,12 @@ def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
         if brokers
         else None,
         consoles=consoles,
+        own_gateway=any(row.name in own for row in ready if row.kind == "gateway"),
+        own_services=tuple(
+            facts[row.name]["service"]
+            for row in ready
+            if row.kind == "service" and row.name in own and "http" in row.ports
+        ),
     )
 
 

@@ -21,6 +21,7 @@ from sim.testing.faults import Faults
 from sim.testing.resetting import reset_contents
 from sim.topology.load import parse_topology
 from sim.topology.plan.model import Plan, ServerKind
+from sim.topology.programs import programs
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,8 @@ class Service:
     name: str
     environment: Mapping[str, str]
     """Every variable of the service's contract, with published ports; a program started with them is connected."""
+    queues: tuple[str, ...] = ()
+    """The ``queues`` that the topology gives it, beside those of the contract."""
 
     def __repr__(self) -> str:
         return f"Service({self.name!r})"
@@ -99,7 +102,9 @@ class Platform:
             raise BadInput(
                 f"This stack was not started for {name}.", next_step=f"add {name!r} to the services it is started for"
             ) from None
-        return Service(spec.app, found)
+        return Service(
+            spec.app, found, next(one.queues for one in programs(self._topology).values() if one.name == spec.app)
+        )
 
     def environment(self, service: str) -> Mapping[str, str]:
         """The variables that connect a program in the service's place."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from sim.servers.kinds import OWN_SOFTWARE
+from sim.servers.service.plan import COMPONENT, given_images
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images, software_of
@@ -14,7 +15,9 @@ from sim.verdict import Fidelity
 def fake_images(topology: Topology) -> dict[str, ResolvedImage]:
     """Every component as documented. ``reference`` and ``digest`` begin with ``fake:``, which no engine can run."""
     documented = {**dict.fromkeys(OWN_SOFTWARE, ""), **component_images(topology)}
-    return {component: _image(component, image) for component, image in documented.items()}
+    images = {component: _image(component, image) for component, image in documented.items()}
+    # No image runs in memory, so a service that has one is modelled like its stand-in.
+    return images | dict.fromkeys(given_images(topology), images[COMPONENT])
 
 
 def _image(component: str, documented: str) -> ResolvedImage:

@@ -7,11 +7,13 @@ Secrets stay ``${NAME}`` and come from ``.env``, which is generated beside the p
 from __future__ import annotations
 
 import ipaddress
+import os
 import re
 import shlex
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from sim.manifests.render.compose_setup import SetupService, setup_services
@@ -48,8 +50,10 @@ def project_subnet(topology: Topology, environment: str) -> str:
     return str(list(_SUBNETS.subnets(new_prefix=24))[number])
 
 
-def render_compose(plan: Plan, topology: Topology, *, initialised: bool) -> str:
+def render_compose(plan: Plan, topology: Topology, *, initialised: bool, folder: Path | None = None) -> str:
     """The project as YAML. ``initialised``: MySQL images contain a data directory; else each server creates its own.
+
+    Folders to build from are relative to ``folder``, where the project will be.
 
     The project has no log agent, which would need the ids of Compose's containers: use ``docker compose logs``.
     """
@@ -61,7 +65,8 @@ def render_compose(plan: Plan, topology: Topology, *, initialised: bool) -> str:
         _arrange(server, services[server.name], plan, [setup.name for setup in setups])
     services |= {setup.name: _setup(setup, configs) for setup in setups}
     for server in plan.servers:
-        services |= _own_program(server, services[server.name], plan, topology)
+        services[server.name] |= _build(server, topology, folder)
+        services |= _migration(server, services[server.name], plan)
     subnet = ipaddress.ip_network(plan.subnet)
     addresses = {"subnet": _subnet(plan), "gateway": _gateway(plan)}
     for config in configs.values():
@@ -115,18 +120,21 @@ def _arrange(server: ServerSpec, service: dict[str, Any], plan: Plan, setups: Se
             environment[name] = f"{_gateway(plan)}/32" if value == f"{address}/32" else _subnet(plan)
 
 
-def _own_program(server: ServerSpec, service: dict[str, Any], plan: Plan, topology: Topology) -> dict[str, Any]:
-    """Add the build to a service of the user's. Returns the one-off service of its migration, if it has one."""
+def _build(server: ServerSpec, topology: Topology, folder: Path | None) -> dict[str, Any]:
     owner = next((one for one in programs(topology).values() if one.name == server.app), None)
-    if owner is not None and owner.build:
-        arguments = {name: _literal(value) for name, value in owner.build_args.items()}
-        build = {
-            "context": owner.build,
-            "dockerfile": owner.dockerfile,
-            "args": arguments,
-            "target": owner.build_target,
-        }
-        service["build"] = {key: value for key, value in build.items() if value}
+    if owner is None or not owner.build:
+        return {}
+    build = {
+        "context": _literal(os.path.relpath(owner.build, folder) if folder else owner.build),
+        "dockerfile": owner.dockerfile,
+        "args": {name: _literal(value) for name, value in owner.build_args.items()},
+        "target": owner.build_target,
+    }
+    return {"build": {key: value for key, value in build.items() if value}}
+
+
+def _migration(server: ServerSpec, service: dict[str, Any], plan: Plan) -> dict[str, Any]:
+    """The one-off service of a program's migration, for its first replica. Makes ``service`` wait for it."""
     if server.program is None or not server.program.migration:
         return {}
     name = f"{server.app}-migration"
