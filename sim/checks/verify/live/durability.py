@@ -101,7 +101,7 @@ def _mend(server: Server, drill: Drill) -> tuple[str, FieldPath]:
         return claim, (*container, "volumeMounts")
     if server.kind is ServerKind.REDIS and (drill.name == ops.KILL or server.data.persistent):
         return "Start it with --appendonly yes.", container
-    if not server.data.persistent:
+    if not server.data.persistent or server.data.kind == "hostPath":
         names = [at(each, "name") for each in entries(workload.spec.get("volumes"))]
         index = [names.index(server.data.volume)] if server.data.volume in names else []
         return claim, (*workload.path, "volumes", *index)

@@ -63,7 +63,7 @@ def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Pro
     if seen.detail["resolved"] == Reach.DROPPED.value:
         return _Problem("DNS does not answer", "Allow egress to kube-dns in kube-system, on port 53 of UDP and TCP.")
     if seen.detail["resolved"] == Reach.NAME_NOT_FOUND.value:
-        return _not_found(host, subjects)
+        return _not_found(seen, host, subjects)
     if seen.detail["reach"] == Reach.DROPPED.value:
         return _Problem("the policies drop the connection", "Allow it: egress of the pod, and ingress of its target.")
     if seen.detail["reach"] != Reach.REFUSED.value:
@@ -71,7 +71,9 @@ def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Pro
     return _refused(seen, host)
 
 
-def _not_found(host: HostReference, subjects: Subjects) -> _Problem:
+def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
+    if host.service is not None and seen.detail["target_runs"]:
+        return _Problem("its Service has no pod of that name", "Name only pods that exist, or add replicas.")
     if host.service is not None:  # a headless Service has records only while its pods are ready
         return _Problem("its Service has no ready pod", certain=None)
     name, namespace, *_ = (*host.host.split("."), host.workload.namespace)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
@@ -52,7 +53,7 @@ _CAUSES: dict[str, tuple[str, FieldPath, str]] = {
 }
 """Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""
 _OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
-_OF_THE_NODES = ("privileged", "this node does not support", "node affinity", "anti-affinity", "Insufficient")
+_OF_THE_NODES = ("privileged", "this node", "node affinity", "anti-affinity", "Insufficient")
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 
 
@@ -106,41 +107,43 @@ def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str]) -> 
     place = subjects.place(seen.target, *(container.path if container else workload.path), *field)
     message, evidence = f"It {meaning} ({reason}).", (words, *log_lines(detail))
     details: Details = {"place": place, "fidelity": Fidelity(detail["fidelity"]), "mend": mend or NOT_STARTED.mend}
-    if doubt := _doubt(seen, workload, subjects, stand_ins):
+    if doubt := next(_doubts(seen, workload, subjects, stand_ins), ""):
         return NOT_STARTED.unknown(seen.target, f"It {meaning} here ({reason}), but {doubt}.", *evidence, **details)
     return NOT_STARTED.failed(seen.target, message, *evidence, **details)
 
 
-def _doubt(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> str:
-    """Why the cause may be this cluster's and not that of the manifests; empty if it cannot be."""
+def _doubts(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> Iterator[str]:
+    """Why the cause may be this cluster's and not that of the manifests."""
     detail, words = seen.detail, str(seen.detail["message"])
-    if detail["reason"] in {"Unschedulable", "CreateContainerConfigError"} and any(w in words for w in _OF_THE_NODES):
-        return "your nodes may be other than these three"
+    if detail["reason"] not in _OF_THE_PROGRAM and any(each in words for each in _OF_THE_NODES):
+        yield "your nodes may be other than these three"
     for known, data in subjects.inventory.of(*_MAKE_SECRETS):
         made = at(data, "spec", "target", "name") or at(data, "spec", "secretName") or known.name
         if known.created_in == workload.namespace and (f'"{made}"' in words or f"/{made}" in words):
-            return f"that Secret comes from {known}, whose operator is not here"
+            yield f"that Secret comes from {known}, whose operator is not here"
     if detail["reason"] in _OF_THE_PROGRAM or not detail["definite"]:
-        return _doubt_of_program(seen, workload, subjects, stand_ins)
-    return ""
+        yield from _doubts_of_program(seen, workload, subjects, stand_ins)
 
 
-def _doubt_of_program(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> str:
+def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> Iterator[str]:
     detail = seen.detail
     if is_busy(detail) and not (detail["definite"] and detail["reason"] != "Unhealthy"):
-        return busy_note(detail)
+        yield busy_note(detail)
     if detail["stand_ins"]:
-        return "its pod has a stand-in for an image"
+        yield "its pod has a stand-in for an image"
     for host in (each for each in subjects.inventory.hosts if each.workload.id == workload.id):
         if not host.in_cluster:
-            return f"{host.variable} names a host outside the cluster, which pods do not reach here"
+            yield f"{host.variable} names a host outside the cluster, which pods do not reach here"
         if any(str(each.id) in stand_ins for each in host.targets):
-            return f"{host.variable} leads to a stand-in"
+            yield f"{host.variable} leads to a stand-in"
+    said = set(re.findall(r"[a-z0-9-]+", detail["log"].lower()))
+    for service in (each for each in subjects.inventory.services if each.id.name in said):
+        if any(str(each.id) in stand_ins for each in service.workloads):
+            yield f"its log names {service.id.name}, which leads to a stand-in"
     container = container_named(workload, detail["container"])
     line, version = parse_image(container.image).line if container else "", detail["versions"].get(detail["container"])
     if line and version and not f"{version}.".startswith(f"{line}."):
-        return f"it ran as version {version}, not {line}"
-    return ""
+        yield f"it ran as version {version}, not {line}"
 
 
 def _service_port(seen: Observation, subjects: Subjects) -> Result:

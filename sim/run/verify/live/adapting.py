@@ -71,6 +71,8 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         target = str(at(data, "spec", "target", "name") or known.name)
         if known.kind in _NOT_APPLIED:
             adapted.note(known, known.kind, "nothing", _NOT_APPLIED[known.kind])
+        elif known.kind == "Job" and (why := _why_not_run(data)):
+            adapted.note(known, known.kind, "nothing", why)
         elif known.kind == "ExternalSecret" and (known.created_in, target) in written:
             adapted.note(known, known.kind, f"the Secret {target} as written", "the values of its store are not known")
         else:
@@ -84,6 +86,13 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
     return adapted
+
+
+def _why_not_run(job: Mapping[str, Any]) -> str:
+    hooks = at(job, "metadata", "annotations", "helm.sh/hook")
+    if hooks and "install" not in str(hooks):
+        return "it is a Helm hook that an installation does not run"
+    return "it is suspended" if at(job, "spec", "suspend") else ""
 
 
 def _on_default_class(adapted: Adapted, known: ObjectId, claim: Object) -> None:
