@@ -31,8 +31,8 @@ class Visitor(HttpUser):
 """
 
 
-def _verify(reports: Path, *options: str) -> list[str]:
-    return [*SIM, "verify", str(_SHOP), "--no-topology", "--report", str(reports), *options]
+def _verify(manifests: Path, reports: Path, *options: str) -> list[str]:
+    return [*SIM, "verify", str(manifests), "--no-topology", "--report", str(reports), *options]
 
 
 def _own_clusters() -> set[str]:
@@ -45,7 +45,7 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     before = _own_clusters()
 
     done = subprocess.run(
-        _verify(tmp_path, "--skip", "1", "--json", *load), capture_output=True, text=True, check=False
+        _verify(_SHOP, tmp_path, "--skip", "1", "--json", *load), capture_output=True, text=True, check=False
     )
 
     assert done.returncode == 1, done.stderr
@@ -87,10 +87,12 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("sent", "exit_code"), [(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)])
 def test_nothing_is_left_after_a_signal(tmp_path: Path, sent: signal.Signals, exit_code: int) -> None:
-    before = _own_clusters()
-    with subprocess.Popen(_verify(tmp_path, "--only", "starts"), stderr=subprocess.PIPE, text=True) as process:
+    before, cache = _own_clusters(), tmp_path / "cache.yaml"
+    cache.write_text("---\n".join(_SHOP.read_text().split("---\n")[:4]))
+    command = _verify(cache, tmp_path / "reports", "--only", "survives")
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
         assert process.stderr is not None
-        assert any("waiting for" in line for line in process.stderr), "it ended before its pods started"
+        assert any("node drained" in line for line in process.stderr), "it ended before its drills"
         (cluster,) = _own_clusters() - before
         process.send_signal(sent)
         assert "Traceback" not in process.stderr.read()
