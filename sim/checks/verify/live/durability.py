@@ -62,7 +62,9 @@ def judge_ledger(
         yield WRITES_LOST.unknown(subject, "One of its pods could not be read.", apart.detail["message"], **details)
     else:
         for drill in drills:
-            if drill.took_place and (found := drill.durability(server.kind)):
+            found = drill.durability(server.kind) if drill.took_place else None
+            # A server that did not come back has a result for that, and needs none for what is therefore not known.
+            if found and (found.failures or drill.healed.outcome is Outcome.OK):
                 yield _drill(server, drill, found, details | {"aspect": drill.name}, subjects)
 
 

@@ -14,6 +14,7 @@ from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import counted
 from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
 from sim.checks.verify.result import Result
 from sim.history import Outcome
@@ -97,7 +98,7 @@ class _Drills:
         if not workloads:
             return {}
         platform, recorder = self.platform, self.platform.recorder.of(name)
-        platform.say(f"{name}: {len(workloads)} workloads")
+        platform.say(f"{name}: {counted(len(workloads), 'workload')}")
         with ExitStack() as load:
             answers = {each.id: self._load(load, recorder, each) for each in workloads}
             load.callback(_stop_all, answers)
