@@ -53,6 +53,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "observability/board-rabbitmq": (alert("RabbitMQBacklog"),),
     "observability/board-mysql": (alert("DatabaseConnectionFailure"),),
     "failover/broker-*": (_MAJORITY,),
+    "failover/mysql-commits": (databases(2),),
     "failover/zone-loss": (_MAJORITY,),
     "failover/drain-budget": (_MAJORITY, disruption_budget()),
     "failover/game-day": (_MAJORITY, *services(*_CHECKOUT)),
@@ -127,6 +128,10 @@ _WITH_EVERY_SERVICE = (
 )
 
 
+_OF_THE_WHOLE_STACK = ("conformance/prometheus-scrape-settings", "isolation/tokens-roles", "isolation/mutations")
+"""These scenarios cannot tell a server that was never started from one that is wrong."""
+
+
 def fitted(scenarios: Mapping[str, Scenario], topology: Topology) -> Mapping[str, Scenario]:
     """Adapt the scenarios of ``WITH_WHATEVER_IS_THERE`` to a topology.
 
@@ -175,4 +180,5 @@ def with_requirements(scenarios: Iterable[Scenario]) -> Iterable[Scenario]:
         found = [
             r for name, required in REQUIREMENTS.items() if fnmatch.fnmatchcase(scenario.name, name) for r in required
         ]
-        yield replace(scenario, requires=(*scenario.requires, *found)) if found else scenario
+        whole_stack = scenario.whole_stack or scenario.name in _OF_THE_WHOLE_STACK
+        yield replace(scenario, requires=(*scenario.requires, *found), whole_stack=whole_stack)

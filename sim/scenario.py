@@ -149,6 +149,9 @@ class Scenario:
     ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
 
     ``about``: what its claim is about; ``STAND_IN`` for a claim about the services, whoever's images they run.
+    ``any_of_needs``: on a stack that lacks some of its ``needs``, it looks at the others. ``whole_stack``: it is left
+    out on a stack that was started with ``--only``. ``absent_servers`` is set for one run on such a stack: the
+    documented servers that it would look at, and that are not there.
     """
 
     name: str
@@ -173,6 +176,9 @@ class Scenario:
     stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
     long_form: LongForm | None = None
     about: Subject | None = None
+    any_of_needs: bool = False
+    whole_stack: bool = False
+    absent_servers: tuple[str, ...] = ()
     capabilities: tuple[Capability, ...] = ()
     lane: str = ""
     disrupts: tuple[ServerKind, ...] = ()
@@ -197,6 +203,11 @@ class Scenario:
         """A cluster's pods have no sidecars. Those have no address of their own, so their pod stands for them."""
         pods = {kind.name: kind.sidecar_of for kind in KINDS.values() if kind.sidecar_of}
         return replace(self, needs=tuple(dict.fromkeys(pods.get(kind, kind) for kind in self.needs)))
+
+    def among(self, kinds: Container[str]) -> Scenario:
+        """For a stack that has only these kinds of servers."""
+        there = tuple(kind for kind in self.needs if kind in kinds)
+        return replace(self, needs=there) if self.any_of_needs and there else self
 
     def without_optional(self, kinds: Container[ServerKind]) -> Scenario:
         if self.long_form is None:

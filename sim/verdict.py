@@ -49,6 +49,7 @@ class Verdict:
     ``beyond_fidelity`` marks an UNKNOWN whose only reason is that the server that ran is not the documented one. It is
     listed separately and does not affect the exit code unless the run is strict. The same applies to a FAIL with a
     ``contradiction``: it is fully explained by a known contradiction in the documentation (``C5``).
+    ``data_fault`` marks a FAIL for lost, doubled or unreadable data, which nothing excuses.
     """
 
     status: Status
@@ -57,6 +58,7 @@ class Verdict:
     numbers: Mapping[str, float] = field(default_factory=dict)
     beyond_fidelity: bool = False
     contradiction: str = ""
+    data_fault: bool = False
 
 
 def passed(reason: str, *evidence: str, numbers: Mapping[str, float] | None = None) -> Verdict:

@@ -213,6 +213,7 @@ SCENARIOS = (
             ),
         ),
         capabilities=(Capability.EVERY_SERVER,),
+        any_of_needs=True,
     ),
     Scenario(
         "conformance/images-on-record",
@@ -222,6 +223,7 @@ SCENARIOS = (
         _images,
         Fact(ops.IMAGE, "2", _recorded_images, _image_problem, "the recorded image runs"),
         capabilities=(Capability.EVERY_SERVER,),
+        any_of_needs=True,
     ),
     _limits_scenario("mysql", "each database", "5"),
     _limits_scenario("rabbitmq", "each broker node", "6"),

@@ -14,10 +14,13 @@ from functools import partial
 from typing import Any
 
 from sim.actions.faults.terminate import Terminate
+from sim.actions.machine_load import measure_outside_load
+from sim.actions.repeating import repeat
 from sim.backends.probing.calls import Called, Series, Target
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault, UndoStep
 from sim.checks import operations as ops
+from sim.checks.findings import busy_machine, is_busy
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.fail2ban.protocol import BanServer
@@ -39,7 +42,6 @@ from .checks.bans import (
     WATCHED,
     WITHIN,
     ban_for,
-    is_starved,
 )
 from .outages import repeat_doubtful_flood
 
@@ -50,7 +52,7 @@ _WATCH_S = 30.0
 _PACE_S = 0.05
 _TIMEOUT_S = 20.0
 _ATTEMPTS = 5
-_UNDO = ("fail2ban-client", "reload", "--restart", "--unban", "--all")
+_UNDO = ("fail2ban-client", "reload", "--restart", "--unban")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,20 +93,19 @@ class _Clients:
         addresses = sorted(self.bans.banned().get(self.ban.name, ()))
         self.context.record(ops.BANNED, self.ban.name, Outcome.OK, addresses=addresses, culprit=self.address(_CULPRIT))
 
-    def timed_call(self, within_s: float, failures: Sequence[Series], *watches: tuple[str, Series]) -> bool:
+    def timed_call(self, within_s: float, failures: Sequence[Series], *watches: tuple[str, Series]) -> str:
         """Send the culprit's failures and then the watches, and record the machine's load meanwhile.
 
-        Returns False for an invalid measurement: the last watch ended late, and the machine was starved.
+        Returns why to try again: each watch saw what it waited for, but late, and other processes filled the machine.
         """
-        control, clock = self.context.control, self.context.clock
-        began_s, before = clock.now_s(), control.host()
+        outside_share = measure_outside_load(self.context)
         calls = self.call(_CULPRIT, *((FAILING, one) for one in failures), *watches)
-        after, share = control.host(), None
-        if before and after:
-            share = round((after.busy_s - before.busy_s) / (after.cpus * (clock.now_s() - began_s)), 3)
-        self.context.record(ops.MACHINE_LOAD, "", Outcome.OK, busy_share=share)
-        last_failure = calls[len(failures) - 1][-1]
-        return calls[-1][-1].sent_s - last_failure.sent_s - last_failure.took_s <= within_s or not is_starved(share)
+        share = outside_share()
+        self.context.record(ops.MACHINE_LOAD, "", Outcome.OK, outside_share=share)
+        last_failure, watched = calls[len(failures) - 1][-1], calls[len(failures) :]
+        happened = all(seen[-1].status in series.until for seen, (_, series) in zip(watched, watches, strict=True))
+        late = calls[-1][-1].sent_s - last_failure.sent_s - last_failure.took_s > within_s
+        return busy_machine(share) if happened and late and share and is_busy(share) else ""
 
     def health_check(self) -> Series:
         return Series(health(self.context), timeout_s=_TIMEOUT_S)
@@ -129,18 +130,19 @@ def _by(one: Called) -> str:
 
 @contextmanager
 def _clients(context: ScenarioContext, status: int) -> Iterator[_Clients]:
-    """Lifts all bans and clears the failure counts at the end, even if this process dies."""
+    """Lifts the jail's bans and clears its failure counts at the end, even if this process dies."""
     (fail2ban,), (traefik,) = context.plan.of_kind("fail2ban"), context.plan.of_kind("traefik")
     bans: BanServer = context.servers.client(fail2ban.name)
+    ban = ban_for(context.topology, status)
     target = Target(traefik.address, traefik.port("https").number, context.servers.ingress().host)
-    undo = UndoStep("inside", fail2ban.name, _UNDO)
+    undo = UndoStep("inside", fail2ban.name, (*_UNDO, ban.name))
     held = ActiveFault("bans", (fail2ban.name,), (undo,), datetime.now(UTC).isoformat(timespec="seconds"))
     with context.control.network((_CULPRIT, _BYSTANDER)) as network:
         context.control.record_fault(held)
         try:
-            yield _Clients(context, network, target, ban_for(context.topology, status), bans)
+            yield _Clients(context, network, target, ban, bans)
         finally:
-            bans.start_over()
+            bans.start_over(ban.name)
             context.control.clear_fault(held)
 
 
@@ -158,13 +160,26 @@ def _failures(context: ScenarioContext, ban: Ban, count: int, *, forged_address:
     return [Series(path, headers=headers, timeout_s=_TIMEOUT_S) for path in paths]
 
 
-def _until_valid(context: ScenarioContext, status: int, attempt: Callable[[_Clients], bool]) -> None:
-    """Repeat an attempt whose measurement was invalid. Each begins with an intent, and the last one is judged."""
-    for _ in range(_ATTEMPTS):
+def _jail_runs(context: ScenarioContext, status: int) -> bool:
+    """A jail that does not run is recorded and left alone: the clean-up after an attempt would start it."""
+    (fail2ban,) = context.plan.of_kind("fail2ban")
+    bans: BanServer = context.servers.client(fail2ban.name)
+    jail, running = ban_for(context.topology, status).name, sorted(bans.banned())
+    if jail not in running:
+        context.record(ops.JAIL, jail, Outcome.FAILED, running=running)
+    return jail in running
+
+
+def _until_valid(context: ScenarioContext, status: int, attempt: Callable[[_Clients], str]) -> None:
+    """Repeat an attempt that a busy machine delayed. Each begins with an intent, and each is judged."""
+
+    def once() -> str:
         context.record(ops.INTENT, "", Outcome.OK, tries=[ops.MACHINE_LOAD])
         with _clients(context, status) as clients:
-            if attempt(clients):
-                return
+            return attempt(clients)
+
+    if _jail_runs(context, status):
+        repeat(context, "the timing of the ban", once, str, most=_ATTEMPTS)
 
 
 def guessed_passwords(context: ScenarioContext) -> None:
@@ -179,19 +194,19 @@ def ban_ends(context: ScenarioContext) -> None:
     _until_valid(context, _SCAN, _time_unban)
 
 
-def _time_ban(clients: _Clients) -> bool:
+def _time_ban(clients: _Clients) -> str:
     """One client reaches the limit and forges the address of the other, which stays one failure below it."""
     context, ban = clients.context, clients.ban
     few = _failures(context, ban, ban.max_retry - 1)
     enough = _failures(context, ban, ban.max_retry, forged_address=clients.address(_BYSTANDER))
     clients.call(_BYSTANDER, *((WITHIN, one) for one in few), (WITHIN, clients.health_check()))
-    valid = clients.timed_call(BANNED_WITHIN_S, enough, (WATCHED, clients.watch(until=_SILENT)))
+    why_again = clients.timed_call(BANNED_WITHIN_S, enough, (WATCHED, clients.watch(until=_SILENT)))
     clients.record_banned()
     clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
-    return valid
+    return why_again
 
 
-def _time_unban(clients: _Clients) -> bool:
+def _time_unban(clients: _Clients) -> str:
     """The ban time is shortened to a few seconds."""
     context, ban = clients.context, clients.ban
     shortened_s, configured_s = context.parameters["ban_s"], clients.bans.ban_time_s(ban.name)
@@ -208,6 +223,8 @@ def _time_unban(clients: _Clients) -> bool:
 def ban_outlives_restart(context: ScenarioContext) -> None:
     """Restart Fail2Ban as Kubernetes would. The control: once the ban is lifted, the client is served."""
     (fail2ban,) = context.plan.of_kind("fail2ban")
+    if not _jail_runs(context, _SCAN):
+        return
     with _clients(context, _SCAN) as clients:
         clients.call(
             _CULPRIT,
@@ -219,12 +236,13 @@ def ban_outlives_restart(context: ScenarioContext) -> None:
         clients.call(_CULPRIT, (AFTER_RESTART, clients.watch(until=_SILENT)))
         clients.record_banned()
         clients.call(_BYSTANDER, (OTHERS, clients.health_check()))
-        clients.bans.start_over()
+        clients.bans.start_over(clients.ban.name)
         clients.call(_CULPRIT, (LIFTED, clients.watch(until=_SERVED)))
 
 
 def flood(context: ScenarioContext) -> None:
-    repeat_doubtful_flood(context, partial(_flood_until_banned, context))
+    if _jail_runs(context, _FLOOD):
+        repeat_doubtful_flood(context, partial(_flood_until_banned, context))
 
 
 def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
@@ -240,6 +258,7 @@ def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
             timeout_s=_TIMEOUT_S,
             at_once=int(parameters["connections"]),
         )
+        outside_share = measure_outside_load(context)
         (calls,) = clients.network.call(_CULPRIT.full_name, clients.target, [series])
         answered = [one for one in calls if one.status != _SILENT]
         by = [_by(one) for one in answered]
@@ -250,6 +269,7 @@ def _flood_until_banned(context: ScenarioContext) -> Mapping[str, Any]:
             "silent": len(answered) - by.count(RATE_LIMIT) - by.count(GATEWAY),
             "lasted_s": round(ended_s - calls[0].sent_s, 4),
             "slowest_s": round(max((one.took_s for one in answered), default=0.0), 4),
+            "outside_share": outside_share(),
         }
         context.record(ops.FLOOD, series.path, Outcome.OK, actor=_CULPRIT.name, **figures)
         clients.call(_CULPRIT, (WATCHED, clients.watch(until=_SILENT)))

@@ -11,6 +11,8 @@ from typing import Any
 from sim.actions.faults.kill import Kill
 from sim.actions.faults.pause import Pause
 from sim.actions.faults.together import Together
+from sim.actions.machine_load import measure_outside_load
+from sim.actions.repeating import repeat
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -84,6 +86,7 @@ def circuit_breaker(context: ScenarioContext) -> None:
                 )
             if last == BREAKER or attempt == _KILLS:
                 break
+            context.record(ops.REPEAT, "the kill of the gateways", Outcome.OK, why=f"{last} answered, not the breaker")
             _until_served(context, health(context), for_s=_OPEN_S)
     _until_served(context, health(context), for_s=CLOSED_S)
 
@@ -106,12 +109,13 @@ def _until_served(context: ScenarioContext, path: str, *, for_s: float) -> None:
 def repeat_doubtful_flood(context: ScenarioContext, flood: Callable[[], Mapping[str, Any]]) -> None:
     """Call ``flood``, which returns the figures that it recorded, until they are clear or no attempt is left."""
     limit = context.topology.ingress.rate_limit if context.topology.ingress else None
-    for _ in range(_FLOODS):
-        figures = flood()
-        if limit is None or not is_doubtful(figures, limit):
-            return
-        # The next flood may have the same address, and must find its bucket full again.
-        context.clock.sleep_s(limit.burst / limit.requests_per_s)
+
+    def why_again(figures: Mapping[str, Any]) -> str:
+        return "a stalled request may explain what was admitted" if limit and is_doubtful(figures, limit) else ""
+
+    # The next flood may have the same address, and must find its bucket full again.
+    refill_s = limit.burst / limit.requests_per_s if limit else 0.0
+    repeat(context, "the flood", flood, why_again, most=_FLOODS, pause_s=refill_s)
 
 
 def rate_limit(context: ScenarioContext) -> None:
@@ -129,6 +133,7 @@ def _send_bursts(context: ScenarioContext) -> Mapping[str, Any]:
     answers, slowest_s = Counter[str](), 0.0
     with ExitStack() as opened:
         visitors = [opened.enter_context(closing(ingress.visitor(client))) for client in clients]
+        outside_share = measure_outside_load(context)
         began_s = clock.now_s()
         ends_s = began_s + context.parameters["longest_s"]
         while answers[RATE_LIMIT] < context.parameters["refusals"] and not answers[NOBODY] and clock.now_s() < ends_s:
@@ -146,6 +151,7 @@ def _send_bursts(context: ScenarioContext) -> Mapping[str, Any]:
         "silent": answers[NOBODY],
         "lasted_s": lasted_s,
         "slowest_s": round(slowest_s, 4),
+        "outside_share": outside_share(),
     }
     context.record(ops.FLOOD, path, Outcome.OK, **figures)
     return figures

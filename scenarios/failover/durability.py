@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from sim.actions.faults.kill import Kill
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
+from sim.actions.repeating import repeat
 from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
-from sim.errors import SimError
+from sim.errors import RigError, SimError, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
@@ -21,6 +22,7 @@ from .broker_drills import wait, wait_for_confirms, wait_under_load
 
 STEADY_S = 2.0
 OUTAGE_S = 2.0
+_READS = 3
 _CONFIRMS_BEFORE = _CONFIRMS_AFTER = 10
 
 
@@ -102,18 +104,37 @@ def recover(context: ScenarioContext, progress: Progress) -> None:
 
 
 def take_inventory(
-    context: ScenarioContext, storage: StorageServer, op: str, *, without: frozenset[str] = frozenset()
+    context: ScenarioContext,
+    storage: StorageServer,
+    op: str,
+    *,
+    without: frozenset[str] = frozenset(),
+    reads: int = _READS,
 ) -> bool:
-    """Record all stored entries; False if they could not be read.
+    """Record all stored entries; False if they could not be read. A read without an answer is repeated.
 
     ``without`` removes some from the result, which is then marked as simulated.
     """
+    error = repeat(
+        context,
+        f"a read of {storage.server}",
+        lambda: _read_entries(context, storage, op, without),
+        lambda error: error.what if isinstance(error, Unreachable) else "",
+        most=reads,
+    )
+    return error is None
+
+
+def _read_entries(
+    context: ScenarioContext, storage: StorageServer, op: str, without: frozenset[str]
+) -> SimError | None:
     began_s, ledger_store = context.clock.now_s(), storage.ledger_store()
     try:
         found = ledger_store.inventory()
     except SimError as error:
-        context.record(op, storage.server, Outcome.INDETERMINATE, message=str(error))
-        return False
+        rig_error = isinstance(error, RigError)
+        context.record(op, storage.server, Outcome.INDETERMINATE, message=str(error), rig_error=rig_error)
+        return error
     finally:
         ledger_store.close()
     context.record(
@@ -125,7 +146,7 @@ def take_inventory(
         simulated=bool(without),
         took_s=round(context.clock.now_s() - began_s, 6),
     )
-    return True
+    return None
 
 
 def clear(storage: StorageServer) -> None:

@@ -14,6 +14,7 @@ from functools import partial
 
 from sim.actions.backup.manifest import Manifest
 from sim.checks import operations as ops
+from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.mysql_cluster.plan import ROUTER_KIND
@@ -33,6 +34,8 @@ _AFTER_AN_ERROR_S = 30.0
 _MOST_KEPT = 3
 """Rounds that are kept in full, of those that failed and again of those that were UNKNOWN."""
 _RESET_ATTEMPTS = 2
+_TRY_LATER = frozenset({"429", "504"})
+"""The gateway's answers to too many requests and after a time-out, which a busy machine can cause."""
 _RESTART_DEADLINE_S = 300.0
 """Within hours a machine is busy at times; a broker node then took 105 s to start."""
 _CALM = Pace(
@@ -100,8 +103,12 @@ def _judged_round(targets: Targets, number: int, minutes: float) -> Verdict:
     context.record(
         ops.ROUND_START, "", Outcome.OK, number=number, clusters=list(cluster_writes(context)), backup=takes_backup
     )
-    if error := _error_of(partial(_play, targets, minutes, takes_backup=takes_backup)):
-        context.record(ops.GAME, "", Outcome.FAILED, message=error)
+    try:
+        _play(targets, minutes, takes_backup=takes_backup)
+    except Exception as error:  # noqa: BLE001 - one bad round must not end a game of hours
+        # A server that refuses what had to work has failed; any other error may be the rig's.
+        refused = isinstance(error, Refused) and error.code not in _TRY_LATER
+        context.record(ops.GAME, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}", refused=refused)
         context.clock.sleep_s(_AFTER_AN_ERROR_S)
     images = {server.image.component: server.image for server in context.plan.servers}
     return judge_round(Evidence(tuple(context.history), context.topology, context.plan.environment, images))

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from sim.actions.faults.kill import Kill
 from sim.actions.faults.pause import Pause
+from sim.actions.machine_load import measure_outside_load
 from sim.checks import operations as ops
 from sim.checks.blast_radius import KINDS
 from sim.errors import SimError
@@ -29,7 +30,6 @@ from .checks.tracing import (
     judge_failure,
     judge_silent_collector,
 )
-from .host_load import measure_host_load
 
 _ARRIVAL_S: Final = 20.0
 _SETTLED_S: Final = 30.0
@@ -161,7 +161,7 @@ def _record_trace(
 
     It is not read once more: by then it may have grown by a span whose parent is still on its way.
     """
-    store, began_s, busy_share = _store(context), context.clock.now_s(), measure_host_load(context)
+    store, began_s, outside_share = _store(context), context.clock.now_s(), measure_outside_load(context)
 
     def arrived(found: Trace | None) -> bool:
         return found is not None and whole(found)
@@ -171,7 +171,7 @@ def _record_trace(
             lambda: store.trace(trace_id), context.clock, deadline_s=_ARRIVAL_S, satisfied=arrived, poll_s=_POLL_S
         )
         waited_s = round(context.clock.now_s() - began_s, 3)
-        detail["host_busy_share"] = busy_share()
+        detail["outside_share"] = outside_share()
     except SimError as error:
         context.record(ops.SPANS, trace_id, Outcome.INDETERMINATE, caller=caller, message=str(error), **detail)
         return

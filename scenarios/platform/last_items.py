@@ -6,6 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from sim.checks.sales import judge_last_items
+from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
 from .selling import Sale
@@ -27,13 +28,17 @@ def _run(context: ScenarioContext, shoppers: int, items: int) -> None:
         people = list(pool.map(ready, range(shoppers)))
     start = threading.Barrier(shoppers)
 
-    def buy(number: int) -> None:
+    def buy(number: int) -> Outcome:
         shopper, address_id = people[number]
         start.wait(30.0)
-        sale.check_out(shopper, address_id, f"{sale.sku}-{number}")
+        return sale.check_out(shopper, address_id, f"{sale.sku}-{number}").outcome
 
     with ThreadPoolExecutor(shoppers) as pool:
-        list(pool.map(buy, range(shoppers)))
+        outcomes = list(pool.map(buy, range(shoppers)))
+    until_s = context.clock.now_s() + _SETTLED_S
+    for number, outcome in enumerate(outcomes):
+        if outcome is Outcome.INDETERMINATE and context.clock.now_s() < until_s:
+            sale.settle(*people[number], f"{sale.sku}-{number}")
     sale.see_ledger([shopper for shopper, _ in people], _SETTLED_S)
     sale.withdraw()
 

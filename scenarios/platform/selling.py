@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,11 +16,12 @@ from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpReply
 from sim.support.waiting import poll
 
-from .shoppers import Shopper, administrator, sign_in
+from .shoppers import Shopper, administrator, patiently, sign_in
 
 _POLL_S = 0.25
 _PAGE = 100
-_ATTEMPTS = 5
+_OUR_FAULT = frozenset({"401", "429"})
+"""An expired token and the rate limit say nothing about the data."""
 
 
 @dataclass(slots=True)
@@ -36,25 +39,30 @@ class Sale:
         mark = f"{context.rng.getrandbits(48):012x}"
         sale = cls(context, staff, f"SIM-{mark.upper()}")
         slug = {"slug": f"sim-{mark}", "name": f"Sim {mark}"}
-        done(staff.ask("POST", "/api/products/categories", slug))
+        sale.set_up(staff, "POST", "/api/products/categories", slug)
         draft = {"sku": sale.sku, "name": f"Sim {mark}", "category": f"sim-{mark}", "unit_price_cents": 1250}
-        done(staff.ask("POST", "/api/products", draft))
-        done(staff.ask("POST", f"/api/products/{sale.sku}/stock", {"change": items, "reason": "received"}))
+        sale.set_up(staff, "POST", "/api/products", draft)
+        sale.set_up(staff, "POST", f"/api/products/{sale.sku}/stock", {"change": items, "reason": "received"})
         sale.see_stock(BEFORE)
         return sale
 
+    def set_up(self, shopper: Shopper, method: str, path: str, body: Any) -> Mapping[str, Any]:
+        """A request that only prepares the sale. Its key lets it take effect once, however often it is sent."""
+        key = uuid.uuid4().hex
+        return done(patiently(self.context, f"{method} {path}", lambda: shopper.ask(method, path, body, key=key)))
+
     def equip(self, shopper: Shopper) -> str:
         """Put one item into the customer's basket and store a delivery address. Returns the address ID."""
-        self.fill(shopper)
+        self.set_up(shopper, "PUT", f"/api/baskets/current/items/{self.sku}", {"quantity": 1})
         where = {"line1": "12 rue de la Paix", "postal_code": "75002", "city": "Paris", "country": "FR"}
-        kept = done(shopper.ask("POST", "/api/addresses", {"recipient": "Sim Shopper", **where}))
+        kept = self.set_up(shopper, "POST", "/api/addresses", {"recipient": "Sim Shopper", **where})
         return str(kept["address_id"])
 
     def fill(self, shopper: Shopper) -> None:
         done(shopper.ask("PUT", f"/api/baskets/current/items/{self.sku}", {"quantity": 1}))
 
-    def check_out(self, shopper: Shopper, address_id: str, call: str) -> HttpReply:
-        """Try one checkout and record its result."""
+    def check_out(self, shopper: Shopper, address_id: str, call: str, *, settles: bool = False) -> HttpReply:
+        """Try one checkout and record its result. ``settles``: it asks again for one that had no clear answer."""
         reply = shopper.ask("POST", "/api/orders/checkout", {"address_id": address_id}, key=call, timeout_s=20.0)
         document = reply.document()
         self.context.record(
@@ -67,8 +75,14 @@ class Sale:
             order_id=str(document.get("order_id", "")) if isinstance(document, Mapping) else "",
             latency_s=round(reply.latency_s, 4),
             message=reply.message,
+            settles=settles,
         )
         return reply
+
+    def settle(self, shopper: Shopper, address_id: str, call: str) -> None:
+        """Find out what became of a checkout without a clear answer: its key gives the first one's result."""
+        self.context.record(ops.REPEAT, "a checkout", Outcome.OK, why="no clear answer")
+        patiently(self.context, "a checkout", lambda: self.check_out(shopper, address_id, call, settles=True))
 
     def on_hand(self) -> int:
         return int(done(self.staff.ask("GET", f"/api/products/{self.sku}/stock?limit=1"))["on_hand"])
@@ -80,7 +94,7 @@ class Sale:
         after: str | None = ""
         while after is not None:
             path = f"/api/products/{self.sku}/stock?limit={_PAGE}" + (f"&after={after}" if after else "")
-            card = done(self._get_with_retries(self.staff, path))
+            card = done(self._get(self.staff, path))
             movements += [{k: m[k] for k in ("quantity", "kind", "reference")} for m in card["movements"]]
             after = card["next"]
         self.context.record(
@@ -95,14 +109,26 @@ class Sale:
 
     def see_ledger(self, shoppers: Sequence[Shopper], deadline_s: float) -> None:
         """Wait until all orders are settled or the deadline; then record orders, deliveries and the stock."""
-        orders = self._settled(shoppers, deadline_s)
-        kept = ("order_id", "state", "settled")
-        items = [{name: item[name] for name in kept} for item in orders]
-        self.context.record(ops.ORDERS, "orders", Outcome.OK, items=items)
-        deliveries = [item for s in shoppers for item in self._all(s, "/api/deliveries")]
-        items = [{name: item[name] for name in ("order_id", "delivery_id", "state")} for item in deliveries]
-        self.context.record(ops.DELIVERIES, "deliveries", Outcome.OK, items=items)
-        self.see_stock(AFTER)
+        with self._reading(ops.ORDERS):
+            kept = ("order_id", "state", "settled")
+            items = [{name: item[name] for name in kept} for item in self._settled(shoppers, deadline_s)]
+            self.context.record(ops.ORDERS, "orders", Outcome.OK, items=items)
+        with self._reading(ops.DELIVERIES):
+            deliveries = [item for s in shoppers for item in self._all(s, "/api/deliveries")]
+            items = [{name: item[name] for name in ("order_id", "delivery_id", "state")} for item in deliveries]
+            self.context.record(ops.DELIVERIES, "deliveries", Outcome.OK, items=items)
+        with self._reading(ops.STOCK):
+            self.see_stock(AFTER)
+
+    @contextmanager
+    def _reading(self, op: str) -> Iterator[None]:
+        """Record that the platform does not give its data, which is its failure and not the rig's."""
+        try:
+            yield
+        except (Refused, Unreachable) as error:
+            if isinstance(error, Refused) and error.code in _OUR_FAULT:
+                raise
+            self.context.record(op, op, Outcome.FAILED, message=f"{error.what} {error.evidence}".strip())
 
     def withdraw(self) -> None:
         self.staff.ask("DELETE", f"/api/products/{self.sku}")
@@ -120,19 +146,12 @@ class Sale:
         after: str | None = ""
         while after is not None:
             where = f"{path}?limit={_PAGE}" + (f"&after={after}" if after else "")
-            page = done(self._get_with_retries(shopper, where))
+            page = done(self._get(shopper, where))
             yield from page["items"]
             after = page["next"]
 
-    def _get_with_retries(self, shopper: Shopper, path: str) -> HttpReply:
-        """Retry a read request a few times while the platform recovers; reading changes nothing."""
-        reply = shopper.ask("GET", path)
-        for _ in range(_ATTEMPTS):
-            if reply.accepted:
-                break
-            self.context.clock.sleep_s(_POLL_S * 4)
-            reply = shopper.ask("GET", path)
-        return reply
+    def _get(self, shopper: Shopper, path: str) -> HttpReply:
+        return patiently(self.context, f"GET {path.partition('?')[0]}", lambda: shopper.ask("GET", path))
 
 
 def done(reply: HttpReply) -> Mapping[str, Any]:

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
+from sim.actions.repeating import repeat
 from sim.errors import Refused, Unreachable
 from sim.scenario import ScenarioContext
 from sim.servers.http_protocol import HttpGateway, HttpReply
 
 ADMIN = "admin"
 REGISTER, LOGIN = "/api/auth/register", "/api/auth/login"
+_PATIENCE_S, _PAUSE_S = 60.0, 1.0
+_TEMPORARY = frozenset({429, 502, 503, 504})
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +63,21 @@ class Shopper:
         return True
 
 
+def patiently(context: ScenarioContext, what: str, send: Callable[[], HttpReply]) -> HttpReply:
+    """Send a request that may be sent twice, until it gets neither a time-out nor a temporary error.
+
+    For what prepares a claim or reads its result, never for what it is about: a busy machine then only costs time.
+    """
+    until_s = context.clock.now_s() + _PATIENCE_S
+
+    def why_again(reply: HttpReply) -> str:
+        if context.clock.now_s() >= until_s or (reply.answered and reply.status not in _TEMPORARY):
+            return ""
+        return f"answered {reply.status}" if reply.answered else "no answer"
+
+    return repeat(context, what, send, why_again, most=int(_PATIENCE_S / _PAUSE_S), pause_s=_PAUSE_S)
+
+
 def new_login(context: ScenarioContext) -> Login:
     return Login(f"shopper-{context.rng.getrandbits(48):012x}@example.com", secrets.token_urlsafe(18))
 
@@ -81,10 +99,9 @@ def administrator(context: ScenarioContext) -> Login:
 def enrol(context: ScenarioContext, gateway: HttpGateway | None = None, *, stays: bool = False) -> Shopper:
     """Register a new customer and sign in. Raises Refused or Unreachable when the platform does not let them in."""
     shopper = Shopper(gateway or context.servers.gateway(), new_login(context), address(context))
-    name = {"name": "Sim Shopper"}
-    document = _document(
-        shopper.ask("POST", REGISTER, {"email": shopper.login.email, "password": shopper.login.password, **name})
-    )
+    body = {"email": shopper.login.email, "password": shopper.login.password, "name": "Sim Shopper"}
+    key = shopper.login.email
+    document = _document(patiently(context, f"POST {REGISTER}", lambda: shopper.ask("POST", REGISTER, body, key=key)))
     return sign_in(context, shopper.login, shopper.gateway, user_id=str(document["user_id"]), stays=stays)
 
 
@@ -97,7 +114,8 @@ def sign_in(
     stays: bool = False,
 ) -> Shopper:
     shopper = Shopper(gateway or context.servers.gateway(), login, address(context))
-    document = _document(shopper.ask("POST", LOGIN, {"email": login.email, "password": login.password}))
+    body = {"email": login.email, "password": login.password}
+    document = _document(patiently(context, f"POST {LOGIN}", lambda: shopper.ask("POST", LOGIN, body)))
     return Shopper(shopper.gateway, login, shopper.address, user_id, str(document["access_token"]), stays)
 
 

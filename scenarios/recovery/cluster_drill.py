@@ -46,7 +46,7 @@ def disrupt_under_load(
             if effective:
                 _write_during_fault(context, progress, promise.writes, load.writers)
                 if promise.readable:
-                    _read_survivors(context, cluster, promise.read_attempts)
+                    take_inventory(context, cluster, ops.SURVIVORS_INVENTORY, reads=promise.read_attempts)
                 meanwhile()
         wait_until_complete(context, cluster, AFTER)
         recover(context, progress)
@@ -65,12 +65,6 @@ def _write_during_fault(context: ScenarioContext, progress: Progress, expected: 
     wait_under_load(context, progress, _SHORTEST_FAULT_S)
     # A little longer than the deadline, so that the history shows that it was missed.
     wait(context, lambda: bool(progress.failure) or has_evidence(), RECOVERY_DEADLINE_S + 2.0)
-
-
-def _read_survivors(context: ScenarioContext, cluster: StorageServer, attempts: int) -> None:
-    for _ in range(attempts):
-        if take_inventory(context, cluster, ops.SURVIVORS_INVENTORY):
-            return
 
 
 def wait_until_complete(context: ScenarioContext, cluster: StorageServer, phase: str) -> bool:

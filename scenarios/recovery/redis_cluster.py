@@ -13,9 +13,12 @@ from sim.actions.faults.partition import Partition
 from sim.actions.faults.recovery import all_serving
 from sim.actions.faults.together import Together
 from sim.actions.load.writing import Entries, put, writing
+from sim.actions.machine_load import measure_outside_load
+from sim.actions.repeating import repeat
 from sim.backends.undo import UndoStep, apply_all
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK
+from sim.checks.findings import busy_machine, is_busy
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import Control, Scenario, ScenarioContext
@@ -85,13 +88,17 @@ class _Drill:
     def wait_for_master(self, among: tuple[str, ...], deadline_s: float = _DEADLINE_S) -> bool:
         return wait(self.context, lambda: any(shard.master in among for shard in self.cluster.shards()), deadline_s)
 
-    def fail_over_to(self, replica: str) -> bool:
-        """Redis gives a manual failover up after 5 s, which a busy machine can exceed."""
-        for _ in range(_FAILOVER_ATTEMPTS):
+    def fail_over_to(self, replica: str) -> None:
+        """Redis gives a manual failover up after 5 s. It is repeated only if other processes filled the machine."""
+
+        def attempt() -> str:
+            outside_share = measure_outside_load(self.context)
             self.cluster.promote(replica)
-            if self.wait_for_master((replica,), _DEADLINE_S / 2):
-                return True
-        return False
+            done, share = self.wait_for_master((replica,), _DEADLINE_S / 2), outside_share()
+            self.context.record(ops.FAILBACK, replica, Outcome.OK if done else Outcome.FAILED, outside_share=share)
+            return busy_machine(share) if share and is_busy(share) and not done else ""
+
+        repeat(self.context, f"the failover to {replica}", attempt, str, most=_FAILOVER_ATTEMPTS)
 
     def lose_the_only_copy(self) -> None:
         """The control. The master still reaches the other masters, so it accepts writes for as long as it takes."""
@@ -220,7 +227,7 @@ def _node_replaced(drill: _Drill) -> None:
     drill.disrupt(_MASTER_DOWN, _RETRYING, replace)
     if not cluster.problem():
         # As the master, the new node is the one from which the last inventory reads its shard.
-        context.record(ops.FAILBACK, node, Outcome.OK if drill.fail_over_to(node) else Outcome.FAILED)
+        drill.fail_over_to(node)
         cluster.join_nodes()
         take_inventory(context, drill.ledger(_PLAIN), ops.INVENTORY)
     drill.lose_the_only_copy()

@@ -38,13 +38,13 @@ class _RecordedSale(Sale):
             self.context.record(ops.SHOP_REQUEST, BASKET, Outcome.FAILED, actor=shopper.user_id, status=status)
             raise
 
-    def check_out(self, shopper: Shopper, address_id: str, call: str) -> HttpReply:
+    def check_out(self, shopper: Shopper, address_id: str, call: str, *, settles: bool = False) -> HttpReply:
         """After an order the customer waits until the basket is emptied.
 
         Ordering it again would reserve stock before being refused. The orders service gives that back only if it can
         within a second, so a slow moment would leave a reservation that no failed checkout explains.
         """
-        reply = super().check_out(shopper, address_id, call)
+        reply = super().check_out(shopper, address_id, call, settles=settles)
         if reply.accepted:
             until(self.context, lambda: _has_empty_basket(shopper), _EMPTIED_S, _PAUSE_S)
         return reply

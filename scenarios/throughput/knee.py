@@ -10,8 +10,11 @@ from sim.actions.load.open_loop import Segment
 from sim.actions.load.samples import LoadReport
 from sim.actions.load.shop_engine import ShopEngine
 from sim.actions.load.timed_actions import TimedAction
+from sim.actions.machine_load import measure_outside_load
+from sim.checks import operations as ops
 from sim.checks.statistics.load_history import WARM_UP, Load, loads
 from sim.checks.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
+from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
 from . import scraping
@@ -92,6 +95,8 @@ class Ladder:
         promise = Promise(objectives.p99_s, objectives.error_share)
         steps: list[Load] = []
         while len(steps) < MOST_STEPS:
+            if steps:
+                context.record(ops.REPEAT, f"the step at {rate_per_s:g}/s", Outcome.OK, why="no clear result")
             name = step_name(rate_per_s, len(steps) + 1, prefix)
             steps.append(self._step(context, engine, Segment(name, rate_per_s, self.step_s), watch))
             if not carried(steps[-1], promise):
@@ -105,7 +110,13 @@ class Ladder:
         """Run one step and return the load in the form that the judge reads."""
         if watch is not None:
             watch.begin()
+        outside_share = measure_outside_load(context)
         report = engine.play(segment, watch.actions(self.step_s) if watch is not None else ())
+        if (share := outside_share()) is not None:
+            # The generator's processes are not sim's own, and are no foreign load either.
+            cpus = host.cpus if (host := context.control.host()) else 1
+            share = round(max(0.0, share - report.cpu_share * report.workers / cpus), 3)
+        context.record(ops.MACHINE_LOAD, "", Outcome.OK, step=segment.name, outside_share=share)
         if watch is not None:
             watch.write(report)
         record(context, engine.name, context.servers.gateway().name, report)

@@ -11,6 +11,7 @@ from sim.history import Observation
 from sim.scenario import ScenarioContext
 
 KNEE = "throughput/knee"
+_STEP_NAME = {ops.SEGMENT: "name", ops.INTERVAL: "segment", ops.MACHINE_LOAD: "step"}
 
 
 def take_over_steps(context: ScenarioContext) -> tuple[Observation, ...]:
@@ -22,8 +23,7 @@ def take_over_steps(context: ScenarioContext) -> tuple[Observation, ...]:
     if _climb(context, seen).broken is None:
         return ()
     for o in seen:
-        step = o.detail.get("name") if o.op == ops.SEGMENT else o.detail.get("segment") if o.op == ops.INTERVAL else ""
-        if str(step).startswith(STEP):
+        if str(o.detail.get(_STEP_NAME.get(o.op, ""))).startswith(STEP):
             context.history.append(replace(o, scenario=context.scenario))
     return seen
 

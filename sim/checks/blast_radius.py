@@ -17,7 +17,7 @@ from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import Outage, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, STEADY_SHARE, lasted, recovery, share_confirmed, to_ms
-from sim.checks.sales import Sales, faults_of, sales
+from sim.checks.sales import Sales, check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.services.contract.shop import ASKS
@@ -98,16 +98,13 @@ def dependent_services(topology: Topology, server: str) -> frozenset[str]:
 
 def _check_sales(seen: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
     """Checks that each accepted checkout led to one order, one delivery and one stock movement."""
-    ledger = sales(seen)
-    if isinstance(ledger, str):
-        findings.inconclusive.append(ledger)
+    ledger = check_sales(seen, findings)
+    if ledger is None:
         return
     lost = _lost(ledger)
     fault_s = found[0].struck_s(only(seen, ops.CHECKOUT)) if found else math.inf
     accepted_s = {str(o.detail["order_id"]): o.t_s for o in only(seen, ops.CHECKOUT) if o.outcome is Outcome.OK}
     earliest_s = min((accepted_s[order] for order in lost), default=fault_s)
-    interrupted = ledger.unsure + sum(ledger.refused.values())
-    findings.failures += faults_of(ledger, may_stay_reserved=interrupted)
     findings.numbers.update(
         {
             **ledger.numbers(),

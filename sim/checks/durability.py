@@ -87,19 +87,25 @@ def check_durability(
     found = outages(seen, findings, wanted=faults)
     fault_s = found[0].struck_s(writes) if found else math.inf
     if not inventory.seen:
-        findings.inconclusive.append("the final inventory was not taken")
+        check_unread(only(seen, ops.INVENTORY), promise.what, findings)
     else:
         _check_loss(promise, tally, writes, fault_s, findings)
         if inventory.broken:
-            findings.failures.append(
-                f"{len(inventory.broken)} {promise.what} are incomplete: {named(inventory.broken)}"
-            )
+            findings.data_fault(f"{len(inventory.broken)} {promise.what} are incomplete: {named(inventory.broken)}")
         _check_unfinished(promise, begun, inventory, findings)
     _check_load(seen, tally, findings)
     if found:
         _check_recovery(seen, writes, found, findings)
     check_control(promise, seen, findings)
     return found
+
+
+def check_unread(reads: Sequence[Observation], what: str, findings: Findings) -> None:
+    """None of the ``reads`` of the final inventory worked: the server's failure, unless the rig could not ask."""
+    if asked := [o for o in reads if not o.detail.get("rig_error")]:
+        findings.data_fault(f"the {what} on {asked[-1].target} cannot be read: {asked[-1].detail.get('message', '')}")
+    else:
+        findings.inconclusive.append(f"the final inventory of the {what} was not taken")
 
 
 def _of_control(observation: Observation) -> bool:
@@ -136,9 +142,9 @@ def _check_loss(
     if not tally.acknowledged:
         findings.inconclusive.append(f"no {promise.what} were ever acknowledged")
     if tally.lost and not promise.within_s:
-        findings.failures.append(f"{len(tally.lost)} acknowledged {promise.what} lost: {named(tally.lost)}")
+        findings.data_fault(f"{len(tally.lost)} acknowledged {promise.what} lost: {named(tally.lost)}")
     elif tally.lost and back_s > promise.within_s:
-        findings.failures.append(
+        findings.data_fault(
             f"{promise.what} acknowledged {back_s:.2f} s before the crash are lost, allowed: {promise.within_s:g} s: "
             f"{named(tally.lost)}"
         )
@@ -151,12 +157,12 @@ def _check_loss(
             f"{len(tally.lost)} {promise.what} of the last {back_s:.2f} s lost, {promise.within_s:g} s are allowed"
         )
     if tally.unexpected:
-        findings.failures.append(
+        findings.data_fault(
             f"{len(tally.unexpected)} {promise.what} exist that were never written: {named(tally.unexpected)}"
         )
     refused = tuple(entry for entry in tally.recovered if entry not in set(tally.indeterminate))
     if refused:
-        findings.failures.append(f"{len(refused)} {promise.what} exist that were refused: {named(refused)}")
+        findings.data_fault(f"{len(refused)} {promise.what} exist that were refused: {named(refused)}")
     if tally.recovered:
         findings.notes.append(f"never acknowledged, yet stored: {named(tally.recovered)}")
 
@@ -165,7 +171,7 @@ def _check_unfinished(promise: DurabilityPromise, begun: set[str], inventory: _I
     findings.numbers["unfinished"] = float(len(begun))
     shown = tuple(entry for entry in inventory.all if entry in begun)
     if shown:
-        findings.failures.append(f"{len(shown)} {promise.what} exist that were never finished: {named(shown)}")
+        findings.data_fault(f"{len(shown)} {promise.what} exist that were never finished: {named(shown)}")
     if promise.unfinished and not begun:
         findings.inconclusive.append("no write was in progress when the server was killed")
 

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from sim.checks.causes import absent
 from sim.checks.findings import first_and_count
 from sim.errors import Refused, SimError
 from sim.history import Observation, Outcome, only
@@ -84,7 +85,8 @@ class Fact:
     excused: Callable[[Evidence, Any, Any], str] | None = None
 
     def __call__(self, evidence: Evidence) -> Verdict:
-        expected = self.expected(evidence)
+        left_out = absent(evidence.observations)
+        expected = {target: value for target, value in self.expected(evidence).items() if target not in left_out}
         if not expected:
             return Verdict(Status.UNKNOWN, f"the document gives nothing to compare {self.op} with")
         findings = _Findings()
@@ -156,7 +158,8 @@ def combine(*verdicts: Verdict) -> Verdict:
     lines = tuple(line for v in verdicts for line in v.evidence)
     numbers = {name: number for v in verdicts for name, number in v.numbers.items()}
     beyond = status is Status.UNKNOWN and all(v.beyond_fidelity for v in decisive)
-    return Verdict(status, reason, lines, numbers, beyond_fidelity=beyond)
+    data_fault = any(v.data_fault for v in decisive)
+    return Verdict(status, reason, lines, numbers, beyond_fidelity=beyond, data_fault=data_fault)
 
 
 def every(*judges: Judge) -> Judge:

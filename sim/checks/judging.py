@@ -1,7 +1,8 @@
 """Derives verdicts from evidence. Pure: the same result from a running stack and from a finished run's files.
 
 Rules that apply to every judge: no evidence is UNKNOWN; a failure of sim itself never gives PASS, and never counts
-against the platform; a claim about a product cannot be proven on a stand-in.
+against the platform; a claim about a product cannot be proven on a stand-in; a needed server that does not run is a
+FAIL that names it; a data fault (:mod:`sim.checks.findings`) is never set aside; every repeat is listed.
 """
 
 from __future__ import annotations
@@ -13,10 +14,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from sim.checks.operations import RIG_FAULT
+from sim.checks import causes
+from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
 from sim.checks.subjects import subject_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.history import Observation, read_history
+from sim.history import Observation, only, read_history
 from sim.record import (
     HISTORY_FILE,
     KUBERNETES,
@@ -32,10 +34,7 @@ from sim.servers.kinds import KINDS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
-from sim.verdict import Fidelity, Status, Verdict, furthest, unknown, worst
-
-INTERRUPTED = "interrupted"
-"""The message of a scenario that was interrupted."""
+from sim.verdict import Fidelity, Status, Verdict, failed, furthest, unknown, worst
 
 INSTRUMENTS = frozenset({"alert-sink", "certificate-monitor"})
 """Server kinds that only sim uses, to measure. The documentation names none of them, so they have no fidelity."""
@@ -49,8 +48,11 @@ _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status
 
 def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
     """Judge one scenario. Never raises, whatever its judge does."""
+    for partial_stack in only(evidence.observations, ABSENT):
+        scenario = scenario.among(partial_stack.detail["kinds"])
     fidelity = fidelity_of(scenario, evidence.images)
-    verdict = _verdict(scenario, evidence, fidelity)
+    verdict, cause = _verdict(scenario, evidence, fidelity)
+    verdict = _with_repeats(_with_absent(verdict, evidence.observations), evidence.observations)
     times_s = [o.t_s for o in evidence.observations if math.isfinite(o.t_s)]
     return ScenarioResult(
         name=scenario.name,
@@ -69,6 +71,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         observations=len(evidence.observations),
         began_s=round(min(times_s, default=0.0), 6),
         ended_s=round(max(times_s, default=0.0), 6),
+        cause=_clean(cause),
         about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
     )
 
@@ -176,31 +179,75 @@ def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
     return recorded == replace(again, **{name: getattr(recorded, name) for name in _WORDING})
 
 
-def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> Verdict:
-    seen = tuple(o for o in evidence.observations if o.op != RIG_FAULT)
-    faults = tuple(_fault_text(o) for o in evidence.observations if o.op == RIG_FAULT)
+def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tuple[Verdict, str]:
+    """The verdict, and its cause where that is not the claim's own: a server that is down, or a fault of the rig."""
+    observations = evidence.observations
+    if down := causes.servers_down(observations, causes.BEFORE):
+        cause = causes.as_one_cause(down)
+        return failed(cause, *down, "the scenario was not tried"), cause
+    faults = causes.rig_faults(observations)
+    verdict = _with_rig_faults(scenario, evidence, faults)
+    if down := causes.servers_down(observations, causes.AFTER):
+        lines = tuple(f"after the scenario, {line}" for line in down)
+        if verdict.status is Status.PASS or verdict.contradiction or causes.rig_left_a_fault(observations):
+            verdict = replace(verdict, evidence=(*verdict.evidence, *lines))
+        else:
+            cause, lines = causes.as_one_cause(down), (*lines, *(verdict.evidence or (verdict.reason,)))
+            reason = f"{verdict.reason}; {cause}" if verdict.data_fault else cause
+            return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
+    verdict = _on_these_images(scenario, evidence, fidelity, verdict)
+    undecided = bool(faults) and verdict.status is Status.UNKNOWN and not verdict.beyond_fidelity
+    return verdict, f"the rig failed: {faults[0].splitlines()[0]}" if undecided else ""
+
+
+def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
+    """A fault of the rig is listed first. It turns a PASS into UNKNOWN, and an interruption any FAIL but of data."""
+    if all(o.op in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations):
+        if faults:
+            return unknown(f"the rig failed before it saw anything: {faults[0]}", *faults)
+        return unknown("no evidence: nothing was observed")
+    verdict = _ask(scenario, evidence)
+    if not faults:
+        return verdict
+    # An interrupted scenario lacks later observations, which must not count as a failure.
+    if verdict.status is Status.FAIL and (verdict.data_fault or not causes.was_interrupted(evidence.observations)):
+        return replace(verdict, evidence=(*(f"the rig failed on the way: {f}" for f in faults), *verdict.evidence))
+    lines = (*faults, f"the judge said: {verdict.reason}")
+    if verdict.status is Status.UNKNOWN:
+        return unknown(f"the rig failed on the way: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers)
+    return unknown(f"the rig failed on the way: {faults[0]}", *lines)
+
+
+def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
     missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
-    if seen:
-        verdict = _ask(scenario, evidence)
-    elif faults:
-        verdict = unknown(f"the rig failed before it saw anything: {faults[0]}", *faults)
-    else:
-        verdict = unknown("no evidence: nothing was observed")
-    if any(_is_interruption(o) for o in evidence.observations) or (faults and verdict.status is Status.PASS):
-        # An interrupted scenario lacks later observations, which must not count as a failure. Other failures of sim
-        # only turn a PASS into UNKNOWN.
-        verdict = unknown(f"the rig failed on the way: {faults[0]}", f"the judge said: {verdict.reason}", *faults)
-    elif faults and seen:
-        verdict = replace(verdict, evidence=(*verdict.evidence, *(f"the rig failed on the way: {f}" for f in faults)))
     if missing and verdict.status is Status.PASS:
         verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the judge said: {verdict.reason}")
-    if scenario.product_claim and fidelity is Fidelity.STAND_IN:
+    if scenario.product_claim and fidelity is Fidelity.STAND_IN and not verdict.data_fault:
         return _beyond(scenario, evidence, verdict)
     if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
         return replace(verdict, beyond_fidelity=False)
-    if verdict.contradiction and verdict.status is not Status.FAIL:
+    if verdict.contradiction and (verdict.status is not Status.FAIL or verdict.data_fault):
         return replace(verdict, contradiction="")
     return verdict
+
+
+def _with_absent(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
+    if not (absent := causes.absent(observations)):
+        return verdict
+    line = f"left out, because the stack was started without them: {', '.join(sorted(absent))}"
+    reason = f"{verdict.reason} (on a stack without {len(absent)} documented server{'' if len(absent) == 1 else 's'})"
+    return replace(
+        verdict, reason=reason if verdict.status is Status.PASS else verdict.reason, evidence=(*verdict.evidence, line)
+    )
+
+
+def _with_repeats(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
+    repeats = causes.repeats(observations)
+    if not repeats:
+        return verdict
+    lines = (f"repeated {'once' if n == 1 else f'{n} times'}: {what}" for what, n in repeats.items())
+    counted = f"{repeats.total()} repeat{'' if repeats.total() == 1 else 's'}"
+    return replace(verdict, reason=f"{verdict.reason} (after {counted})", evidence=(*verdict.evidence, *lines))
 
 
 def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:
@@ -250,15 +297,6 @@ def _unjudgeable(recorded: ScenarioResult) -> ScenarioResult:
         beyond_fidelity=False,
         contradiction="",
     )
-
-
-def _is_interruption(observation: Observation) -> bool:
-    return observation.op == RIG_FAULT and observation.detail.get("message") == INTERRUPTED
-
-
-def _fault_text(observation: Observation) -> str:
-    message = str(observation.detail.get("message", "")).strip() or "no message"
-    return f"{observation.target}: {message}" if observation.target else message
 
 
 def _clean(text: object) -> str:

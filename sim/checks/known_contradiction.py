@@ -14,7 +14,7 @@ def as_known_contradiction(verdict: Verdict, topology: Topology, contradiction: 
     The caller must make sure that nothing else went wrong.
     """
     stated = next((c.what for c in topology.contradictions if c.id == contradiction), "")
-    if verdict.status is not Status.FAIL or not stated:
+    if verdict.status is not Status.FAIL or verdict.data_fault or not stated:
         return verdict
     lines = (*verdict.evidence, f"this is contradiction {contradiction} of the document: {stated}")
     return replace(verdict, evidence=lines, contradiction=contradiction)

@@ -29,6 +29,17 @@ class Outage:
         return max(answered, default=self.from_s)
 
 
+def check_came_back(heal: Observation, findings: Findings) -> None:
+    """A server that was started again and does not serve has failed. Any other fault that stays is the rig's."""
+    if heal.outcome is Outcome.OK:
+        return
+    line = f"{heal.target} did not come back: {heal.detail.get('evidence', '')}"
+    if "container" in heal.detail:
+        findings.late(line, heal.detail.get("outside_share"))
+    else:
+        findings.inconclusive.append(line)
+
+
 def outages(
     seen: Sequence[Observation], findings: Findings, *, wanted: int = 1, may_miss: bool = False
 ) -> tuple[Outage, ...]:
@@ -58,8 +69,7 @@ def outages(
             findings.inconclusive.append(f"the healing of {name} of {o.target} was not recorded")
         else:
             healed.remove(heal)
-            if heal.outcome is not Outcome.OK:
-                findings.inconclusive.append(f"{o.target} did not come back: {heal.detail.get('evidence', '')}")
+            check_came_back(heal, findings)
         effect_s = o.t_s + float(o.detail.get("effect_after_s", 0.0))
         found.append(Outage(name, o.target, o.t_s, effect_s, math.inf if heal is None else heal.t_s))
     if found and len(found) < wanted:

@@ -20,7 +20,7 @@ RECOVERY_DEADLINE_S = 60.0
 STEADY_SHARE = 0.9
 """The share of operations that must succeed for a steady state."""
 _OUTAGE_FACTOR = 2.0
-"""Longer than this many times the longest stall without a fault is an outage; below, only the excess counts."""
+"""Longer than this many times the longest stall without a fault is surely an outage, and none of it a stall."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +35,9 @@ class Recovery:
     counts as an outage only if operations in it failed or waited longer than usual; a gap without any attempt proves
     nothing. The service failed between its last successful response (not before the fault) and the first attempt that
     it should have answered. It recovered between the last such attempt and the next successful response. The result is
-    the middle of the two bounds. Stalls of the same length also occur without a fault: up to twice the longest, only
-    the excess over it counts. Zero with a resolution means that an outage up to that long could have gone unnoticed.
+    the middle of the two bounds. Stalls also occur without a fault: a gap no longer than the longest of them is no
+    outage, and a longer one counts in full. Zero with a resolution means that an outage up to that long could have gone
+    unnoticed.
 
     Sources: recovery time as the gap between confirmed operations, RabbitMQ's "Quorum Queues" on leader failure
     (www.rabbitmq.com/docs/quorum-queues); RTO as "the maximum amount of time that a system resource can remain
@@ -104,11 +105,9 @@ class OperationTimeline:
             hidden_s = max(hidden_s, most_s)
             if least_s >= 0 and least_s + most_s > 2 * worst_s:
                 worst_s, uncertainty_s = (least_s + most_s) / 2, (most_s - least_s) / 2
-        if worst_s > _OUTAGE_FACTOR * self.stall_s:
-            return worst_s, uncertainty_s
-        return max(0.0, worst_s - self.stall_s), max(
-            uncertainty_s, self.stall_s
-        ) if worst_s > self.stall_s else hidden_s
+        if worst_s <= self.stall_s:
+            return 0.0, hidden_s
+        return worst_s, uncertainty_s if worst_s > _OUTAGE_FACTOR * self.stall_s else max(uncertainty_s, self.stall_s)
 
     def bounds(self, end: int, not_before_s: float) -> tuple[float, float]:
         """The shortest and longest time the service can have been away in the gap that response ``end`` ends.

@@ -1,7 +1,8 @@
 """Checks orders: each accepted checkout has one order, one delivery and one stock movement, and nothing is oversold.
 
 Observations of a sale: ``checkout`` for each attempt; at the end one ``orders`` and one ``deliveries`` with everything
-the shoppers can see; ``stock`` before and after, with its movements. A checkout without an answer may have succeeded.
+the shoppers can see; ``stock`` before and after, with its movements. A checkout without an answer may have succeeded,
+until a later one with the same ``call`` ``settles`` it.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.findings import first_and_count
+from sim.checks.findings import DataFault, Findings, first_and_count
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
@@ -21,6 +22,8 @@ BEFORE, AFTER = "before", "after"
 SOLD, RETURNED = "sold", "returned"
 CONFIRMED, CANCELLED = "confirmed", "cancelled"
 _MOST_NAMED = 8
+_MOST_UNANSWERED = 0.1
+"""Of the checkouts. With more, too few were seen to compete for the last items."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +61,15 @@ class Sales:
 
 
 def sales(observations: Sequence[Observation]) -> Sales | str:
-    """The sales, or a sentence about what was not observed."""
-    checkouts = only(observations, ops.CHECKOUT)
+    """The sales, or a sentence about what was not observed; a :class:`DataFault` if the platform did not give it."""
+    checkouts = _settled(only(observations, ops.CHECKOUT))
     stock = {str(o.detail.get("phase")): o for o in only(observations, ops.STOCK) if o.outcome is Outcome.OK}
     listed = {op: only(observations, op) for op in (ops.ORDERS, ops.DELIVERIES)}
     if not checkouts:
         return "no checkout was attempted"
+    for o in observations:
+        if o.op in {ops.ORDERS, ops.DELIVERIES, ops.STOCK} and o.outcome is Outcome.FAILED:
+            return DataFault(f"the {o.op} cannot be read: {o.detail.get('message', '')}")
     for op, seen in listed.items():
         if not seen or any(o.outcome is not Outcome.OK for o in seen):
             return f"the {op} were not seen"
@@ -82,6 +88,28 @@ def sales(observations: Sequence[Observation]) -> Sales | str:
         on_hand_after=int(stock[AFTER].detail["on_hand"]),
         reserved_after=int(stock[AFTER].detail["reserved"]),
     )
+
+
+def _settled(checkouts: Sequence[Observation]) -> Sequence[Observation]:
+    """Without those that had no clear answer and were asked for again."""
+    last = {o.detail["call"]: o for o in checkouts if o.detail.get("settles")}
+    return [o for o in checkouts if o.outcome is not Outcome.INDETERMINATE or last.get(o.detail.get("call"), o) is o]
+
+
+def check_sales(
+    observations: Sequence[Observation], findings: Findings, *, may_stay_reserved: int | None = None
+) -> Sales | None:
+    """Add everything that did not happen exactly once; None where the sales are not known.
+
+    Unless told otherwise, each checkout that was not accepted may have left a reservation.
+    """
+    found = sales(observations)
+    if isinstance(found, str):
+        (findings.failures if isinstance(found, DataFault) else findings.inconclusive).append(found)
+        return None
+    cut_short = found.unsure + sum(found.refused.values()) if may_stay_reserved is None else may_stay_reserved
+    findings.data_fault(*faults_of(found, may_stay_reserved=cut_short))
+    return found
 
 
 def _by_order(movements: Sequence[Mapping[str, Any]], kind: str) -> Mapping[str, int]:
@@ -134,31 +162,42 @@ def verdict_of(
     """FAIL if there is a fault, else UNKNOWN if there is a doubt (missing or unclear evidence), else PASS."""
     lines = (*faults[:_MOST_NAMED], *doubts[:_MOST_NAMED], *evidence)
     if faults:
-        return Verdict(Status.FAIL, first_and_count(faults), lines, numbers)
+        data_fault = any(isinstance(fault, DataFault) for fault in faults)
+        return Verdict(Status.FAIL, first_and_count(faults), lines, numbers, data_fault=data_fault)
     if doubts:
         return Verdict(Status.UNKNOWN, first_and_count(doubts), lines, numbers)
     return Verdict(Status.PASS, holds, lines, numbers)
 
 
 def judge_last_items(attempts: int, items: int) -> Any:
-    """For ``attempts`` concurrent checkouts of the last ``items``: exactly that many succeed, the others get 409."""
+    """For ``attempts`` concurrent checkouts of the last ``items``: exactly that many succeed, the others get 409.
+
+    A checkout that never got a clear answer is settled by the orders that were read back.
+    """
 
     def judge(evidence: Evidence) -> Verdict:
-        found = sales(evidence.observations)
-        if isinstance(found, str):
-            return verdict_of((), (found,), "", {})
-        faults = faults_of(found)
+        findings = Findings()
+        found = check_sales(evidence.observations, findings, may_stay_reserved=0)
+        faults, doubts = findings.failures, findings.inconclusive
+        if found is None:
+            return verdict_of(faults, doubts, "", {})
         gone = found.on_hand_before - found.on_hand_after
         if gone > items or len(found.standing) > items:
-            faults.insert(0, f"{max(gone, len(found.standing))} were sold of {items}")
+            faults.insert(0, DataFault(f"{max(gone, len(found.standing))} were sold of {items}"))
         elif gone < items and not found.unsure:
             faults.insert(0, f"only {gone} of {items} were sold, and all other checkouts were refused")
+        elif gone < items:
+            doubts.append(f"only {gone} of {items} were sold, and {found.unsure} checkouts got no clear answer")
         faults += [f"{count} were refused with {s}, not 409" for s, count in found.refused.items() if s != 409]
         tried = len(found.accepted) + found.unsure + sum(found.refused.values())
-        doubts = [f"only {tried} of {attempts} checkouts were tried"] * (tried < attempts)
-        doubts += [f"{found.unsure} checkouts got no clear answer"] * bool(found.unsure)
+        doubts += [f"only {tried} of {attempts} checkouts were tried"] * (tried < attempts)
         doubts += [f"there were {found.on_hand_before} to sell, not {items}"] * (found.on_hand_before != items)
+        if found.unsure > _MOST_UNANSWERED * attempts:
+            doubts.append(f"{found.unsure} of {attempts} checkouts got no clear answer")
         holds = f"exactly {items} sold in {attempts} concurrent checkouts, the others refused with 409"
+        if found.unsure:
+            ordered = len(set(found.states) - set(found.accepted))
+            holds += f"; {found.unsure} got no clear answer, and the orders show that {ordered} of them went through"
         return verdict_of(faults, doubts, holds, found.numbers())
 
     return judge

@@ -10,11 +10,14 @@ from sim.backends.interface import Backend, FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.errors import BadInput
 from sim.record import KUBERNETES, LeftOut
+from sim.run.partial_stack import fitted_to, lacking_for_all, part_of
 from sim.run.selection import lacking
 from sim.scenario import Capability, Scenario
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
-from sim.topology.plan.model import ServerKind
+from sim.topology.plan.model import Plan, ServerKind
+
+_ON_CONTAINERS = "docker"
 
 
 @dataclass(frozen=True)
@@ -37,6 +40,11 @@ class Place:
         return self.backend.lacks(self.file.topology)
 
     @property
+    def started(self) -> Plan | None:
+        """The plan of a running stack that ``sim up`` started: what it lacks was left out on purpose."""
+        return self.running.plan if self.running and self.backend.runtime == _ON_CONTAINERS else None
+
+    @property
     def noun(self) -> str:
         return self.backend.noun if self.running or self.backend.runtime == KUBERNETES else "topology"
 
@@ -45,13 +53,22 @@ class Place:
         return next((self.lacks[needed] for needed in scenario.all_capabilities if needed in self.lacks), "")
 
     def fitted(self, scenario: Scenario) -> Scenario:
-        return scenario.on_a_cluster() if self.backend.runtime == KUBERNETES else scenario
+        if self.backend.runtime == KUBERNETES:
+            return scenario.on_a_cluster()
+        return fitted_to(scenario, self.file.topology, self.started) if self.started else scenario
 
     def reason_against(self, scenario: Scenario) -> str:
         """Why it cannot be tried here; empty if it can."""
         if reason := self.incapable_of(scenario):
             return reason
-        absent = ", ".join(lacking(self.fitted(scenario), self.file.topology, self.options.environment, self.kinds))
+        topology, plan = self.file.topology, self.started
+        there = part_of(topology, plan) if plan else topology
+        absent = ", ".join(
+            (
+                *lacking(self.fitted(scenario), there, self.options.environment, self.kinds),
+                *(lacking_for_all(scenario, topology, plan) if plan else ()),
+            )
+        )
         return f"the {self.noun} lacks {absent}" if absent else ""
 
 

@@ -5,16 +5,17 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from sim.actions.failed_requests.collecting import FailureRecorder
 from sim.backends.stack_under_test import OnCluster, StackUnderTest
-from sim.checks.judging import INTERRUPTED
-from sim.checks.operations import RESET, RIG_FAULT
+from sim.checks.causes import AFTER, BEFORE, INTERRUPTED
+from sim.checks.operations import ABSENT, RESET, RIG_FAULT
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import History, Observation, Outcome
+from sim.run.needed_servers import NeededServers
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
@@ -36,6 +37,7 @@ class ScenarioRunner:
     origin_s: float
     resets: bool = False
     beside_others: bool = False
+    needed: NeededServers = field(default_factory=NeededServers)
 
     def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
         """Run the scenarios in order. An error in one ends only that scenario, not the run."""
@@ -123,9 +125,7 @@ class ScenarioRunner:
 
         An interruption is recorded before it is raised again.
         """
-        if isinstance(self.stack, OnCluster):
-            with suppress(SimError):  # the scenario meets the same error, and records it
-                self.stack.follow_pods()
+        self._follow_pods()
         plan = self.stack.plan
         context = self._context(scenario)
         absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
@@ -135,12 +135,26 @@ class ScenarioRunner:
         if absent:
             context.record(RIG_FAULT, "", Outcome.FAILED, message=f"this stack has no {', '.join(absent)}")
             return True
+        if scenario.absent_servers:
+            kinds = sorted({server.kind for server in plan.servers})
+            context.record(ABSENT, "", Outcome.OK, servers=scenario.absent_servers, kinds=kinds)
+        if self.needed.record_down(scenario, context, BEFORE, self._follow_pods):
+            return True
         recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
         # Beside others, requests that fail are not those of a scenario that sends none.
         with (
             nullcontext() if self.beside_others and "gateway" not in scenario.needs else recorder.during(scenario.name)
         ):
-            return _run(scenario, context)
+            whole = _run(scenario, context)
+        if not whole:
+            self.needed.forget()
+        self.needed.record_down(scenario, context, AFTER, self._follow_pods)
+        return whole
+
+    def _follow_pods(self) -> None:
+        if isinstance(self.stack, OnCluster):
+            with suppress(SimError):  # the scenario meets the same error, and records it
+                self.stack.follow_pods()
 
 
 def _run(scenario: Scenario, context: ScenarioContext) -> bool:
@@ -154,6 +168,6 @@ def _run(scenario: Scenario, context: ScenarioContext) -> bool:
         context.record(RIG_FAULT, "", Outcome.FAILED, message=str(error))
         return False
     except Exception as error:  # noqa: BLE001 - a bug in a scenario must neither end the run nor look like a pass
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}")
+        context.record(RIG_FAULT, "", Outcome.FAILED, message=f"{type(error).__name__}: {error}", rig_error=True)
         return False
     return True

@@ -107,6 +107,7 @@ def test_unanswered_request_is_unknown_not_isolated(name: str, drills: Mapping[s
 
 
 @_every_scenario
+@pytest.mark.usefixtures("unnoticed_deaths")
 def test_scenario_is_unknown_when_all_servers_are_killed(name: str) -> None:
     def kill(platform: FakePlatform) -> None:
         for spec in platform.plan.servers:

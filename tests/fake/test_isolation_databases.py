@@ -89,6 +89,7 @@ def test_wrongly_accepted_or_rejected_login_fails_and_is_named(sabotage: Sabotag
     assert any(line.startswith(named) for line in result.evidence), result.evidence
 
 
+@pytest.mark.usefixtures("unnoticed_deaths")
 def test_server_that_is_down_is_unknown_not_isolated() -> None:
     result = run(_SCENARIO, lambda p: p.control.kill(_AUTH)).result
     assert result.verdict is Status.UNKNOWN

@@ -82,6 +82,7 @@ def test_check_that_fails_without_any_mutant_is_unknown() -> None:
     assert "control" in result.reason
 
 
+@pytest.mark.usefixtures("unnoticed_deaths")
 def test_scenario_is_unknown_when_all_servers_are_killed() -> None:
     def kill(platform: FakePlatform) -> None:
         for spec in platform.plan.servers:

@@ -120,6 +120,7 @@ def test_network_that_loses_all_replies_is_unknown_not_isolated() -> None:
 
 
 @pytest.mark.parametrize("name", _SMALL_ON_STACK)
+@pytest.mark.usefixtures("unnoticed_deaths")
 def test_killed_servers_are_unknown_not_isolated(name: str) -> None:
     def kill(platform: FakePlatform) -> None:
         for spec in platform.plan.servers:
@@ -130,6 +131,7 @@ def test_killed_servers_are_unknown_not_isolated(name: str) -> None:
     assert "down" in result.reason
 
 
+@pytest.mark.usefixtures("unnoticed_deaths")
 def test_paused_server_is_unknown_not_isolated() -> None:
     """Its port accepts connections, but nothing answers."""
     result = _run("isolation/cache-edges", lambda p: p.control.pause("redis")).result

@@ -95,20 +95,22 @@ def test_scenario_fails_on_a_sabotaged_shop(name: str) -> None:
 @pytest.mark.parametrize(
     ("detail", "verdict"),
     [
-        ({"waited_s": 2.0, "limit_s": 2.0, "host_busy_share": 1.0}, Status.PASS),
-        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": 0.5}, Status.FAIL),
-        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": None}, Status.FAIL),
-        ({"waited_s": 2.1, "limit_s": 2.0, "host_busy_share": 0.97}, Status.UNKNOWN),
+        ({"waited_s": 2.0, "limit_s": 2.0, "outside_share": 1.0}, Status.PASS),
+        ({"waited_s": 2.1, "limit_s": 2.0, "outside_share": 0.5}, Status.FAIL),
+        ({"waited_s": 2.1, "limit_s": 2.0, "outside_share": None}, Status.FAIL),
+        ({"waited_s": 2.1, "limit_s": 2.0, "outside_share": 0.97}, Status.UNKNOWN),
         ({"waited_s": 4.9}, Status.PASS),
         ({"waited_s": 5.1}, Status.FAIL),
     ],
 )
-def test_late_span_fails_unless_the_machine_was_starved(detail: Mapping[str, float | None], verdict: Status) -> None:
+def test_late_span_fails_unless_other_processes_filled_the_machine(
+    detail: Mapping[str, float | None], verdict: Status
+) -> None:
     """A history without ``limit_s`` is from a run whose limit was 5 s."""
     run = FakePlatformRun(_BY_NAME["observability/tracing-delay"])
     run.execute()
     spans = [o for o in run.observations if o.op == SPANS]
-    assert {(o.detail["limit_s"], "host_busy_share" in o.detail) for o in spans} == {(2.0, True)}
+    assert {(o.detail["limit_s"], "outside_share" in o.detail) for o in spans} == {(2.0, True)}
     late = (replace(o, detail={"counted": True, "complete": True, **detail}) for o in spans)
     assert run.judged(late).verdict is verdict
 

@@ -93,8 +93,8 @@ def _flood(*, refused: int = 900, by: str = NOBODY, admitted: int = 400) -> list
     ]
 
 
-def _attempt(history: list[Observation], busy_share: float | None) -> list[Observation]:
-    return [seen(0.0, INTENT, tries=[MACHINE_LOAD]), *history, seen(20.0, MACHINE_LOAD, busy_share=busy_share)]
+def _attempt(history: list[Observation], outside_share: float | None) -> list[Observation]:
+    return [seen(0.0, INTENT, tries=[MACHINE_LOAD]), *history, seen(20.0, MACHINE_LOAD, outside_share=outside_share)]
 
 
 _LATE = _banned_in_time(refused_s=1.5)
@@ -118,12 +118,14 @@ _CASES: Sequence[tuple[Callable[[Evidence], Verdict], Status, list[Observation],
     (judge_banned_in_time(404), Status.UNKNOWN, [], "only 0 of 30"),
     (judge_banned_in_time(404), Status.PASS, _LATE, "banned 1.5 s after"),  # an old run keeps its verdict
     (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, 0.3), "the ban came 1.50 s after"),
-    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.99), "cores were 99 % busy"),
-    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, None), "load is unknown"),
-    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.3)[:-1], "load was not recorded"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_LATE, 0.99), "outside the stack used 99 %"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, None), "the ban came 1.50 s after"),
+    (judge_banned_in_time(404), Status.UNKNOWN, _attempt(_banned_in_time(), 0.3)[:-1], "load was not recorded"),
     (judge_banned_in_time(404), Status.PASS, _attempt(_LATE, 1) + _attempt(_banned_in_time(), 1), "700 ms"),
     (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time(others=NOBODY), 1), "is refused, too"),
-    (judge_ban_ends, Status.UNKNOWN, _attempt(_ban_ended(9.0), 1), "cores were 100 % busy"),
+    (judge_ban_ends, Status.UNKNOWN, _attempt(_ban_ended(9.0), 1), "outside the stack used 100 %"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_LATE, 0.3) + _attempt(_banned_in_time(), 1), "came 1.50 s"),
+    (judge_banned_in_time(404), Status.FAIL, _attempt(_banned_in_time()[:-3], 1), "still served"),
     (judge_ban_ends, Status.FAIL, _attempt(_ban_ended(1.0), 1), "ended after 1.0 s"),
     (judge_ban_ends, Status.PASS, _ban_ended(3.6), "a ban of 4 s ended after 3.6 s"),
     (judge_ban_ends, Status.FAIL, _ban_ended(1.0), "ended after 1.0 s"),

@@ -97,3 +97,12 @@ def test_loss_fails_and_missing_evidence_is_unknown(history: list[Observation], 
 @pytest.mark.parametrize("op", sorted({o.op for o in _history()}))
 def test_history_without_one_kind_of_observation_does_not_pass(op: str) -> None:
     assert _judged(Writes.RESUME, [o for o in _history() if o.op != op]).status is not Status.PASS
+
+
+def test_reads_that_stalled_count_for_the_recovery_time() -> None:
+    history = _history()
+    fault_s = next(o.t_s for o in history if o.op == "fault")
+    stalled = _seen(fault_s + 2.5, "survivors-inventory", Outcome.INDETERMINATE, message="timed out")
+    verdict = _judged(Writes.RESUME, [stalled, *history])
+    assert (verdict.status, verdict.numbers["rto_ms"]) == (Status.PASS, 2500)
+    assert "reads failed until 2.5 s after the fault" in verdict.reason

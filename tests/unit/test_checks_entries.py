@@ -103,8 +103,8 @@ def test_loss_of_all_entries_is_unknown_even_within_the_allowed_time() -> None:
 @pytest.mark.parametrize(
     ("history", "message"),
     [
-        ([], "inventory was not taken"),
-        (without(_good(), INVENTORY), "inventory was not taken"),
+        ([], "inventory of the rows was not taken"),
+        (without(_good(), INVENTORY), "inventory of the rows was not taken"),
         (without(_good(), "load"), "did not finish cleanly"),
         (without(_good(), "fault"), "no fault"),
         (without(_good(), UNFINISHED), "no write was in progress"),

@@ -116,12 +116,11 @@ def test_redis_may_lose_only_the_last_two_seconds_before_its_kill() -> None:
     assert judge_game_day(evidence(_history_without("entry", "entry-5"))).status is Status.FAIL
 
 
-def test_loss_on_a_stand_in_passes_but_is_listed_as_evidence() -> None:
-    """It says nothing about the documented object store."""
+def test_loss_on_a_stand_in_fails_too() -> None:
     image = ResolvedImage("object-store", "minio/minio:latest", "x", "", "seaweedfs", "1", Fidelity.STAND_IN)
     found = Evidence(tuple(_history_without("object", "object-4")), topology(), "development", {"object-store": image})
     verdict = judge_game_day(found)
-    assert verdict.status is Status.PASS
+    assert verdict.status is Status.FAIL
     assert any("objects lost: object-4" in line for line in verdict.evidence)
 
 

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from scenarios import SCENARIOS
-from scenarios.failover.checks.game_day_rounds import judge_any_game
+from scenarios.failover.checks.game_day_rounds import judge_any_game, judge_round
 from scenarios.failover.game_day_clusters import CLUSTER_KINDS
-from sim.history import Observation
+from sim.history import Observation, Outcome
 from sim.run.selection import lasting, needed_kinds
 from sim.verdict import Status
 from tests.unit.drill_histories import evidence, seen
@@ -80,3 +80,20 @@ def test_only_a_long_game_starts_the_clusters_and_it_can_do_without_one() -> Non
     assert clusters(None) == clusters(10) == set()
     assert clusters(11) == set(CLUSTER_KINDS)
     assert clusters(11, "object-store-cluster") == set(CLUSTER_KINDS) - {"object-store-cluster"}
+
+
+@pytest.mark.parametrize(
+    ("op", "detail", "status"),
+    [
+        ("cluster-complete", {"phase": "after", "waited_s": 120.0}, Status.FAIL),
+        ("cluster-complete", {"phase": "before", "waited_s": 120.0}, Status.UNKNOWN),
+        ("game", {"message": "Refused: the dump failed", "refused": True}, Status.FAIL),
+        ("game", {"message": "RigError: no engine", "refused": False}, Status.UNKNOWN),
+    ],
+)
+def test_round_fails_for_a_member_that_stays_away_and_for_a_servers_error(
+    op: str, detail: dict[str, Any], status: Status
+) -> None:
+    start = Observation(0.0, "game", "rig", "round-start", "", Outcome.OK, {"clusters": [], "backup": False})
+    wrong = Observation(1.0, "game", "rig", op, "cluster", Outcome.FAILED, detail)
+    assert judge_round(evidence([start, wrong])).status is status

@@ -96,7 +96,10 @@ def test_infrequent_operations_report_a_coarser_resolution() -> None:
 
 @pytest.mark.parametrize("kind", list(KINDS))
 def test_short_stalls_are_not_reported_as_an_outage(kind: str) -> None:
-    """The service stalls for up to 60 ms now and then, and the fault has no effect on it."""
+    """The service stalls for up to 60 ms now and then, and the fault has no effect on it.
+
+    One that is longer than any before the fault is reported in full, with a resolution that reaches down to zero.
+    """
     load, response_s = KINDS[kind]
     rng = random.Random(kind)  # noqa: S311 - as above
     for _ in range(_TRIALS // 4):
@@ -104,7 +107,15 @@ def test_short_stalls_are_not_reported_as_an_outage(kind: str) -> None:
         service = Service(Away(99.0, 99.0, hangs=True), response_s, rng, stalls)
         found = recovery(load(service), 4.0, 6.0)
         assert found is not None
-        assert found.rto_s <= _MAX_ERROR_S
+        assert found.rto_s == 0 or found.rto_s - found.resolution_s <= _MAX_ERROR_S
+
+
+def test_stalls_before_the_fault_are_not_deducted_from_its_outage() -> None:
+    load = writers("write", 100.0, 4)
+    rng = random.Random(5)  # noqa: S311 - as above
+    found = recovery(load(Service(Away(4.1, 4.7, hangs=True), 0.001, rng, ((2.0, 0.4),))), 4.0, 6.0)
+    assert found is not None
+    assert found.rto_s == pytest.approx(0.6, abs=_MAX_ERROR_S)
 
 
 def test_pause_of_the_rig_is_reported_as_resolution_and_not_as_an_outage() -> None:

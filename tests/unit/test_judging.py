@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from sim.checks.judging import INTERRUPTED, exit_code, judge, overall
+from sim.checks.causes import INTERRUPTED
+from sim.checks.judging import exit_code, judge, overall
 from sim.checks.operations import RIG_FAULT
 from sim.history import Observation, Outcome
 from sim.record import ScenarioResult

@@ -74,11 +74,7 @@ def test_unready_pod_that_answers_503_is_the_documents_contradiction_only_if_not
         assert not _judged("unready-rollout", spoil(answered)).contradiction
 
 
-@pytest.mark.parametrize(
-    ("calm_s", "status", "expected"), [(1.8, 504, Status.UNKNOWN), (0.2, 504, Status.FAIL), (1.8, 502, Status.FAIL)]
-)
-def test_timeouts_are_not_blamed_on_a_rollout_where_the_shop_was_slow_before_it(
-    calm_s: float, status: int, expected: Status
-) -> None:
-    history = change({"target": "at 2"}, FAILED, latency_s=calm_s)(CASES["rolling-update"].good)
-    assert _judged("rolling-update", change({"target": "at 13"}, UNSURE, status=status)(history)).status is expected
+@pytest.mark.parametrize("status", [502, 504])
+def test_a_slow_checkout_before_a_rollout_excuses_no_failure_in_it(status: int) -> None:
+    history = change({"target": "at 2"}, FAILED, latency_s=1.8)(CASES["rolling-update"].good)
+    assert _judged("rolling-update", change({"target": "at 13"}, UNSURE, status=status)(history)).status is Status.FAIL

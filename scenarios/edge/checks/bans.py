@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import pairwise
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.facts import Judge, shown
+from sim.checks.findings import Findings, over_attempts
 from sim.checks.intents import is_owed
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
@@ -15,7 +17,7 @@ from sim.scenario import Evidence
 from sim.servers.traefik.answers import GATEWAY, NOBODY
 from sim.topology.cluster import Ban
 from sim.topology.model import Topology
-from sim.verdict import Verdict
+from sim.verdict import Verdict, failed
 
 from .outages import check_flood
 
@@ -28,12 +30,6 @@ _FIRST_BOUND_S = 2.0
 """The bound on a ban's delay in runs that did not record the machine's load yet."""
 _WHOLE_SECONDS_S = 1.0
 """Fail2Ban counts a ban in whole seconds from the last failure."""
-_STARVED_SHARE = 0.85
-
-
-def is_starved(busy_share: float | None) -> bool:
-    """Whether processes may have waited for a core. A machine that cannot be measured counts as starved."""
-    return busy_share is None or busy_share >= _STARVED_SHARE
 
 
 def ban_for(topology: Topology, status: int) -> Ban:
@@ -52,27 +48,31 @@ def _answered_s(o: Observation) -> float:
     return o.t_s + float(o.detail["took_s"])
 
 
-def _last_attempt(evidence: Evidence) -> Evidence:
-    """Earlier attempts were repeated because the machine was starved."""
-    seen = evidence.observations
-    return replace(evidence, observations=seen[max((n for n, o in enumerate(seen) if o.op == ops.INTENT), default=0) :])
+def _in_a_running_jail(judge: Judge) -> Judge:
+    """Judges each attempt by itself; one begins with an intent."""
+
+    def judge_attempts(evidence: Evidence) -> Verdict:
+        seen = evidence.observations
+        for o in only(seen, ops.JAIL):
+            return failed(f"Fail2Ban's jail {o.target} is not running", f"running: {shown(o.detail['running'])}")
+        starts = [0, *[n for n, o in enumerate(seen) if o.op == ops.INTENT][1:], len(seen)]
+        return over_attempts([judge(replace(evidence, observations=seen[a:b])) for a, b in pairwise(starts)])
+
+    return judge_attempts
 
 
 def _owes_load(evidence: Evidence) -> bool:
     return is_owed(ops.MACHINE_LOAD, {ops.MACHINE_LOAD}, evidence.observations)
 
 
-def _add_delays(evidence: Evidence, delays: Findings, findings: Findings) -> None:
-    """Add what was found about timing. A delay is a failure only if the machine had CPU time to spare."""
-    findings.inconclusive += delays.inconclusive
+def _check_load_recorded(evidence: Evidence, findings: Findings) -> None:
+    if _owes_load(evidence) and not only(evidence.observations, ops.MACHINE_LOAD):
+        findings.inconclusive.append("the machine's load was not recorded")
+
+
+def _late(evidence: Evidence, line: str, findings: Findings) -> None:
     loads = only(evidence.observations, ops.MACHINE_LOAD)
-    if _owes_load(evidence) and not loads:
-        findings.inconclusive += [*delays.failures, "the machine's load was not recorded"]
-    elif loads and is_starved(share := loads[-1].detail["busy_share"]):
-        load = "load is unknown" if share is None else f"cores were {100 * share:.0f} % busy"
-        findings.inconclusive += [f"{delay}, but the machine's {load}" for delay in delays.failures]
-    else:
-        findings.failures += delays.failures
+    findings.late(line, loads[-1].detail.get("outside_share") if loads else None)
 
 
 def _check_refused(
@@ -120,18 +120,17 @@ def _check_banned(evidence: Evidence, findings: Findings) -> None:
 
 def judge_banned_in_time(status: int) -> Callable[[Evidence], Verdict]:
     def judge(evidence: Evidence) -> Verdict:
-        evidence = _last_attempt(evidence)
-        findings, delays, ban = Findings(), Findings(), ban_for(evidence.topology, status)
+        findings, ban = Findings(), ban_for(evidence.topology, status)
         last = _last_failure(evidence, ban, findings)
         since_s = None if last is None else _answered_s(last)
-        refused = _check_refused(_of(evidence, WATCHED), since_s, delays, "after its last failure")
+        refused = _check_refused(_of(evidence, WATCHED), since_s, findings, "after its last failure")
         if refused is not None and since_s is not None:
             banned_after_s = max(0.0, refused.t_s - since_s)
             findings.numbers["banned_after_ms"] = round(banned_after_s * 1000, 1)
             if banned_after_s > (BANNED_WITHIN_S if _owes_load(evidence) else _FIRST_BOUND_S):
-                delays.failures.append(f"the ban came {banned_after_s:.2f} s after the last failure")
+                _late(evidence, f"the ban came {banned_after_s:.2f} s after the last failure", findings)
             _check_banned(evidence, findings)
-        _add_delays(evidence, delays, findings)
+        _check_load_recorded(evidence, findings)
         within = [o for o in _of(evidence, WITHIN) if o.detail["status"] == status]
         if len(within) != ban.max_retry - 1:
             findings.inconclusive.append(f"the other client failed {len(within)} times, not {ban.max_retry - 1}")
@@ -140,12 +139,12 @@ def judge_banned_in_time(status: int) -> Callable[[Evidence], Verdict]:
             lambda n: f"banned {lasted(n['banned_after_ms'])} after {ban.max_retry} failures, and not after one fewer"
         )
 
-    return judge
+    return _in_a_running_jail(judge)
 
 
+@_in_a_running_jail
 def judge_ban_ends(evidence: Evidence) -> Verdict:
-    evidence = _last_attempt(evidence)
-    findings, delays, times = Findings(), Findings(), only(evidence.observations, ops.BAN_TIME)
+    findings, times = Findings(), only(evidence.observations, ops.BAN_TIME)
     if not times:
         findings.inconclusive.append("the ban time was not recorded")
         return findings.verdict(lambda _: "")
@@ -155,13 +154,13 @@ def judge_ban_ends(evidence: Evidence) -> Verdict:
         findings.failures.append(f"a ban lasts {configured_s:.0f} s, documented are {ban.ban_time_s:.0f} s")
     last = _last_failure(evidence, ban, findings)
     since_s = None if last is None else _answered_s(last)
-    _check_refused(_of(evidence, WATCHED), since_s, delays, "after its last failure")
+    _check_refused(_of(evidence, WATCHED), since_s, findings, "after its last failure")
     again = _of(evidence, SERVED_AGAIN)
     served = next((o for o in again if o.detail["by"] == GATEWAY), None)
     if not again or last is None:
         findings.inconclusive.append("no request was sent once the ban was over")
     elif served is None:
-        delays.failures.append(f"{again[-1].t_s - last.t_s:.1f} s after its last failure the client is still banned")
+        findings.failures.append(f"{again[-1].t_s - last.t_s:.1f} s after its last failure the client is still banned")
     else:
         lasted_s = served.t_s - _answered_s(last)
         findings.numbers |= {"wanted_s": wanted_s, "lasted_ms": round(lasted_s * 1000, 1)}
@@ -169,8 +168,8 @@ def judge_ban_ends(evidence: Evidence) -> Verdict:
         if _answered_s(served) - last.t_s < wanted_s - _WHOLE_SECONDS_S:
             findings.failures.append(ended)
         elif lasted_s > wanted_s + ENDS_WITHIN_S:
-            delays.failures.append(ended)
-    _add_delays(evidence, delays, findings)
+            _late(evidence, ended, findings)
+    _check_load_recorded(evidence, findings)
     return findings.verdict(lambda n: f"a ban of {n['wanted_s']:.0f} s ended after {lasted(n['lasted_ms'])}")
 
 
@@ -178,6 +177,7 @@ def _bans(evidence: Evidence) -> tuple[Ban, ...]:
     return evidence.topology.ingress.bans if evidence.topology.ingress else ()
 
 
+@_in_a_running_jail
 def judge_ban_outlives_restart(evidence: Evidence) -> Verdict:
     findings = Findings()
     found = outages(evidence.observations, findings)
@@ -193,6 +193,7 @@ def judge_ban_outlives_restart(evidence: Evidence) -> Verdict:
     return findings.verdict(lambda _: "the client stays banned, until the ban is lifted")
 
 
+@_in_a_running_jail
 def judge_flood(evidence: Evidence) -> Verdict:
     findings = Findings()
     check_flood(evidence, findings)

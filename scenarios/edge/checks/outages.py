@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, is_busy
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
 from sim.history import Observation, Outcome, only
@@ -21,6 +21,8 @@ NEIGHBOUR = "neighbour"
 CLOSED_S = 5.0
 """A circuit breaker that closes lets more and more requests through, for no longer than this."""
 _MUST_CLOSE_S = 20.0
+_STALL_SHARE = 0.1
+"""Of the most that may be admitted: the excess that a stall may explain without a busy machine."""
 _ENOUGH_ERRORS = 20
 """Refused connections, after which a circuit breaker must have opened."""
 
@@ -107,35 +109,37 @@ def _most_admitted(flood: Mapping[str, Any], limit: RateLimit) -> float:
 
 
 def is_doubtful(flood: Mapping[str, Any], limit: RateLimit) -> bool:
-    """More was admitted than the limit allows, but no more than one stalled request explains.
+    """The limiter refused requests and admitted too many, but no more than one stalled request explains.
 
     Traefik uses Go's rate limiter, which reads the time before it takes its lock. A request that stalls in between sets
     the bucket's clock back, and the tokens of that time are given out twice.
     """
-    excess = _admitted(flood) - _most_admitted(flood, limit)
-    return bool(0 < excess <= limit.requests_per_s * flood.get("slowest_s", 0.0))
+    most = _most_admitted(flood, limit)
+    excess, explained = _admitted(flood) - most, limit.requests_per_s * flood.get("slowest_s", 0.0)
+    if not is_busy(flood.get("outside_share")):
+        explained = min(explained, _STALL_SHARE * most)
+    return bool(flood["refused"] and 0 < excess <= explained)
 
 
 def check_flood(evidence: Evidence, findings: Findings) -> None:
-    """The last flood is judged: a doubtful one is repeated."""
-    floods = only(evidence.observations, ops.FLOOD)
+    """Every flood is judged. A doubtful one decides nothing, and is repeated."""
+    floods = [o.detail for o in only(evidence.observations, ops.FLOOD)]
     ingress = evidence.topology.ingress
     limit = ingress.rate_limit if ingress else None
     if not floods or limit is None:
         findings.inconclusive.append("no flood was sent" if limit else "the topology has no rate limit here")
         return
-    flood = floods[-1].detail
-    admitted, most = _admitted(flood), _most_admitted(flood, limit)
-    over = f"{admitted} requests of one client were admitted within {flood['lasted_s']:.1f} s, at most {most:.0f} may"
-    if is_doubtful(flood, limit):
-        findings.inconclusive.append(f"{over}; a request that stalled in Traefik's rate limiter could explain that")
-    elif admitted > most:
-        findings.failures.append(over)
-    elif not flood["refused"]:
-        findings.inconclusive.append(
-            f"{flood['sent']} requests in {flood['lasted_s']:.1f} s are not more than the limit"
-        )
-    findings.numbers |= {"admitted": float(admitted), "refused": float(flood["refused"])}
+    for flood in floods:
+        admitted, most, lasted_s = _admitted(flood), _most_admitted(flood, limit), flood["lasted_s"]
+        over = f"{admitted} requests of one client were admitted within {lasted_s:.1f} s, at most {most:.0f} may"
+        open_ = findings.inconclusive if flood is floods[-1] else findings.notes
+        if is_doubtful(flood, limit):
+            open_.append(f"{over}; a request that stalled in Traefik's rate limiter could explain that")
+        elif admitted > most:
+            findings.failures.append(over)
+        elif not flood["refused"]:
+            open_.append(f"{flood['sent']} requests in {lasted_s:.1f} s are not more than the limit")
+        findings.numbers |= {"admitted": float(admitted), "refused": float(flood["refused"])}
 
 
 def judge_rate_limit(evidence: Evidence) -> Verdict:

@@ -146,13 +146,13 @@ def _check_ledger(seen: Sequence[Observation], tally: Ledger, findings: Findings
     if not drained:
         findings.inconclusive.append("the queue was not fully drained, so a missing message may only be late")
     elif tally.lost:
-        findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
+        findings.data_fault(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
     if not whole:
         findings.inconclusive.append(
             f"the publisher did not finish cleanly: {_message(ends) or 'its end was not recorded'}"
         )
     elif tally.unexpected:
-        findings.failures.append(
+        findings.data_fault(
             f"{len(tally.unexpected)} messages consumed that were never published: {named(tally.unexpected)}"
         )
     if tally.duplicated:

@@ -10,15 +10,15 @@ import math
 from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
-from sim.checks.durability import EVERYSEC_LOSS_S
+from sim.checks.durability import EVERYSEC_LOSS_S, check_unread
 from sim.checks.findings import Findings
 from sim.checks.ledger import balance, named, outcomes_by_id
 from sim.checks.outages import INJECT, Outage, outages
 from sim.checks.recovery import operation_timeline, to_ms
-from sim.checks.sales import faults_of, sales
+from sim.checks.sales import check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.verdict import Fidelity, Verdict
+from sim.verdict import Verdict
 
 from .broker_drills import check_nothing_left, message_ledger, sent
 
@@ -59,11 +59,7 @@ def check_game(evidence: Evidence, in_clusters: Sequence[str] = ()) -> Findings:
     _check_missed_faults(seen, findings)
     del findings.notes[_MOST_NOTES:]
     lost = _check_messages(seen, findings)
-    for kept, kind in KEPT.items():
-        image = evidence.images.get(kind)
-        is_stand_in = image is not None and image.fidelity is Fidelity.STAND_IN
-        lost += _check_stored(seen, kept, found, findings, is_stand_in=is_stand_in)
-    lost += sum(_check_stored(seen, kept, found, findings, is_stand_in=False) for kept in in_clusters)
+    lost += sum(_check_stored(seen, kept, found, findings) for kept in (*KEPT, *in_clusters))
     lost += _check_orders(seen, findings)
     _check_completed(seen, found, findings)
     _note_recovery(seen, found, findings)
@@ -105,22 +101,22 @@ def _check_messages(seen: Sequence[Observation], findings: Findings) -> int:
         findings.inconclusive.append("not every consumer finished cleanly")
     check_nothing_left(seen, findings)
     if tally.lost:
-        findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
+        findings.data_fault(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
     if tally.unexpected:
-        findings.failures.append(
-            f"{len(tally.unexpected)} messages that were never published: {named(tally.unexpected)}"
-        )
+        findings.data_fault(f"{len(tally.unexpected)} messages that were never published: {named(tally.unexpected)}")
     return len(tally.lost)
 
 
-def _check_stored(
-    seen: Sequence[Observation], kept: str, found: Sequence[Outage], findings: Findings, *, is_stand_in: bool
-) -> int:
-    """Checks one kind of data. A loss on a stand-in says nothing about the documented product, so it is only noted."""
+def _check_stored(seen: Sequence[Observation], kept: str, found: Sequence[Outage], findings: Findings) -> int:
+    """Checks one kind of data."""
     writes = only(seen, kept)
     last = next((o for o in reversed(only(seen, ops.inventory_of(kept))) if o.outcome is Outcome.OK), None)
-    if last is None or not writes:
-        findings.inconclusive.append(f"the writes or the final inventory of {kept} were not observed")
+    what = _PLURAL[kept].replace("_", " ")
+    if not writes:
+        findings.inconclusive.append(f"the writes of {what} were not observed")
+        return 0
+    if last is None:
+        check_unread(only(seen, ops.inventory_of(kept)), what, findings)
         return 0
     tally = balance(outcomes_by_id(writes), [*last.detail["whole"], *last.detail["broken"]])
     findings.numbers[_PLURAL[kept]] = float(len(tally.acknowledged))
@@ -128,14 +124,13 @@ def _check_stored(
     gone = tally.lost
     if kept == ops.ENTRY:
         gone = _beyond_bound(gone, writes, found)
-    what = _PLURAL[kept].replace("_", " ")
     sentences = [f"{len(gone)} acknowledged {what} lost: {named(gone)}"] if gone else []
     if last.detail["broken"]:
         sentences.append(f"{len(last.detail['broken'])} {what} are incomplete: {named(last.detail['broken'])}")
     if tally.unexpected:
         sentences.append(f"{len(tally.unexpected)} {what} that were never written: {named(tally.unexpected)}")
-    (findings.notes if is_stand_in else findings.failures).extend(sentences)
-    return 0 if is_stand_in else len(gone)
+    findings.data_fault(*sentences)
+    return len(gone)
 
 
 def _beyond_bound(lost: tuple[str, ...], writes: Sequence[Observation], found: Sequence[Outage]) -> tuple[str, ...]:
@@ -153,12 +148,10 @@ def _check_load(seen: Sequence[Observation], op: str, attempted: int, findings: 
 
 
 def _check_orders(seen: Sequence[Observation], findings: Findings) -> int:
-    found = sales(seen)
-    if isinstance(found, str):
-        findings.inconclusive.append(found)
+    found = check_sales(seen, findings)
+    if found is None:
         return 0
     findings.numbers["orders"] = float(len(found.accepted))
-    findings.failures += faults_of(found, may_stay_reserved=found.unsure + sum(found.refused.values()))
     bought_s = [o.t_s for o in only(seen, ops.CHECKOUT) if o.outcome is Outcome.OK]
     ended_s = [o.t_s for o in only(seen, ops.GAME)]
     if not found.accepted:

@@ -11,11 +11,12 @@ from dataclasses import replace
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import DataFault, Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict
 
+from ...recovery.checks.cluster_drill import AFTER, check_rejoined
 from ...recovery.checks.point_in_time import judge_backup_in_use
 from .game_day import check_game, describe, judge_game_day
 from .game_day_trend import note_trend
@@ -37,14 +38,15 @@ def judge_round(evidence: Evidence) -> Verdict:
     """The observations begin with the ``round-start``."""
     seen = evidence.observations
     findings = check_game(evidence, seen[0].detail["clusters"])
-    findings.inconclusive[:0] = [
-        f"the round broke off: {o.detail['message']}" for o in only(seen, ops.GAME) if o.outcome is not Outcome.OK
-    ]
-    findings.inconclusive += [
-        f"{o.target} still lacked a node after {o.detail['waited_s']:.0f} s"
-        for o in only(seen, ops.CLUSTER_COMPLETE)
-        if o.outcome is not Outcome.OK
-    ]
+    for o in only(seen, ops.GAME):
+        if o.outcome is not Outcome.OK:
+            problems = findings.failures if o.detail.get("refused") else findings.inconclusive
+            problems.insert(0, f"the round broke off: {o.detail['message']}")
+    for o in only(seen, ops.CLUSTER_COMPLETE):
+        if o.detail["phase"] == AFTER:
+            check_rejoined(o, findings)
+        elif o.outcome is not Outcome.OK:
+            findings.inconclusive.append(f"{o.target} lacked a node before the round")
     if seen[0].detail["backup"]:
         _check_backup(evidence, findings)
     return findings.verdict(describe)
@@ -66,7 +68,7 @@ def _check_backup(evidence: Evidence, findings: Findings) -> None:
     else:
         findings.numbers["lost"] += verdict.numbers.get("lost", 0.0)
         problems = findings.failures if verdict.status is Status.FAIL else findings.inconclusive
-        problems.append(f"backup: {verdict.reason}")
+        problems.append((DataFault if verdict.data_fault else str)(f"backup: {verdict.reason}"))
 
 
 def summary_of(verdict: Verdict) -> dict[str, Any]:
@@ -74,6 +76,7 @@ def summary_of(verdict: Verdict) -> dict[str, Any]:
     lines = () if verdict.status is Status.PASS else verdict.evidence[:_MOST_LINES]
     return {
         "verdict": verdict.status.value,
+        "data_fault": verdict.data_fault,
         "reason": _one_line(verdict.reason),
         "evidence": [_one_line(line) for line in lines],
         "numbers": {name: verdict.numbers[name] for name in (*_SUMMED, *_WORST) if name in verdict.numbers},
@@ -95,7 +98,7 @@ def _judge_rounds(evidence: Evidence) -> Verdict:
     for number, one in rounds.items():
         if one["verdict"] != Status.PASS:
             problems = findings.failures if one["verdict"] == Status.FAIL else findings.inconclusive
-            problems.append(f"round {number}: {one['reason']}")
+            problems.append((DataFault if one.get("data_fault") else str)(f"round {number}: {one['reason']}"))
     _check_complete(seen, summaries, findings)
     _count(list(rounds.values()), findings)
     note_trend(summaries, findings)

@@ -48,6 +48,7 @@ def with_checks(judge: Callable[[Evidence], Verdict], *checks: Check) -> Callabl
             {**verdict.numbers, **more.numbers},
             beyond_fidelity=verdict.beyond_fidelity,
             contradiction=verdict.contradiction if more.status is Status.PASS else "",
+            data_fault=verdict.data_fault or more.data_fault,
         )
 
     return judged

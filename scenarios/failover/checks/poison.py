@@ -53,7 +53,7 @@ def judge_poison(did: str, limit: int) -> Callable[[Evidence], Verdict]:
             if dead[message] != 1:
                 findings.failures.append(f"{message} is in the dead-letter queue {dead[message]} times")
         if drained(seen) and tally.lost:
-            findings.failures.insert(0, f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
+            findings.data_fault(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
         if aside := tuple(message for message in dead if not is_poison(message)):
             findings.failures.append(f"{len(aside)} good messages were dead-lettered: {named(aside)}")
         findings.numbers["tries_each"] = float(max(tries.values(), default=0))

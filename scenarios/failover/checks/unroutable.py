@@ -45,7 +45,7 @@ def judge_unroutable(evidence: Evidence) -> Verdict:
         findings.inconclusive.append(f"{len(unclear)} unroutable messages got no answer")
     if any(o.outcome is Outcome.OK for o in only(seen, ops.DRAIN)):
         if tally.lost:
-            findings.failures.append(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
+            findings.data_fault(f"{len(tally.lost)} acknowledged messages lost: {named(tally.lost)}")
     else:
         findings.inconclusive.append("the queue was not fully drained")
     findings.notes.append(

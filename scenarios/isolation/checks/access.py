@@ -13,6 +13,7 @@ from enum import StrEnum
 from typing import TypeVar
 
 from sim.checks import operations as ops
+from sim.checks.causes import absent
 from sim.checks.findings import first_and_count
 from sim.history import Observation, only
 from sim.scenario import Evidence
@@ -113,6 +114,8 @@ class AccessCheck:
     def __call__(self, evidence: Evidence) -> Verdict:
         expected = _cached(self.expected, evidence)
         observed = observed_table(evidence.observations, self.codes)
+        if left_out := absent(evidence.observations):
+            expected = {one: access for one, access in expected.items() if one.server not in left_out}
         if self.added:
             expected = self._owed(expected, observed, evidence.observations)
         if refused := [one for one in self.may_refuse(evidence) if observed.get(one) is Access.REFUSED]:

@@ -1,7 +1,8 @@
 """Checks rollouts and a drain by what customers saw, and by the orders that exist afterwards.
 
 Beside the observations of a sale (:mod:`sim.checks.sales`), one ``shopping-phase`` at the end of each phase: when it
-``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), and what was done.
+``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), the machine's
+``outside_share``, and what was done.
 """
 
 from __future__ import annotations
@@ -10,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, is_busy
 from sim.checks.known_contradiction import as_known_contradiction
-from sim.checks.sales import BEFORE, faults_of, sales
+from sim.checks.sales import BEFORE, check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict
@@ -25,7 +26,6 @@ ALL_AT_ONCE = "the same rollout with maxUnavailable 100 %"
 EMPTY_DIR = "the database's pod replaced with an emptyDir for its claim"
 _EMPTY_BASKET = 409
 """The last order's event may empty a basket that was just filled again."""
-_SLOW_CHECKOUT_S = 1.0
 
 
 def _phase(evidence: Evidence, name: str, control: str = "") -> Observation | None:
@@ -50,12 +50,8 @@ def _failed_checkouts(evidence: Evidence, phase: Observation | None) -> list[str
 
 
 def _check_ledger(observations: Sequence[Observation], findings: Findings) -> None:
-    found = sales(observations)
-    if isinstance(found, str):
-        findings.inconclusive.append(found)
-        return
-    findings.failures += faults_of(found, may_stay_reserved=found.unsure + sum(found.refused.values()))
-    findings.numbers |= found.numbers()
+    if found := check_sales(observations, findings):
+        findings.numbers |= found.numbers()
 
 
 def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observation | None:
@@ -75,23 +71,20 @@ def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observati
 
 
 def _check_undisturbed(evidence: Evidence, phase: Observation, control: str, findings: Findings) -> None:
-    if before := _failed_checkouts(evidence, _phase(evidence, CALM)):
-        findings.inconclusive.append(f"already before the {phase.target}, {before[0]}")
-    elif slow := _slow_machine(evidence, phase):
-        findings.inconclusive.append(slow)
-    else:
-        findings.failures += [f"during the {phase.target}, {line}" for line in _failed_checkouts(evidence, phase)]
+    calm, share = _phase(evidence, CALM), phase.detail.get("outside_share")
+    before, during = _checkouts(evidence, calm) if calm else [], _checkouts(evidence, phase)
+    failed = [o for o in during if _has_failed(o)]
+    for line in (f"during the {phase.target}, {line}" for line in _failed_checkouts(evidence, phase)):
+        # A busy machine delays some checkouts. It neither refuses any nor stops most.
+        timed_out = {o.detail["status"] for o in failed} == {HTTPStatus.GATEWAY_TIMEOUT}
+        if timed_out and is_busy(share) and 2 * len(failed) < len(during):
+            findings.late(line, share)
+        else:
+            early = sum(map(_has_failed, before))
+            findings.failed_during(line, before=(early, len(before)), during=(len(failed), len(during)))
+    if not failed:
+        findings.inconclusive += [f"already before the {phase.target}, {x}" for x in _failed_checkouts(evidence, calm)]
     note_control(findings, control, _failed_checkouts(evidence, _phase(evidence, phase.target, control)))
-
-
-def _slow_machine(evidence: Evidence, phase: Observation) -> str:
-    """Why timeouts alone say nothing about the rollout; empty if there are other failures, or the shop was quick."""
-    calm = _phase(evidence, CALM)
-    statuses = {o.detail["status"] for o in _checkouts(evidence, phase) if _has_failed(o)}
-    slowest_s = max((o.detail.get("latency_s", 0.0) for o in _checkouts(evidence, calm)), default=0.0) if calm else 0.0
-    if statuses != {HTTPStatus.GATEWAY_TIMEOUT} or slowest_s <= _SLOW_CHECKOUT_S:
-        return ""
-    return f"checkouts timed out, but one took {slowest_s:.1f} s already before the {phase.target}: the machine is busy"
 
 
 def judge_update(evidence: Evidence) -> Verdict:

@@ -77,9 +77,7 @@ class NumberedLines:
             written, found = int(one.detail["written"]), Counter(one.detail["numbers"])
             lost = [number for number in range(written) if number not in found]
             if lost:
-                findings.failures.append(
-                    f"{one.target}: {len(lost)} of {written} lines are lost, the first is {lost[0]}"
-                )
+                findings.data_fault(f"{one.target}: {len(lost)} of {written} lines are lost, the first is {lost[0]}")
             if twice := sum(count - 1 for count in found.values()):
                 findings.notes.append(f"{one.target}: {twice} lines were collected more than once")
         findings.numbers = {"lines": float(sum(one.detail["written"] for one in ended))}
@@ -125,7 +123,7 @@ def judge_size(evidence: Evidence) -> Verdict:
         if not one.detail["newest"]:
             findings.failures.append(f"{one.target}: the newest line made room instead of the oldest")
         if not one.detail["others_kept"]:
-            findings.failures.append("a customer's data is gone from the cache")
+            findings.data_fault("a customer's data is gone from the cache")
         findings.numbers = {"size_mib": size / 2**20, "most_mib": most / 2**20}
     return _verdict(
         findings, looked, "no log was filled", "{size_mib:.2f} MiB of at most {most_mib:.2f}, the newest lines"

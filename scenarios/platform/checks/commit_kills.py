@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from sim.checks import operations as ops
-from sim.checks.sales import faults_of, sales, verdict_of
+from sim.checks.findings import Findings
+from sim.checks.sales import check_sales, verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict
@@ -18,9 +19,11 @@ def judge_commit_kills(points: int) -> Callable[[Evidence], Verdict]:
         kills = [o for o in only(evidence.observations, ops.KILL) if o.outcome is Outcome.OK]
         left = [int(o.detail["left"]) for o in kills]
         between = sum(count > 0 for count in left)
-        found = sales(evidence.observations)
-        if isinstance(found, str):
-            return verdict_of((), (found,), "", {"kills": float(len(kills))})
+        # A checkout retried after a restart may find its basket empty; its reservation then expires.
+        findings = Findings()
+        found = check_sales(evidence.observations, findings)
+        if found is None:
+            return verdict_of(findings.failures, findings.inconclusive, "", {"kills": float(len(kills))})
         numbers = {
             "kills": float(len(kills)),
             "kills_between_commit_and_publish": float(between),
@@ -35,8 +38,6 @@ def judge_commit_kills(points: int) -> Callable[[Evidence], Verdict]:
             f"{len(found.accepted)} checkouts accepted around {len(kills)} kills, {between} of them between commit and "
             "publication: each has one delivery and one stock movement"
         )
-        # A checkout retried after a restart may find its basket empty; its reservation then expires.
-        cut_short = found.unsure + sum(found.refused.values())
-        return verdict_of(faults_of(found, may_stay_reserved=cut_short), doubts, holds, numbers)
+        return verdict_of(findings.failures, doubts, holds, numbers)
 
     return judge

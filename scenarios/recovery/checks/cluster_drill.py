@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from sim.checks import operations as ops
-from sim.checks.durability import DurabilityPromise, check_durability
+from sim.checks.durability import DurabilityPromise, check_durability, check_unread
 from sim.checks.findings import Findings
 from sim.checks.ledger import named
 from sim.checks.recovery import RECOVERY_DEADLINE_S, lasted, to_ms
@@ -67,7 +67,7 @@ def judge_cluster(promise: ClusterPromise, *own_checks: Check) -> Callable[[Evid
             if promise.writes is Writes.UNINTERRUPTED:
                 _check_none_failed(promise, [o for o in writes if o.t_s >= found[0].from_s], findings)
             if promise.readable:
-                _check_survivors(promise, seen, findings)
+                _check_survivors(promise, seen, found[0].from_s, findings)
         for check in own_checks:
             check(seen, findings)
         return findings.verdict(lambda numbers: _summary(promise, numbers))
@@ -83,11 +83,15 @@ def check_membership(seen: Sequence[Observation], findings: Findings) -> None:
     elif after is None:
         findings.inconclusive.append("the cluster's members were not listed after the fault")
     elif after.outcome is not Outcome.OK:
-        findings.failures.append(
-            f"{after.target} still lacks a node {after.detail['waited_s']:.0f} s after the fault ended"
-        )
+        check_rejoined(after, findings)
     else:
         findings.numbers["rejoin_ms"] = to_ms(float(after.detail["waited_s"]))
+
+
+def check_rejoined(listed: Observation, findings: Findings) -> None:
+    if listed.outcome is not Outcome.OK:
+        line = f"{listed.target} still lacks a node {listed.detail['waited_s']:.0f} s after the fault ended"
+        findings.failures.append(line)
 
 
 def _check_writes(
@@ -121,25 +125,25 @@ def _check_none_failed(promise: ClusterPromise, writes: Sequence[Observation], f
         )
 
 
-def _check_survivors(promise: ClusterPromise, seen: Sequence[Observation], findings: Findings) -> None:
+def _check_survivors(promise: ClusterPromise, seen: Sequence[Observation], fault_s: float, findings: Findings) -> None:
     reads = only(seen, ops.SURVIVORS_INVENTORY)
     if not reads:
         findings.inconclusive.append("nothing was read while the fault was active")
         return
     *repeated, listed = reads
-    findings.notes += [
-        f"a read of the remaining nodes failed and was repeated: {o.detail.get('message', '')}"
-        for o in repeated
-        if o.outcome is not Outcome.OK
-    ]
     if listed.outcome is not Outcome.OK:
-        findings.failures.append(f"the remaining nodes cannot be read: {listed.detail.get('message', '')}")
+        check_unread(reads, promise.what, findings)
         return
+    if stalled := [o for o in repeated if o.outcome is not Outcome.OK]:
+        # The service is back only when it can be read, too.
+        numbers = findings.numbers
+        numbers["rto_write_ms"], numbers["rto_read_ms"] = numbers.get("rto_ms", 0.0), to_ms(stalled[-1].t_s - fault_s)
+        numbers["rto_ms"] = max(numbers["rto_write_ms"], numbers["rto_read_ms"])
     began_s, whole = listed.t_s - float(listed.detail["took_s"]), set(listed.detail["whole"])
     owed = [str(o.detail["id"]) for o in only(seen, ops.WRITE) if o.outcome is Outcome.OK and o.t_s < began_s]
     findings.numbers["read_in_fault"] = float(len(whole))
     if missing := tuple(entry for entry in owed if entry not in whole):
-        findings.failures.append(
+        findings.data_fault(
             f"{len(missing)} acknowledged {promise.what} are missing or incomplete on the remaining nodes: "
             f"{named(missing)}"
         )
@@ -148,9 +152,11 @@ def _check_survivors(promise: ClusterPromise, seen: Sequence[Observation], findi
 def _summary(promise: ClusterPromise, numbers: Mapping[str, float]) -> str:
     meanwhile = {
         Writes.UNINTERRUPTED: "no write failed",
-        Writes.RESUME: f"writes paused for {lasted(numbers.get('rto_ms', 0.0))}",
+        Writes.RESUME: f"writes paused for {lasted(numbers.get('rto_write_ms', numbers.get('rto_ms', 0.0)))}",
         Writes.REFUSED: f"none of {numbers['attempted_in_fault']:.0f} writes was acknowledged without a quorum",
     }[promise.writes]
+    if "rto_read_ms" in numbers:
+        meanwhile += f", reads failed until {lasted(numbers['rto_read_ms'])} after the fault"
     return (
         f"{numbers['acknowledged']:.0f} {promise.what} acknowledged, none lost; {meanwhile}; "
         f"the control lost {numbers['control_lost']:.0f}"

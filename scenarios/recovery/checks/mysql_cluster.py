@@ -87,11 +87,11 @@ def check_no_split_brain(seen: Sequence[Observation], findings: Findings) -> Non
         return
     stored = {*inventory.detail["whole"], *inventory.detail["broken"]}
     if lost := tuple(entry for entry in _ids(writes, Outcome.OK) if entry not in inventory.detail["whole"]):
-        findings.failures.append(
+        findings.data_fault(
             f"split brain: the old primary acknowledged {len(lost)} commits that the group lacks: {named(lost)}"
         )
     if refused := tuple(entry for entry in _ids(writes, Outcome.FAILED) if entry in stored):
-        findings.failures.append(f"{len(refused)} commits exist that the old primary refused: {named(refused)}")
+        findings.data_fault(f"{len(refused)} commits exist that the old primary refused: {named(refused)}")
     beside = [o for o in writes if elected.t_s <= o.t_s - float(o.detail["latency_s"]) and o.t_s <= healed_s]
     findings.numbers["attempted_on_old_primary"] = float(len(beside))
     if acknowledged := _ids(beside, Outcome.OK):
@@ -114,7 +114,7 @@ def check_replica(seen: Sequence[Observation], findings: Findings) -> None:
     # The drill waits for the commits acknowledged before it asks for the source; later ones may be under way.
     owed = _ids([o for o in only(seen, ops.WRITE) if o.t_s <= elected.t_s], Outcome.OK)
     if missing := tuple(sorted(set(owed) - set(inventory.detail["whole"]))):
-        findings.failures.append(f"{replica} lacks {len(missing)} acknowledged commits: {named(missing)}")
+        findings.data_fault(f"{replica} lacks {len(missing)} acknowledged commits: {named(missing)}")
     else:
         findings.numbers["replica_caught_up_ms"] = to_ms(inventory.t_s - elected.t_s)
     if _ids(tried, Outcome.OK):

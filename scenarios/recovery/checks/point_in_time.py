@@ -75,7 +75,7 @@ def _restored(seen: Sequence[Observation], findings: Findings) -> Mapping[str, _
         findings.inconclusive.append("the writers did not finish cleanly")
     for one in only(seen, ops.RESTORE):
         if one.outcome is not Outcome.OK:
-            findings.failures.append(f"{one.target} cannot be restored: {one.detail.get('message', '')}")
+            findings.data_fault(f"{one.target} cannot be restored: {one.detail.get('message', '')}")
             continue
         before_s = one.detail["before_unix_s"]
         if before_s is None:
@@ -105,7 +105,7 @@ def _check(server: str, cut: Cut, whole: tuple[str, ...], broken: tuple[str, ...
     }
     for problem, entries in problems.items():
         if entries:
-            findings.failures.append(f"{server}: {len(entries)} rows {problem}: {named(entries)}")
+            findings.data_fault(f"{server}: {len(entries)} rows {problem}: {named(entries)}")
     if not cut.before or not cut.after:
         findings.inconclusive.append(f"{server}: rows were not written both before and after the recovery point")
 
@@ -201,7 +201,7 @@ def judge_one_instant(evidence: Evidence) -> Verdict:
         first, second = found.values()
         _numbers(findings, found)
         if orphans := tuple(sorted(second.whole - first.whole)):
-            findings.failures.append(
+            findings.data_fault(
                 f"{len(orphans)} rows in the second database lack their pair in the first: {named(orphans)}"
             )
         if not second.whole - first.dump_alone:

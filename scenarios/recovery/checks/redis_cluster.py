@@ -36,7 +36,7 @@ def check_retries_sufficed(seen: Sequence[Observation], findings: Findings) -> N
 def check_replacement(seen: Sequence[Observation], findings: Findings) -> None:
     """The ledger is compared with the last inventory, so that one must have been read from the new node."""
     replacement = next(iter(only(seen, ops.REPLACEMENT)), None)
-    failback = next(iter(only(seen, ops.FAILBACK)), None)
+    failback = next(reversed(only(seen, ops.FAILBACK)), None)
     if replacement is None or not replacement.detail["was_empty"]:
         findings.inconclusive.append("the new node was not seen empty")
     else:
@@ -44,7 +44,8 @@ def check_replacement(seen: Sequence[Observation], findings: Findings) -> None:
     if failback is None:
         findings.inconclusive.append("no failover to the new node was tried")
     elif failback.outcome is not Outcome.OK:
-        findings.failures.append(f"the new node {failback.target} did not become master when it was asked to")
+        line = f"the new node {failback.target} did not become master when it was asked to"
+        findings.late(line, failback.detail.get("outside_share"))
     elif not any(o.outcome is Outcome.OK and o.t_s >= failback.t_s for o in only(seen, ops.INVENTORY)):
         findings.inconclusive.append(f"no keys were read from the new node {failback.target}")
 

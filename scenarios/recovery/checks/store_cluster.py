@@ -53,7 +53,7 @@ def judge_repair(control: str, reads: Reads) -> Callable[[Evidence], Verdict]:
         check_control(DurabilityPromise("objects", control), seen, findings)
         for listed in (*only(seen, ops.INVENTORY), *only(seen, ops.CONTROL_INVENTORY)):
             if wrong := listed.detail.get("broken"):
-                findings.failures.append(f"{len(wrong)} objects were read with wrong content: {named(wrong)}")
+                findings.data_fault(f"{len(wrong)} objects were read with wrong content: {named(wrong)}")
         return findings.verdict(
             lambda numbers: (
                 f"{len(written)} shards rebuilt in {lasted(numbers['repair_ms'])}; every object read whole with "
@@ -87,9 +87,9 @@ def _check_read(listed: Sequence[Observation], written: Sequence[str], when: str
     if not listed:
         findings.inconclusive.append(f"nothing was read {when}")
     elif listed[-1].outcome is not Outcome.OK:
-        findings.failures.append(f"the store cannot be read {when}: {listed[-1].detail.get('message', '')}")
+        findings.data_fault(f"the store cannot be read {when}: {listed[-1].detail.get('message', '')}")
     elif missing := tuple(entry for entry in written if entry not in listed[-1].detail["whole"]):
-        findings.failures.append(f"{len(missing)} objects are missing or incomplete {when}: {named(missing)}")
+        findings.data_fault(f"{len(missing)} objects are missing or incomplete {when}: {named(missing)}")
 
 
 def _note_refused(listed: Sequence[Observation], written: Sequence[str], findings: Findings) -> None:

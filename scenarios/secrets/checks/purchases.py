@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.sales import faults_of, sales
+from sim.checks.sales import check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 
@@ -25,29 +25,34 @@ def by_phase(observations: Iterable[Observation]) -> Mapping[str, Observation]:
 def check_purchases(evidence: Evidence, phases: Mapping[str, Observation], findings: Findings) -> None:
     """Every checkout and every other request is accepted, and each order happens once.
 
-    Failures before the first phase invalidate the measurement.
+    Requests that failed before the first phase excuse as many of their own kind, and never a lost order.
     """
-    checkouts = only(evidence.observations, ops.CHECKOUT)
-    failed = [o for o in checkouts if o.outcome is not Outcome.OK and o.detail["status"] != _ALREADY_ORDERED]
-    if failed:
-        findings.failures.append(f"{len(failed)} of {len(checkouts)} checkouts failed ({_statuses(failed)})")
-    others = [o for o in only(evidence.observations, ops.SHOP_REQUEST) if o.outcome is not Outcome.OK]
-    for target in (BASKET, IMAGE):
-        if requests := [o for o in others if o.target == target]:
-            findings.failures.append(f"{len(requests)} {target} requests failed ({_statuses(requests)})")
-    found = sales(evidence.observations)
-    if isinstance(found, str):
-        findings.inconclusive.append(found)
-    else:
-        findings.failures += faults_of(found, may_stay_reserved=len(failed))
+    seen = evidence.observations
     from_s, to_s = (phases[name].t_s if name in phases else 0.0 for name in (BEFORE, AFTER))
-    if early := sum(o.t_s < from_s for o in (*failed, *others)):
-        findings.inconclusive.append(f"{early} requests had failed before anything was changed")
-        findings.measurement_invalid = True
+    checkouts, others = only(seen, ops.CHECKOUT), only(seen, ops.SHOP_REQUEST)
+    _check_requests("checkouts", checkouts, from_s, findings)
+    for target in (BASKET, IMAGE):
+        _check_requests(f"{target} requests", [o for o in others if o.target == target], from_s, findings)
+    failed = sum(map(_has_failed, checkouts))
+    check_sales(seen, findings, may_stay_reserved=failed)
     meanwhile = sum(from_s <= o.t_s <= to_s and o.outcome is Outcome.OK for o in checkouts)
-    findings.numbers |= {"meanwhile": float(meanwhile), "failed": float(len(failed))}
-    if meanwhile < ENOUGH_ORDERS and not failed and not others:
+    findings.numbers |= {"meanwhile": float(meanwhile), "failed": float(failed)}
+    if meanwhile < ENOUGH_ORDERS and not failed and not any(map(_has_failed, others)):
         findings.inconclusive.append(f"only {meanwhile} orders were placed meanwhile")
+
+
+def _has_failed(o: Observation) -> bool:
+    return o.outcome is not Outcome.OK and (o.op, o.detail["status"]) != (ops.CHECKOUT, _ALREADY_ORDERED)
+
+
+def _check_requests(what: str, tried: Sequence[Observation], from_s: float, findings: Findings) -> None:
+    before, since = [o for o in tried if o.t_s < from_s], [o for o in tried if o.t_s >= from_s]
+    early, failed = sum(map(_has_failed, before)), [o for o in since if _has_failed(o)]
+    if failed:
+        line = f"{len(failed)} of {len(since)} {what} failed ({_statuses(failed)})"
+        findings.failed_during(line, before=(early, len(before)), during=(len(failed), len(since)))
+    elif early:
+        findings.inconclusive.append(f"{early} {what} had failed before anything was changed")
 
 
 def _statuses(failed: Iterable[Observation]) -> str:

@@ -138,7 +138,7 @@ def _check_stored(seen: Sequence[Observation], segments: Iterable[Observation], 
     if counted is None:
         findings.inconclusive.append("the messages in the queue were not counted, so the confirms are not verified")
     elif _number(counted.detail, "messages") < confirmed:
-        findings.failures.append(
+        findings.data_fault(
             f"{confirmed:.0f} messages were confirmed, {_number(counted.detail, 'messages'):.0f} were in the queue"
         )
 

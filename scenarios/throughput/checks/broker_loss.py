@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.checks.outages import check_came_back
 from sim.checks.statistics.error_budget import budget_spent, burn_rate
 from sim.checks.statistics.load_history import Load, Second, loads
 from sim.checks.statistics.load_steps import Promise, climb, kept
@@ -86,8 +87,10 @@ def _fault(observations: tuple[Observation, ...], findings: Findings) -> Observa
         evidence = injected.detail.get("evidence") if injected is not None else "none was injected"
         findings.inconclusive.append(f"the fault had no observed effect: {evidence}")
         return None
-    if healed is None or healed.outcome is not Outcome.OK:
+    if healed is None:
         findings.inconclusive.append(f"{injected.target} did not come back")
+    else:
+        check_came_back(healed, findings)
     findings.notes.append(f"{injected.detail.get('name')} of {injected.target}: {injected.detail.get('evidence')}")
     return injected
 

@@ -19,7 +19,7 @@ from sim.checks import operations as ops
 from sim.checks.capacity.demands import Level, TooLittleError
 from sim.checks.capacity.network import Network
 from sim.checks.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, is_busy
 from sim.checks.statistics.load_history import Load, loads
 from sim.checks.statistics.load_steps import Climb, climb
 from sim.history import Observation, only
@@ -27,7 +27,6 @@ from sim.scenario import Evidence
 from sim.verdict import Verdict, unknown
 
 from .gateway import promised
-from .saturation import FOREIGN_SHARE
 
 TOLERANCE = 0.25
 COARSE = 2.0
@@ -78,7 +77,7 @@ def _without_foreign_cores(model: StackModel, broken_per_s: float, findings: Fin
     findings.notes.append(
         f"other processes used {foreign:.2f} of the machine's {model.cores} cores when the objectives were missed"
     )
-    if foreign > FOREIGN_SHARE * model.cores:
+    if is_busy(foreign / model.cores):
         findings.inconclusive.append(f"the machine was busy with other work: {foreign:.2f} of {model.cores} cores")
         findings.measurement_invalid = True
     return model.beside(foreign)

@@ -28,7 +28,7 @@ def judge_mysql(evidence: Evidence) -> Verdict:
     if counted is None:
         findings.inconclusive.append("the rows were not counted: nothing shows that every transaction was atomic")
     elif counted.detail.get("rows") != counted.detail.get("wanted"):
-        findings.failures.append(f"{counted.detail.get('rows')} rows, expected {counted.detail.get('wanted')}")
+        findings.data_fault(f"{counted.detail.get('rows')} rows, expected {counted.detail.get('wanted')}")
     return findings.verdict(_pass_reason("transactions"))
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, is_busy
 from sim.checks.statistics.load_history import Load, loads
 from sim.checks.statistics.load_steps import Climb, Promise, climb
 from sim.history import Observation, Outcome, only
@@ -17,7 +17,6 @@ from sim.verdict import Verdict
 
 from .gateway import promised
 from .saturation import (
-    FOREIGN_SHARE,
     HOST_BUSY_SHARE,
     SaturationCause,
     as_scraped,
@@ -66,7 +65,7 @@ def _check_machine(observations: Sequence[Observation], broken: Load | None, fin
     """If other processes used the machine when the objectives were missed, the platform is not to blame."""
     cpus = max((float(o.detail.get("cpus", 0)) for o in only(observations, ops.HOST)), default=0.0)
     foreign = foreign_cores(observations, broken) if broken is not None else 0.0
-    if cpus and foreign > FOREIGN_SHARE * cpus:
+    if cpus and is_busy(foreign / cpus):
         findings.inconclusive.insert(0, f"the machine was busy with other work: {foreign:.2f} of {cpus:.0f} cores")
         findings.measurement_invalid = True
 
@@ -129,6 +128,9 @@ def _name_causes(evidence: Evidence, found: Climb, findings: Findings) -> Sequen
         findings.inconclusive.append(
             f"{', '.join(missing)} not measured in the step that failed: a more specific cause may be missing"
         )
+    elif not both and found.stalls:
+        rates = " and ".join(f"{step.rate_per_s:g}/s" for step in found.stalls)
+        findings.failures.append(f"stalls recur while nothing is saturated: the objectives were missed at {rates}")
     elif not both:
         findings.inconclusive.append("the objectives were missed, but no component is saturated: the cause is unknown")
     return both

@@ -31,8 +31,6 @@ ONE_CORE = 0.85
 """An interpreter that runs one thread at a time is saturated slightly below one whole core."""
 WORKERS_SHARE = 0.9
 HOST_BUSY_SHARE = 0.9
-FOREIGN_SHARE = 0.6
-"""Of the machine's cores, used by other processes when it broke. Above this share the result is not reliable."""
 DISK_SHARE = 0.3
 OLD_S = 0.5
 MEMORY_SHARE = 0.97

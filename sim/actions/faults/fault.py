@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from types import TracebackType
 from typing import Any, Protocol
 
+from sim.actions.machine_load import outside_load_now
 from sim.backends.control import Control
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.checks.operations import FAULT
@@ -148,7 +149,10 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
             step.act(context.control)
             check = _wait(context, step)
         except SimError as error:
-            check = EffectCheck(seen=False, evidence=str(error))
+            check = EffectCheck(seen=False, evidence=str(error), detail={"rig_error": True} if phase == HEAL else {})
+        effect_after_s = round(context.clock.now_s() - began_s, 4)
+        if phase == HEAL and check.detail.get("container") == "running":
+            check = replace(check, detail={**check.detail, "outside_share": outside_load_now(context)})
         context.record_at(
             began_s,
             FAULT,
@@ -160,7 +164,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
                 "name": self._name,
                 "phase": phase,
                 "evidence": check.evidence,
-                "effect_after_s": round(context.clock.now_s() - began_s, 4),
+                "effect_after_s": effect_after_s,
             },
         )
         return check

@@ -20,14 +20,18 @@ def started(target: str, ready: Callable[[], bool], deadline_s: float) -> Step:
 
 
 def serving(control: Control, target: str, ready: Callable[[], bool]) -> EffectCheck:
+    """Where it does not serve, ``container`` is its state: that is the server's failure, not the rig's."""
     state = control.state(target).state
+    detail = {"container": state}
     if state != "running":
-        return EffectCheck(seen=False, evidence=f"container {state}")
+        return EffectCheck(seen=False, evidence=f"container {state}", detail=detail)
     try:
         serves = ready()
     except SimError as error:
-        return EffectCheck(seen=False, evidence=f"container running, {error.what}")
-    return EffectCheck(serves, "container running, serving" if serves else "container running, not serving yet")
+        return EffectCheck(seen=False, evidence=f"container running, {error.what}", detail=detail)
+    if serves:
+        return EffectCheck(seen=True, evidence="container running, serving")
+    return EffectCheck(seen=False, evidence="container running, not serving yet", detail=detail)
 
 
 def all_serving(control: Control, targets: Sequence[str], ready: Callable[[str], bool]) -> EffectCheck:
@@ -35,7 +39,7 @@ def all_serving(control: Control, targets: Sequence[str], ready: Callable[[str],
     for target in targets:
         check = serving(control, target, partial(ready, target))
         if not check.seen:
-            return EffectCheck(seen=False, evidence=f"{target}: {check.evidence}")
+            return EffectCheck(seen=False, evidence=f"{target}: {check.evidence}", detail=check.detail)
     return EffectCheck(seen=True, evidence=f"{len(targets)} servers running, serving")
 
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.checks.operations import INTERVAL, SEGMENT
+from sim.checks.operations import INTERVAL, MACHINE_LOAD, SEGMENT
 from sim.checks.statistics.histogram import Latencies, merged
 from sim.history import Observation, only
 
@@ -43,7 +43,7 @@ class Second:
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """One segment as read from the history."""
+    """One segment as read from the history. ``outside_share``: of the cores, used outside the stack meanwhile."""
 
     name: str
     rate_per_s: float
@@ -61,6 +61,7 @@ class Load:
     latencies: Latencies
     seconds: tuple[Second, ...]
     ended_s: float
+    outside_share: float | None = None
 
     @property
     def error_count(self) -> int:
@@ -121,14 +122,15 @@ def loads(observations: Sequence[Observation]) -> dict[str, Load]:
                 o.t_s,
             )
         )
+    shares = {o.detail.get("step"): o.detail.get("outside_share") for o in only(observations, MACHINE_LOAD)}
     return {
-        str(o.detail["name"]): _load(o, tuple(seconds.get(str(o.detail["name"]), ())))
+        str(o.detail["name"]): _load(o, tuple(seconds.get(str(o.detail["name"]), ())), shares.get(o.detail["name"]))
         for o in only(observations, SEGMENT)
         if "hdr" in o.detail
     }
 
 
-def _load(observation: Observation, seconds: tuple[Second, ...]) -> Load:
+def _load(observation: Observation, seconds: tuple[Second, ...], outside_share: float | None) -> Load:
     detail: Mapping[str, Any] = observation.detail
     return Load(
         name=str(detail["name"]),
@@ -147,4 +149,5 @@ def _load(observation: Observation, seconds: tuple[Second, ...]) -> Load:
         latencies=Latencies.decoded(str(detail["hdr"])),
         seconds=seconds,
         ended_s=observation.t_s,
+        outside_share=outside_share,
     )

@@ -2,7 +2,8 @@
 
 Steps are segments named ``step-RATE``. If a step missed the objectives only in some of its seconds, its rate is
 repeated (``step-RATE-2``, ``-3``), because a single stall of the machine can affect any rate; the majority of its steps
-decides. The knee is the highest rate that was carried without a lower one that was not.
+decides. That forgives one stall that no outside load explains: where a second comes, stalls recur, and its rate is not
+carried. The knee is the highest rate that was carried without a lower one that was not.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
+from sim.checks.findings import is_busy
 from sim.checks.statistics.load_history import Load, Second
 
 STEP = "step-"
@@ -35,7 +37,8 @@ class Climb:
     """``steps`` by rate; ``outvoted`` are those that missed the objectives although their rate was carried.
 
     ``uncounted`` ended before they showed anything. ``knee`` is the last step of the highest rate that was carried,
-    ``broken`` that of the first that was not; either may be missing.
+    ``broken`` that of the first that was not; either may be missing. ``stalls``: the missed steps that no outside load
+    explains, where they recurred.
     """
 
     steps: tuple[Load, ...]
@@ -43,6 +46,7 @@ class Climb:
     broken: Load | None
     uncounted: tuple[Load, ...] = ()
     outvoted: tuple[Load, ...] = ()
+    stalls: tuple[Load, ...] = ()
 
 
 def step_name(rate_per_s: float, number: int = 1, prefix: str = STEP) -> str:
@@ -115,6 +119,9 @@ def climb(seen: Mapping[str, Load], promise: Promise) -> Climb:
         bad = [step for step, answer in answers if answer is False]
         if len(good) <= len(bad):
             return Climb(steps, knee, bad[-1] if bad else None, uncounted, tuple(outvoted))
+        stalls = tuple(step for step in (*outvoted, *bad) if not is_busy(step.outside_share))
+        if len(stalls) > 1:
+            return Climb(steps, knee, stalls[-1], uncounted, tuple(outvoted), stalls)
         knee = good[-1]
         outvoted += bad
     return Climb(steps, knee, None, uncounted, tuple(outvoted))

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from sim.errors import Unreachable
 
-_RESTART = ("reload", "--restart", "--unban", "--all")
+_RESTART = ("reload", "--restart", "--unban")
 
 
 class Fail2BanServer:
@@ -27,8 +27,8 @@ class Fail2BanServer:
     def set_ban_time(self, jail: str, ban_time_s: float) -> None:
         self._command("set", jail, "bantime", f"{ban_time_s:.0f}")
 
-    def start_over(self) -> None:
-        self._command(*_RESTART)
+    def start_over(self, jail: str = "") -> None:
+        self._command(*_RESTART, jail or "--all")
 
     def _command(self, *words: str) -> str:
         code, output = self._run(("fail2ban-client", *words))

@@ -75,9 +75,10 @@ class FakeFail2Ban:
         self._processes.require(self.name)
         self._state.jails[jail] = replace(self._state.jails[jail], ban_time_s=ban_time_s)
 
-    def start_over(self) -> None:
+    def start_over(self, jail: str = "") -> None:
         self._processes.require(self.name)
-        self._state = _State(dict(self._configured), read=len(self._processes[self._traefik].log))
+        jails = {**self._state.jails, jail: self._configured[jail]} if jail else dict(self._configured)
+        self._state = _State(jails, read=len(self._processes[self._traefik].log))
 
     def refuses(self, address: str) -> bool:
         """The packet filter belongs to the pod: it holds while Fail2Ban is down."""

@@ -23,6 +23,6 @@ class BanServer(Protocol):
         """Change that, until :meth:`start_over`."""
         ...
 
-    def start_over(self) -> None:
-        """Lift every ban, forget all failures, and read the configuration again."""
+    def start_over(self, jail: str = "") -> None:
+        """Lift the bans, forget the failures, and read the configuration again: of one jail, or of all."""
         ...

@@ -1,0 +1,58 @@
+"""Reads from a scenario's history what every verdict must say first or in addition, whatever its check found."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from sim.checks import operations as ops
+from sim.history import Observation, only
+
+BEFORE, AFTER = "before", "after"
+INTERRUPTED = "interrupted"
+"""The message of a scenario that was interrupted."""
+_MOST_NAMED = 3
+
+
+def servers_down(observations: Sequence[Observation], phase: str) -> tuple[str, ...]:
+    """One sentence for each needed server that did not run before the scenario, or after it."""
+    return tuple(_down(o) for o in only(observations, ops.SERVER_DOWN) if o.detail.get("phase") == phase)
+
+
+def as_one_cause(sentences: Sequence[str]) -> str:
+    more = f"; {len(sentences) - _MOST_NAMED} more are not running" if len(sentences) > _MOST_NAMED else ""
+    return "; ".join(sentences[:_MOST_NAMED]) + more
+
+
+def absent(observations: Sequence[Observation]) -> frozenset[str]:
+    """The documented servers that the stack was started without. A check asks nothing about them."""
+    return frozenset(name for o in only(observations, ops.ABSENT) for name in o.detail["servers"])
+
+
+def rig_faults(observations: Sequence[Observation]) -> tuple[str, ...]:
+    return tuple(_fault_text(o) for o in only(observations, ops.RIG_FAULT))
+
+
+def was_interrupted(observations: Sequence[Observation]) -> bool:
+    return any(o.detail.get("message") == INTERRUPTED for o in only(observations, ops.RIG_FAULT))
+
+
+def rig_left_a_fault(observations: Sequence[Observation]) -> bool:
+    """Whether sim crashed, or could not even try to heal a fault. A server that is down afterwards may be its doing."""
+    return any(o.detail.get("rig_error") for o in observations if o.op in {ops.FAULT, ops.RIG_FAULT})
+
+
+def repeats(observations: Sequence[Observation]) -> Counter[str]:
+    """What was tried again and why → how often."""
+    return Counter(f"{o.target} ({o.detail.get('why', '')})" for o in only(observations, ops.REPEAT))
+
+
+def _down(o: Observation) -> str:
+    state, code = o.detail.get("state"), o.detail.get("exit_code")
+    how = [f"its container is {state}", *[f"exit code {code}"] * (code is not None)]
+    return f"{o.target} is not running ({', '.join(how + ['OOM-killed'] * bool(o.detail.get('oom_killed')))})"
+
+
+def _fault_text(o: Observation) -> str:
+    message = str(o.detail.get("message", "")).strip() or "no message"
+    return f"{o.target}: {message}" if o.target else message

@@ -1,0 +1,97 @@
+"""Finds the servers that a scenario needs and that do not run, so that its verdict can name them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from sim.checks.operations import SERVER_DOWN
+from sim.errors import SimError
+from sim.history import Outcome
+from sim.scenario import Scenario, ScenarioContext, ServerState
+from sim.support.waiting import poll
+from sim.topology.plan.model import Plan, ServerSpec
+from sim.topology.plan.order import with_dependencies
+
+_VALID_S = 1.0
+"""How long a server that was seen running is not looked at again. Most scenarios take milliseconds."""
+_RESTART_S = 2.0
+"""How long a container may take to come back by itself, when it is first seen down."""
+
+
+@dataclass(slots=True)
+class NeededServers:
+    """Remembers what it saw from one scenario to the next."""
+
+    _running_at_s: dict[str, float] = field(default_factory=dict)
+    _down: set[str] = field(default_factory=set)
+
+    def record_down(
+        self, scenario: Scenario, context: ScenarioContext, phase: str, follow_pods: Callable[[], None]
+    ) -> bool:
+        """Record each needed server that does not run; returns whether there is one."""
+
+        def look() -> Mapping[str, ServerState]:
+            return {name: state for group in _needed(scenario, context.plan) for name, state in down(group).items()}
+
+        def down(group: tuple[ServerSpec, ...]) -> Mapping[str, ServerState]:
+            states = {}
+            for server in group:
+                if (state := self._state_if_down(context, server)) is None:
+                    return {}
+                states[server.name] = state
+            return states
+
+        def look_again() -> Mapping[str, ServerState]:
+            follow_pods()
+            return look()
+
+        found = look()
+        if found.keys() - self._down:
+            found = poll(look_again, context.clock, deadline_s=_RESTART_S, satisfied=lambda seen: not seen, poll_s=0.5)
+        self._down.update(found)
+        for name, state in found.items():
+            detail = {"state": state.state, "exit_code": state.exit_code, "oom_killed": state.oom_killed}
+            context.record(SERVER_DOWN, name, Outcome.FAILED, actor="rig", phase=phase, **detail)
+        return bool(found)
+
+    def forget(self) -> None:
+        """Look at every server again next time."""
+        self._running_at_s.clear()
+
+    def _state_if_down(self, context: ScenarioContext, server: ServerSpec) -> ServerState | None:
+        now_s = context.clock.now_s()
+        if now_s - self._running_at_s.get(server.name, -float("inf")) < _VALID_S:
+            return None
+        try:
+            state = context.control.state(server.name)
+        except SimError:
+            return None  # the engine's fault, which the scenario meets and records
+        if state.state != "running" and not _is_replaced(context, server, state):
+            return state
+        self._running_at_s[server.name] = now_s
+        self._down.discard(server.name)
+        return None
+
+
+def _is_replaced(context: ScenarioContext, server: ServerSpec, state: ServerState) -> bool:
+    """``sim dev`` stops a service's container, and a program on this machine answers in its place."""
+    with suppress(SimError):
+        return server.kind in {"gateway", "service"} and state.state == "exited" and context.control.ready(server.name)
+    return False
+
+
+def _needed(scenario: Scenario, plan: Plan) -> Iterator[tuple[ServerSpec, ...]]:
+    """Groups of servers, of each of which one must run.
+
+    The scenario needs every server of its kinds. Of what those depend on, one replica is enough.
+    """
+    own = [server for server in plan.servers if server.kind in scenario.needs]
+    yield from ((server,) for server in own)
+    used = with_dependencies([server.name for server in own], {server.name: server.after for server in plan.servers})
+    replicas: dict[tuple[str, str], list[ServerSpec]] = {}
+    for server in plan.servers:
+        if server.name in used and server.kind not in scenario.needs:
+            replicas.setdefault((server.kind, server.app), []).append(server)
+    yield from map(tuple, replicas.values())

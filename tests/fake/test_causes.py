@@ -1,0 +1,143 @@
+"""What a run does about servers that are down, a part of a stack, a busy machine, and requests that time out."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from scenarios import SCENARIOS
+from scenarios.platform.last_items import last_items
+from sim.actions.faults.by_hand import context_on
+from sim.actions.machine_load import measure_outside_load
+from sim.backends.interface import FoundStack
+from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.table import BACKENDS
+from sim.errors import BadInput
+from sim.record import LeftOut
+from sim.run.placement import assign, places_for
+from sim.run.selection import select
+from sim.scenario import Scenario, ScenarioContext
+from sim.verdict import Status
+from tests.fake.platform_rehearsal import FakePlatformRun, plan, topology
+
+
+@pytest.mark.parametrize(
+    ("name", "server"),
+    [
+        ("observability/logs-every-server", "fluentbit"),
+        ("observability/tracing-order", "jaeger"),
+        ("platform/orders", "orders-service-mysql"),
+        ("conformance/object-store-console", "minio"),
+    ],
+)
+def test_a_needed_server_that_is_stopped_fails_the_claim_at_once_and_is_not_started(name: str, server: str) -> None:
+    """Also one that a needed server depends on, and also on a stand-in."""
+    run = FakePlatformRun(SCENARIOS[name])
+    run.platform.control.kill(server)
+    began_s = run.clock.now_s()
+    result = run.execute()
+    assert result.verdict is Status.FAIL
+    assert result.reason == f"{server} is not running (its container is exited, exit code 137)"
+    assert run.clock.now_s() - began_s < 5
+    assert run.platform.control.state(server).state == "exited"
+
+
+def test_a_server_that_the_claim_does_not_need_changes_nothing() -> None:
+    run = FakePlatformRun(SCENARIOS["conformance/cache-answer"])
+    run.platform.control.kill("jaeger")
+    assert run.execute().verdict is Status.PASS
+
+
+def test_a_server_that_dies_during_the_scenario_is_the_cause() -> None:
+    scenario = SCENARIOS["conformance/cache-state"]
+
+    def dies_first(context: ScenarioContext) -> None:
+        context.control.kill("redis")
+        context.clock.sleep_s(1.0)
+        scenario.run(context)
+
+    result = FakePlatformRun(replace(scenario, run=dies_first), only=("redis",)).execute()
+    assert (result.verdict, result.cause.partition(" (")[0]) == (Status.FAIL, "redis is not running")
+
+
+def test_a_stopped_jail_fails_and_stays_stopped() -> None:
+    """Nor does the clean-up of another jail's scenario start it."""
+    run = FakePlatformRun(SCENARIOS["edge/ban-passwords"])
+    bans: Any = run.platform.servers.client(run.platform.plan.of_kind("fail2ban")[0].name)
+    jail = next(ban.name for ban in topology().ingress.bans if ban.status == 401)  # type: ignore[union-attr]
+    del bans._state.jails[jail]  # as `fail2ban-client stop` does
+    result = run.execute()
+    assert (result.verdict, result.reason) == (Status.FAIL, f"Fail2Ban's jail {jail} is not running")
+    run.scenario = SCENARIOS["edge/ban-scans"]
+    assert run.execute().verdict is Status.PASS
+    assert jail not in bans.banned()
+
+
+def _on_a_stack_with_auth(*patterns: str) -> tuple[tuple[Scenario, ...], tuple[LeftOut, ...]]:
+    file = TopologyFile("", topology())
+    running = cast("FoundStack", SimpleNamespace(file=file, plan=plan(only=("auth",))))
+    ((_, kept),), left_out = assign(
+        select(SCENARIOS, patterns), places_for(BACKENDS["docker"], file, StackOptions(), running)
+    )
+    return kept, left_out
+
+
+def test_a_part_of_a_stack_is_judged_and_the_rest_left_out() -> None:
+    kept, left_out = _on_a_stack_with_auth(
+        "conformance/servers-running", "conformance/databases-own-*", "contract", "platform"
+    )
+    reasons = {one.name: one.reason for one in left_out}
+    assert reasons["contract/orders"] == "the stack lacks gateway, service orders"
+    assert reasons["platform/auth"].endswith("of the services")
+    assert len(kept) == 3
+    for scenario in kept:
+        result = FakePlatformRun(scenario, only=("auth",)).execute()
+        assert result.verdict is Status.PASS, result.reason
+        assert "on a stack without" in result.reason
+        assert "orders-service-mysql" in result.evidence[-1]
+
+
+def test_nothing_to_try_on_a_part_of_a_stack_is_bad_input() -> None:
+    with pytest.raises(BadInput, match="None of the matching scenarios"):
+        _on_a_stack_with_auth("platform/auth")
+
+
+@pytest.mark.parametrize(("own_s", "other_s", "share"), [(1.9, 0.0, 0.0), (0.2, 1.6, 0.8)])
+def test_the_stacks_own_cpu_time_is_no_outside_load(
+    monkeypatch: pytest.MonkeyPatch, own_s: float, other_s: float, share: float
+) -> None:
+    run = FakePlatformRun(SCENARIOS["conformance/cache-answer"], only=("redis",))
+    control, host, usage = run.platform.control, run.platform.control.host(), run.platform.control.usage("redis")
+    assert host is not None
+
+    def spend(own_s: float, other_s: float) -> None:
+        monkeypatch.setattr(control, "host", lambda: replace(host, cpus=2, busy_s=own_s + other_s))
+        monkeypatch.setattr(control, "usage", lambda name: replace(usage, cpu_s=own_s if name == "redis" else 0.0))
+
+    spend(0.0, 0.0)
+    outside_share = measure_outside_load(context_on(run.platform, topology(), run.clock))
+    run.clock.sleep_s(1.0)
+    spend(own_s, other_s)
+    assert outside_share() == share
+
+
+def test_checkouts_whose_answers_timed_out_are_settled_and_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first three checkouts take effect, and their customers get 504."""
+    run = FakePlatformRun(last_items(shoppers=15, items=10))
+    gateway = type(run.platform.servers.gateway())
+    request, time_outs = gateway.request, [504] * 3
+
+    def lose_answers(self: Any, method: str, path: str, **options: Any) -> Any:
+        reply = request(self, method, path, **options)
+        if path.endswith("/checkout") and reply.accepted and time_outs:
+            return replace(reply, status=time_outs.pop(), body=b"{}")
+        return reply
+
+    monkeypatch.setattr(gateway, "request", lose_answers)
+    result = run.execute()
+    assert result.verdict is Status.PASS, result.evidence
+    assert result.reason.endswith("(after 3 repeats)")
+    assert (result.numbers["accepted"], result.numbers["unsure"]) == (10, 0)
