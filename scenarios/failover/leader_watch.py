@@ -91,7 +91,9 @@ def _sample(
             elections.record_new()
         else:
             seen_s = context.clock.now_s()
-            watch.leader, watch.seen_s = leader, seen_s
+            changed, watch.leader, watch.seen_s = leader != watch.leader, leader, seen_s
+            if leader and changed:
+                elections.record_new()  # first, so that the live view shows the election's own time
             term = _term(broker, queue) if leader and leader != leader_with_term else {}
             leader_with_term = leader if term else leader_with_term
             context.record_at(seen_s, ops.LEADER, queue, Outcome.OK, actor="observer", leader=leader, **term)

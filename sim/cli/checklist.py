@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, available_kinds, planner, read_topology_file
 from sim.checks.comparison.runs import Repeat, run_folders
 from sim.cli import options
 from sim.cli.audit import audit_rendered
@@ -29,10 +29,13 @@ from sim.run.selection import applicable, select
 from sim.scenario import Scenario
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.names import chosen_environment
+from sim.topology.plan.model import ServerKind
 from sim.topology.quantities import parse_duration_s
 
 _ANY_SUBNET = "10.0.0.0/24"
 _GOING_LIVE = "production"
+_REPORTS = Path("reports")
 
 
 @click.command()
@@ -40,7 +43,7 @@ _GOING_LIVE = "production"
 @click.option(
     "--reports",
     type=click.Path(path_type=Path, file_okay=False),
-    default=Path("reports"),
+    default=_REPORTS,
     show_default=True,
     metavar="DIR",
     help="The folder of the runs.",
@@ -57,7 +60,7 @@ _GOING_LIVE = "production"
     type=click.Path(path_type=Path),
     multiple=True,
     metavar="DIR",
-    help="Yours, instead of those that sim renders: an overlay; repeatable.",
+    help="Your manifests: an overlay; repeatable. Without any, their boxes stay open.",
 )
 @options.topology_option
 @options.environment_option
@@ -79,7 +82,7 @@ def checklist(
     """Tick the document's checklists by what runs and manifests show; all three, or one.
 
     A run counts if it was of this topology, on real servers, and is not too old. What only people can know stays open
-    for them, with a way to find out. Manifests are those of production, unless --env says otherwise.
+    for them, with a way to find out. The environment is production, unless --env says otherwise.
     Exit code 1: an item is not met. 3: evidence is missing.
     """
     document = read_topology_file(topology_path)
@@ -91,14 +94,29 @@ def checklist(
 
     known = known_scenarios(topology)
 
-    def scenarios(patterns: Sequence[str]) -> Sequence[Scenario]:
+    def tried(wanted: Sequence[Scenario], where: EnvironmentName, there: set[ServerKind]) -> Sequence[Scenario]:
         try:
-            return applicable(select(known, patterns), topology, plan.environment, kinds)[0]
+            return applicable(wanted, topology, where, there)[0]
         except BadInput:  # the topology lacks what they are about
             return ()
 
+    def scenarios(patterns: Sequence[str]) -> Sequence[Scenario]:
+        return tried(select(known, patterns), plan.environment, kinds)
+
+    usual = chosen_environment(topology, "")
+    usual_kinds = available_kinds(topology, usual)
+
+    def run_options(wanted: Sequence[Scenario]) -> Sequence[str]:
+        """The usual environment may lack what some of them need, such as a binary log."""
+        return (
+            *(("--env", plan.environment) if len(tried(wanted, usual, usual_kinds)) < len(wanted) else ()),
+            *(("--topology", str(topology_path)) if topology_path else ()),
+            *(("--report", str(reports)) if reports != _REPORTS else ()),
+        )
+
     audits = [audit_manifests(each, Path.cwd()) for each in manifests] or audit_rendered(topology_path, environment)
-    evidence = Evidence(tuple(_runs(reports, topology)), scenarios, audits, now, _max_age(within))
+    runs = tuple(_runs(reports, topology))
+    evidence = Evidence(runs, scenarios, audits, now, _max_age(within), run_options, rendered=not manifests)
     ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
     if html is not None:
         write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))

@@ -17,7 +17,7 @@ from sim.checks import leadership
 from sim.checks.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED, ROUND_SUMMARY
 from sim.history import Observation, Outcome
 from sim.report.printable import shortened
-from sim.report.runbook import braced
+from sim.report.runbook import braced, since_start_s
 
 _OPERATIONS = frozenset({*REQUESTED, CONSUME})
 """Operations of the platform's users; everything else in a history is about the drill itself."""
@@ -44,8 +44,11 @@ class DrillState:
     in_gap: bool = False
     events: deque[tuple[float, str]] = field(default_factory=lambda: deque(maxlen=_MOST_EVENTS))
 
-    def see(self, o: Observation) -> list[str]:
-        """Processes one observation. Returns the events to print."""
+    def see(self, o: Observation) -> list[tuple[float, str]]:
+        """Processes one observation. Returns the events to print, each with the time at which it happened.
+
+        That can be long before it is known, as with an election that is read from a log. The runbook has the same.
+        """
         self.began_s = o.t_s if self.began_s is None else self.began_s
         self.now_s = max(self.now_s, o.t_s)
         lines: list[str] = []
@@ -61,11 +64,12 @@ class DrillState:
             lines.append(f"ROUND {o.detail['number']}  {o.detail['verdict']}: {o.detail['reason']}")
         elif o.op == EVICTION:
             lines.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} eviction refused")
+        timed = [(o.t_s, line) for line in lines]
         if o.op not in _OPERATIONS:  # operations are recorded late and in bursts, others evenly
-            lines += self._outage_start()
-        at_s = self.now_s - self.began_s
-        self.events.extend((at_s, line) for line in lines)
-        return lines
+            timed += self._outage_start()
+        events = [(since_start_s(t_s, self.began_s), line) for t_s, line in timed]
+        self.events.extend(events)
+        return events
 
     def _lead(self, leader: str, term: int) -> list[str]:
         """Ignores a node that still reports the former leader, without a term, just after a partition."""
@@ -103,10 +107,10 @@ class DrillState:
             return [f"SERVICE BACK after {gap_s:.2f} s"]
         return []
 
-    def _outage_start(self) -> list[str]:
+    def _outage_start(self) -> list[tuple[float, str]]:
         if self.last_ok_s is not None and not self.in_gap and self.now_s - self.last_ok_s > _GAP_S and self.faults:
             self.in_gap = True
-            return [f"NO SERVICE for {self.now_s - self.last_ok_s:.2f} s"]
+            return [(self.last_ok_s, f"NO SERVICE for {self.now_s - self.last_ok_s:.2f} s")]
         return []
 
     @property
@@ -128,10 +132,9 @@ class PlainView:
 
     def see(self, o: Observation) -> None:
         with self._lock:
-            lines = self.state.see(o)
-            at_s = self.state.now_s - (self.state.began_s or 0.0)
+            events = self.state.see(o)
         with suppress(OSError):  # a closed output pipe must not end the drill
-            for line in lines:
+            for at_s, line in events:
                 self._say(f"{at_s:7.1f} s  {line}")
 
     def close(self) -> None:
@@ -191,6 +194,6 @@ class LiveView:
             text.append("█" * min(width - 40, round(rate / 5)), style).append(f"  {state.counts[outcome]}\n", "dim")
         gap = f"{state.gap_s + since_s:6.2f} s without success, longest {state.longest_gap_s:.2f} s\n"
         text.append("gap     ").append(gap, "bold red" if state.in_gap else "dim")
-        for at_s, line in state.events:
+        for at_s, line in sorted(state.events, key=lambda event: event[0]):
             text.append(f"{at_s:7.1f} s  ", "dim").append(f"{shortened(line, width - 12)}\n")
         return text

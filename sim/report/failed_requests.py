@@ -24,6 +24,7 @@ from sim.actions.failed_requests.evidence import (
 from sim.history import Observation
 from sim.report.charts.board_panel import DrawnPanel, drawn_panel
 from sim.report.charts.svg import element
+from sim.report.logged_spans import logged_spans
 from sim.report.summary import duration_text, number_text
 from sim.servers.log_protocol import at_least, level_of
 from sim.servers.trace_protocol import Trace, operation
@@ -62,7 +63,10 @@ class LineRow:
 
 @dataclass(frozen=True, slots=True)
 class RequestView:
-    """``lines`` is None if the log lines are loaded on demand."""
+    """``lines`` is None if the log lines are loaded on demand.
+
+    ``untraced`` says why the store has no trace; ``spans`` then come from the log lines.
+    """
 
     asked: str
     status: int
@@ -152,7 +156,7 @@ def _request(found: FailedRequest) -> RequestView:
         status=found.status,
         took=duration_text(found.duration_s),
         trace_id=found.trace_id,
-        spans=_spans(found.spans),
+        spans=_spans(found.spans or logged_spans(found)),
         untraced=found.untraced,
         lines=tuple(map(_line, found.lines)),
         left_out=found.left_out,

@@ -33,10 +33,15 @@ from sim.report.printable import one_line, printable, tail
 from sim.report.resets import resets
 from sim.report.summary import (
     FIDELITY_MARKS,
+    SUBJECT_WORDS,
+    by_cause,
     by_group,
+    by_subject,
     count,
+    effect_of_cause,
     exit_meaning,
     fidelity_word,
+    has_fidelity,
     in_memory,
     known_contradictions,
     left_out,
@@ -120,7 +125,10 @@ def render_html(
             started=_minute(record.started_at),
             sections=[(anchor, title) for anchor, title, present in sections if present],
             facts=run_details.facts(record),
-            bad=[result for result in bad if result not in not_run],
+            bad=[result for result in bad if result not in not_run and not result.cause],
+            causes=by_cause(record),
+            subjects=by_subject(record),
+            subject_words=SUBJECT_WORDS,
             not_run=not_run,
             commands={result.name: rerun_command(record, result) for result in bad},
             bad_title=bad_title,
@@ -222,6 +230,7 @@ def page_environment() -> Environment:
     environment.filters.update(
         anchor=_anchor, line=one_line, key_number=key_number, number=number_text, short=_short_digest, word=word
     )
+    environment.filters.update(effect=effect_of_cause, has_fidelity=has_fidelity)
     return environment
 
 

@@ -75,6 +75,7 @@ def _case(suite: ET.Element, record: Record, result: ScenarioResult) -> None:
             "section": result.section,
             "verdict": result.verdict.value,
             "fidelity": result.fidelity.value,
+            **({"about": result.about.value} if result.about else {}),
             **({"stack": result.stack} if result.stack else {}),
             **{f"number.{name}": repr(number) for name, number in sorted(result.numbers.items())},
         },

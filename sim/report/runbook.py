@@ -98,11 +98,16 @@ def braced(target: str) -> str:
     return f"{head}{{{','.join(name.removeprefix(head) for name in names)}}}" if len(names) > 1 and head else target
 
 
+def since_start_s(t_s: float, began_s: float) -> float:
+    """A drill's time, from the first observation that was recorded. What was so already counts as at 0."""
+    return max(0.0, t_s - began_s)
+
+
 def _events(seen: Sequence[Observation]) -> Iterable[str]:
     """Faults, leader changes and outages in chronological order, in seconds since the first observation."""
     if not seen:
         return ["Nothing was observed."]
-    began_s = min(o.t_s for o in seen)
+    began_s = seen[0].t_s
     lines: list[tuple[float, str]] = []
     for o in only(seen, FAULT):
         verb = "was injected into" if o.detail.get("phase") == "inject" else "was removed from"
@@ -116,7 +121,9 @@ def _events(seen: Sequence[Observation]) -> Iterable[str]:
         leader = term.leader
     lines += [(a, f"nothing was confirmed for {b - a:.2f} s") for a, b in _outages(seen)]
     ordered = sorted(lines)[:_MOST_EVENTS]
-    return [f"{t_s - began_s:.1f} s: {line}" for t_s, line in ordered] or ["No fault, no election, no outage."]
+    return [f"{since_start_s(t_s, began_s):.1f} s: {line}" for t_s, line in ordered] or [
+        "No fault, no election, no outage."
+    ]
 
 
 def _outages(seen: Sequence[Observation], least_s: float = 0.5) -> list[tuple[float, float]]:

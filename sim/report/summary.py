@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.checks.judging import counts
 from sim.record import Record, ScenarioResult
-from sim.verdict import Fidelity, Status
+from sim.verdict import Fidelity, Status, Subject
 
 GROUPS = ("conformance", "isolation", "failover", "limits", "throughput")
 """The order in which the report lists the groups."""
@@ -32,6 +32,14 @@ FIDELITY_WORDS = {
 }
 
 FIDELITY_MARKS = {Fidelity.DOCUMENTED: "●", Fidelity.SAME_SOFTWARE: "◐", Fidelity.STAND_IN: "○"}
+
+SUBJECT_WORDS = {
+    Subject.YOURS: "your manifests or images",
+    Subject.DOCUMENT: "the document's settings",
+    Subject.SIM_SETTING: "settings that sim chose",
+    Subject.STAND_IN: "stand-ins",
+    Subject.SIM_ITSELF: "sim itself",
+}
 
 _BEYOND, _KNOWN = "beyond", "known"
 
@@ -74,6 +82,34 @@ def count(record: Record) -> Counts:
         known=len(known_contradictions(record)),
         untried=len(record.left_out),
     )
+
+
+def by_subject(record: Record) -> dict[Subject, tuple[ScenarioResult, ...]]:
+    """The results by what they are about; empty for a record of an earlier release.
+
+    The user's own are always there: that no result is about them is the first thing to know.
+    """
+    found = {subject: tuple(r for r in record.scenarios if r.about is subject) for subject in Subject}
+    if not any(found.values()):
+        return {}
+    return {subject: results for subject, results in found.items() if results or subject is Subject.YOURS}
+
+
+def by_cause(record: Record) -> dict[str, tuple[ScenarioResult, ...]]:
+    """Cause → the results that it kept from their claim. Faults of the rig come first, then servers that are down."""
+    caused = sorted((r for r in not_passed(record) if r.cause), key=lambda r: r.verdict is Status.FAIL)
+    return {cause: tuple(r for r in caused if r.cause == cause) for cause in dict.fromkeys(r.cause for r in caused)}
+
+
+def effect_of_cause(results: Sequence[ScenarioResult]) -> str:
+    """Such as ``3 claims fail``."""
+    verbs = ("fails", "fail") if results[0].verdict is Status.FAIL else ("is undecided", "are undecided")
+    return f"1 claim {verbs[0]}" if len(results) == 1 else f"{len(results)} claims {verbs[1]}"
+
+
+def has_fidelity(result: ScenarioResult) -> bool:
+    """False for a test of sim's own machinery that ran no server of the platform, such as of its packet filter."""
+    return result.about is not Subject.SIM_ITSELF or bool(result.needs) or result.fidelity is not Fidelity.DOCUMENTED
 
 
 def sentence(record: Record) -> str:

@@ -6,7 +6,7 @@ colours.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from rich.console import Console
@@ -17,9 +17,14 @@ from sim.report.key_number import key_number
 from sim.report.printable import one_line, shortened
 from sim.report.summary import (
     FIDELITY_MARKS,
+    SUBJECT_WORDS,
+    by_cause,
     by_group,
+    by_subject,
     count,
+    effect_of_cause,
     fidelity_word,
+    has_fidelity,
     in_memory,
     known_contradictions,
     left_out,
@@ -29,13 +34,21 @@ from sim.report.summary import (
     sentence,
     word,
 )
-from sim.verdict import Fidelity, Status
+from sim.verdict import Fidelity, Status, Subject
 
 _SYMBOLS = {"pass": "✓", "fail": "✗", "unknown": "?", "beyond": "≈", "known": "≠"}
 _ASCII_SYMBOLS = {"pass": "+", "fail": "x", "unknown": "?", "beyond": "~", "known": "#"}
 _ASCII_FIDELITY_MARKS = {Fidelity.DOCUMENTED: "=", Fidelity.SAME_SOFTWARE: "~", Fidelity.STAND_IN: "o"}
 _STYLES = {"pass": "green", "fail": "bold red", "unknown": "yellow", "beyond": "cyan", "known": "magenta"}
 _STATUS_STYLES = {Status.PASS: "bold green", Status.FAIL: "bold red", Status.UNKNOWN: "bold yellow"}
+_SUBJECT_MARKS = {
+    Subject.YOURS: "Y",
+    Subject.DOCUMENT: "D",
+    Subject.SIM_SETTING: "C",
+    Subject.STAND_IN: "S",
+    Subject.SIM_ITSELF: "I",
+}
+_MOST_CAUSES = 5
 _MAX_NAME_COLUMNS = 46
 _FEWEST_REASON_COLUMNS = 16
 _FEW = 3
@@ -50,9 +63,7 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
     for members in by_group(record.scenarios).values():
         for result in members:
             _print_row(console, record, result, name_columns)
-    marks = {_mark(console, record, r.fidelity): fidelity_word(record, r.fidelity) for r in record.scenarios}
-    if marks:
-        _line(console, Text(f"Servers: {', '.join(f'{mark} {name}' for mark, name in marks.items())}", style="dim"))
+    _print_legend(console, record)
     for title, apart in (
         ("Not provable on these images", not_provable(record)),
         ("Known contradictions in the document", known_contradictions(record)),
@@ -67,20 +78,38 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
         _line(console, Text("Left out", style="bold"))
     for reason, names_left in left_out(record).items():
         _wrapped(console, Text(f"- {_fit(console, one_line(reason))}: {', '.join(names_left)}"), indent=2)
+    causes = by_cause(record)
     for result in reversed(not_passed(record)):
-        _line(console, Text())
-        _detail(console, result, result.evidence)
+        if not result.cause or result is causes[result.cause][0]:  # the others would say the same
+            _line(console, Text())
+            _detail(console, result, result.evidence)
     _verdict(console, record, report)
+
+
+def _print_legend(console: Console, record: Record) -> None:
+    marks = {
+        _mark(console, record, r): fidelity_word(record, r.fidelity) if has_fidelity(r) or in_memory(record) else "none"
+        for r in record.scenarios
+    }
+    if marks:
+        _line(console, Text(f"Servers: {', '.join(f'{mark} {name}' for mark, name in marks.items())}", style="dim"))
+    if subjects := [f"{_SUBJECT_MARKS[subject]} {SUBJECT_WORDS[subject]}" for subject in by_subject(record)]:
+        _listed(console, "About:", subjects)
 
 
 def _verdict(console: Console, record: Record, report: Path | None) -> None:
     """The verdict, and what to do next: the command for the first scenario that did not pass, and the report."""
     _line(console, Text())
+    for cause, results in list(by_cause(record).items())[:_MOST_CAUSES]:
+        said = f"Cause: {_fit(console, one_line(cause)).rstrip('.')}; {effect_of_cause(results)}."
+        _wrapped(console, Text(said, style=_STATUS_STYLES[results[0].verdict]), indent=0)
     verdict = Text(record.verdict.value, style=_STATUS_STYLES[record.verdict]).append(
         f"  {_fit(console, sentence(record))}", "default"
     )
     _wrapped(console, verdict, indent=0)
     _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
+    if subjects := by_subject(record):
+        _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
     if bad := not_passed(record):
         # Never wrap a command or a path: people copy them.
         console.print(Text(f"Run it again: {_fit(console, one_line(rerun_command(record, bad[0])))}"), soft_wrap=True)
@@ -93,7 +122,7 @@ def _print_row(console: Console, record: Record, result: ScenarioResult, name_co
     kind, number, reason = word(result), _fit(console, key_number(result)), _fit(console, one_line(result.reason))
     row = Text()
     row.append(f"{_symbol(console, kind)} {result.verdict:<7}", style=_STYLES[kind])
-    row.append(f" {_mark(console, record, result.fidelity)}", style="dim")
+    row.append(f" {_mark(console, record, result)}{_SUBJECT_MARKS[result.about] if result.about else ''}", style="dim")
     row.append(f" {_fit(console, result.name):<{name_columns}}")
     if number:
         row.append(f" {number}", style="bold")
@@ -108,10 +137,10 @@ def _print_row(console: Console, record: Record, result: ScenarioResult, name_co
         _wrapped(console, Text(reason), indent=2)
 
 
-def _mark(console: Console, record: Record, fidelity: Fidelity) -> str:
-    if in_memory(record):
+def _mark(console: Console, record: Record, result: ScenarioResult) -> str:
+    if in_memory(record) or not has_fidelity(result):
         return "-"
-    return (_ASCII_FIDELITY_MARKS if console.options.ascii_only else FIDELITY_MARKS)[fidelity]
+    return (_ASCII_FIDELITY_MARKS if console.options.ascii_only else FIDELITY_MARKS)[result.fidelity]
 
 
 def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -> None:
@@ -128,6 +157,17 @@ def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -
         _wrapped(console, Text(f"- {_fit(console, one_line(line))}"), indent=4)
     if len(lines) > _EVIDENCE_LINES:
         _wrapped(console, Text(f"- {len(lines) - _EVIDENCE_LINES} more in the report"), indent=4)
+
+
+def _listed(console: Console, title: str, items: Sequence[str]) -> None:
+    """Items with commas between them; a line ends between two items, never within one."""
+    line = title
+    for item in (*(f"{item}," for item in items[:-1]), items[-1]):
+        if len(line) + len(item) >= console.width:
+            _line(console, Text(line, style="dim"))
+            line = " "
+        line += f" {item}"
+    _line(console, Text(line, style="dim"))
 
 
 def _symbol(console: Console, kind: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections import Counter
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -12,14 +13,16 @@ import pytest
 from click.testing import CliRunner
 
 from scenarios import SCENARIOS
+from sim.backends.preparing import available_kinds
 from sim.cli.checklist import checklist
 from sim.errors import BadInput
 from sim.manifests.audit.audit import RULES
-from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult
+from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult, read_record
 from sim.report.checklist.boxes import BOXES, Manifests, Phase, Runs
 from sim.report.checklist.evidence import Evidence, State, tick
-from sim.run.selection import select
+from sim.run.selection import applicable, select
 from sim.topology.load import load_topology, topology_text
+from sim.topology.names import chosen_environment
 from sim.verdict import Fidelity, Status
 from tests.unit.report_sample import sample_record
 
@@ -85,6 +88,35 @@ def test_recent_run_on_real_servers_ticks_a_box(tmp_path: Path, one_manifest: tu
     _write_run(tmp_path)
     state, why = _read_box(tmp_path, *one_manifest)
     assert (state, why.partition(",")[0]) == ("shown", "3 claims passed")
+    assert why.endswith("about the document's settings (3)")
+
+
+def test_each_suggested_command_ticks_its_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
+    """Each gets a run in which whatever the command tries has passed. A tick by sim's own backups says so."""
+
+    def boxes() -> list[dict[str, str]]:
+        arguments = ["--reports", str(tmp_path), "--json", *one_manifest]
+        return json.loads(CliRunner().invoke(checklist, arguments, standalone_mode=False).stdout)["boxes"]
+
+    topology, results = load_topology(), []
+    suggested = {box["text"]: shlex.split(box["why"].partition(": sim run ")[2]) for box in boxes()}
+    for *words, option, folder in filter(None, suggested.values()):
+        assert (option, folder) == ("--report", str(tmp_path))
+        patterns, named = (words[:-2], words[-1]) if "--env" in words else (words, "")
+        environment = chosen_environment(topology, named)
+        tried, _ = applicable(
+            select(SCENARIOS, patterns), topology, environment, available_kinds(topology, environment)
+        )
+        results += [ScenarioResult(s.name, "claim", "9", Status.PASS, Fidelity.DOCUMENTED, "said") for s in tried]
+    _write_run(tmp_path)
+    file = next(tmp_path.glob(f"*/{RECORD_FILE}"))
+    file.write_text(replace(read_record(file), scenarios=tuple(results)).to_json(), encoding="utf-8")
+    ticked = {box["text"]: box for box in boxes() if suggested[box["text"]]}
+    assert len(ticked) == sum(isinstance(box.evidence, Runs) for box in BOXES)
+    assert [text for text, box in ticked.items() if box["state"] != "shown"] == []
+    assert (
+        "sim's own, not those that your cluster makes" in ticked["Databases are backed up, and backups tested"]["why"]
+    )
 
 
 def test_latest_result_of_a_scenario_decides(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
@@ -121,9 +153,15 @@ def test_box_without_any_run_stays_open(tmp_path: Path, one_manifest: tuple[str,
 
 
 def test_manifests_tick_or_fail_a_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
-    """Without ``--manifests``, those rendered for production are checked."""
+    """Without ``--manifests``, sim's own rendering is judged, which ticks nothing."""
     budgets = "Autoscalers and disruption budgets are configured"
-    assert _read_box(tmp_path, text=budgets)[0] == "shown"
+    state, why = _read_box(tmp_path, text=budgets)
+    assert state == "open"
+    assert why.startswith("only sim's own rendering was judged")
+    assert why.endswith("--manifests DIR")
+    quota = tmp_path / "quota.yaml"
+    quota.write_text("apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a}\nspec: {hard: {pods: 9}}\n")
+    assert _read_box(tmp_path, "--manifests", str(quota), text="Namespaces have quotas") == ("shown", "1 ResourceQuota")
     state, why = _read_box(tmp_path, *one_manifest, text=budgets)
     assert (state, why) == ("broken", "the manifests have no HorizontalPodAutoscaler, no PodDisruptionBudget")
 

@@ -45,7 +45,7 @@ def test_new_leader_during_a_partition_is_taken_from_the_logs_and_shown_once() -
         seen(9.0, "leader", leader="a"),
         seen(9.2, "leader", leader="b", term=2),
     ]
-    assert [line for o in history for line in state.see(o)] == ["a leads", "b leads, a led before"]
+    assert [line for o in history for _, line in state.see(o)] == ["a leads", "b leads, a led before"]
 
 
 def test_plain_view_shows_faults_leader_changes_and_outages() -> None:
@@ -68,20 +68,20 @@ def test_outage_lasts_until_the_first_successful_operation() -> None:
     state.see(seen(1.0, "publish", id="a"))
     state.see(seen(1.1, "fault", LEADER, name="kill -9", phase="inject", evidence="gone"))
     lines_shown = state.see(seen(3.0, "leader", outcome=Outcome.INDETERMINATE))
-    assert lines_shown == ["NO SERVICE for 2.00 s"]
+    assert lines_shown == [(0.0, "NO SERVICE for 2.00 s")]
     assert state.gap_s == 2.0
-    assert state.see(seen(4.0, "publish", id="b")) == ["SERVICE BACK after 3.00 s"]
+    assert state.see(seen(4.0, "publish", id="b")) == [(3.0, "SERVICE BACK after 3.00 s")]
     assert state.longest_gap_s == 3.0
 
 
 def test_fault_without_effect_or_healing_is_shown_as_such() -> None:
     state = DrillState()
     failed = Outcome.FAILED
-    assert state.see(seen(1.0, "fault", "q", failed, name="pause", phase="inject", evidence="running"))[0].startswith(
-        "NO EFFECT"
-    )
+    assert state.see(seen(1.0, "fault", "q", failed, name="pause", phase="inject", evidence="running"))[0][
+        1
+    ].startswith("NO EFFECT")
     state.see(seen(2.0, "fault", "q", name="kill -9", phase="inject", evidence="exited"))
-    assert state.see(seen(3.0, "fault", "q", failed, name="kill -9", phase="heal", evidence="exited"))[0].startswith(
+    assert state.see(seen(3.0, "fault", "q", failed, name="kill -9", phase="heal", evidence="exited"))[0][1].startswith(
         "NOT HEALED"
     )
 

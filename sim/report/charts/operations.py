@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from http import HTTPStatus
 from itertools import pairwise
 
 from sim.checks import leadership
@@ -48,6 +49,8 @@ class Operations:
     bands: tuple[Band, ...]
     leaders: tuple[tuple[float, str], ...]
     latencies: tuple[tuple[float, float], ...] = ()
+    only_refused: bool = False
+    """Whatever failed was turned down as the API says, such as a checkout of an item that is sold out."""
 
     @property
     def counts(self) -> Counter[Outcome]:
@@ -92,13 +95,14 @@ def operations(observations: Sequence[Observation], op: str = PUBLISH) -> Operat
             for o in tried
             if isinstance(o.detail.get("latency_s"), int | float)
         ),
+        {o.detail.get("status") for o in tried if o.outcome is Outcome.FAILED} == {HTTPStatus.CONFLICT},
     )
 
 
 def summary(seen: Operations) -> str:
     counts = seen.counts
     ok, unsure, failed = (number_text(counts[outcome]) for outcome in STACK)
-    words = f"{ok} confirmed, {unsure} indeterminate, {failed} failed"
+    words = f"{ok} confirmed, {unsure} indeterminate, {failed} {'refused' if seen.only_refused else 'failed'}"
     words += f" in {number_text(round(seen.end_s, 2))} s"
     gap = seen.longest_gap
     words = f"{words}; longest gap between confirmations {gap[1] - gap[0]:.2f} s" if gap else words

@@ -49,7 +49,7 @@ def operations_timeline(seen: Operations) -> Markup:
         ]
     parts.append(text(_LEFT - 44, 14, "operations a second", "label quiet"))
     for from_s, to_s, stack in slices:
-        parts += _bar(stack, (from_s, to_s), x, y)
+        parts += _bar(stack, (from_s, to_s), x, y, refused=seen.only_refused)
     for at_s in ticks(span_s, 10):
         if at_s <= span_s:
             parts.append(text(x(at_s), _BOTTOM + 18, f"{at_s:g} s", "tick", "middle"))
@@ -84,16 +84,19 @@ def time_slices(seen: Operations) -> list[tuple[float, float, dict[Outcome, int]
     return [(width_s * i, ends_s[i], stack) for i, stack in enumerate(stacks)]
 
 
-def _bar(stack: dict[Outcome, int], span_s: tuple[float, float], x: _Scale, y: _Scale) -> list[Markup]:
+def _bar(
+    stack: dict[Outcome, int], span_s: tuple[float, float], x: _Scale, y: _Scale, *, refused: bool
+) -> list[Markup]:
     drawn, base = [], 0.0
     from_s, to_s = span_s
     for outcome in STACK:
         if stack[outcome]:
             rate = stack[outcome] / (to_s - from_s)
-            title = f"{from_s:g} to {to_s:g} s: {number_text(round(rate, 1))}/s {outcome.value}"
+            named = "REFUSED" if refused and outcome is Outcome.FAILED else outcome.value
+            title = f"{from_s:g} to {to_s:g} s: {number_text(round(rate, 1))}/s {named}"
             width = max(x(to_s) - x(from_s) - 1, 0.8)
             height = y(base) - y(base + rate)
-            drawn.append(box(x(from_s), y(base + rate), width, height, f"op {outcome.lower()}", title=title))
+            drawn.append(box(x(from_s), y(base + rate), width, height, f"op {named.lower()}", title=title))
             base += rate
     return drawn
 

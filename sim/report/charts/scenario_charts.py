@@ -74,7 +74,8 @@ def _timelines(observations: Sequence[Observation]) -> list[Chart]:
     for op, seen in series.items():
         if seen is None or len(seen.done) < _FEWEST_FOR_A_SERIES:
             continue
-        legend = [("op ok", "confirmed"), ("op unsure", "indeterminate"), ("op failed", "failed")]
+        legend = [("op ok", "confirmed"), ("op unsure", "indeterminate")]
+        legend += [("op refused", "refused with 409") if seen.only_refused else ("op failed", "failed")]
         if seen.bands:
             legend += [("fault-band", "fault active")]
         if seen.latencies:

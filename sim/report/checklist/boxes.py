@@ -14,9 +14,10 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Runs:
-    """Every scenario that matches a pattern has passed."""
+    """Every scenario that matches a pattern has passed. ``caveat`` says what that does not show."""
 
     patterns: tuple[str, ...]
+    caveat: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +69,7 @@ BOXES = (
     Box(
         Phase.PRE_PRODUCTION,
         "Databases are backed up, and backups tested",
-        Runs(_BACKUP_SCENARIOS),
+        Runs(_BACKUP_SCENARIOS, "These backups are sim's own, not those that your cluster makes"),
     ),
     Box(Phase.PRE_PRODUCTION, "Boards are there, and show faults", Runs(("observability/board*",))),
     Box(

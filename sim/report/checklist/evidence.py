@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -11,8 +13,9 @@ from sim.checks.comparison.runs import Repeat
 from sim.manifests.audit.audit import REFUSED, Audit
 from sim.record import ScenarioResult
 from sim.report.checklist.boxes import Box, ByHand, Manifests, Runs
+from sim.report.summary import SUBJECT_WORDS
 from sim.scenario import Scenario
-from sim.verdict import Status
+from sim.verdict import Status, Subject
 
 
 class State(StrEnum):
@@ -34,21 +37,31 @@ class Ticked:
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """``runs`` are those that count, ``scenarios`` selects the ones to try for a topology by patterns."""
+    """``runs`` are those that count, ``scenarios`` selects the ones to try for a topology by patterns.
+
+    ``run_options`` are those with which ``sim run`` tries some scenarios so that they count here. ``rendered``: the
+    ``manifests`` are sim's own rendering of the topology, which shows nothing about the user's.
+    """
 
     runs: Sequence[Repeat]
     scenarios: Callable[[Sequence[str]], Sequence[Scenario]]
     manifests: Sequence[Audit]
     now: datetime
     most_age: timedelta
+    run_options: Callable[[Sequence[Scenario]], Sequence[str]] = lambda _: ()
+    rendered: bool = False
 
 
 def tick(box: Box, evidence: Evidence) -> Ticked:
     match box.evidence:
-        case Runs(patterns):
+        case Runs(patterns, caveat):
             state, why = _by_runs(patterns, evidence)
+            why += f". {caveat}" if caveat and state is State.SHOWN else ""
         case Manifests() as wanted:
             state, why = _by_manifests(wanted, evidence.manifests)
+            if evidence.rendered:
+                state = State.OPEN if state is State.SHOWN else state
+                why = f"only sim's own rendering was judged ({why}); for yours: sim checklist --manifests DIR"
         case ByHand(who, how):
             state, why = State.BY_HAND, f"{who}: {how}"
     return Ticked(box, state, why)
@@ -70,11 +83,14 @@ def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
         result, began = failed[0]
         return State.BROKEN, f"{result.name} failed on {began:%Y-%m-%d}: {result.reason}"
     if not passed or len({each[0].name for each in (*passed, *apart)}) < len(wanted):
-        command = " ".join(f"'{pattern}'" if "*" in pattern else pattern for pattern in patterns)
+        command = shlex.join((*patterns, *evidence.run_options(wanted)))
         return State.OPEN, f"{len(passed)} of {len(wanted)} claims shown: sim run {command}"
     oldest = min(began for _, began in passed)
+    stated = {scenario.name: scenario.about for scenario in wanted}
+    subjects = Counter(result.about or stated[result.name] for result, _ in passed)
+    about = ", ".join(f"{SUBJECT_WORDS[subject]} ({subjects[subject]})" for subject in Subject if subjects[subject])
     aside = f"; {len(wanted) - len(passed)} listed apart in the report" if len(passed) < len(wanted) else ""
-    return State.SHOWN, f"{len(passed)} claims passed, since {oldest:%Y-%m-%d}{aside}"
+    return State.SHOWN, f"{len(passed)} claims passed, since {oldest:%Y-%m-%d}{aside}; about {about}"
 
 
 def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]:
