@@ -123,7 +123,7 @@ def _cpu_limit_changed(stack: LiveStack) -> Iterator[None]:
 _JAIL = "logins"
 _FLUSH = "SET GLOBAL innodb_flush_log_at_trx_commit = "
 _BROKEN: dict[str, tuple[Breakage, str, str]] = {
-    "log agent": (partial(_killed, "fluentbit"), "observability/logs-secrets", "fluentbit is not running"),
+    "log agent": (partial(_killed, "fluentbit"), "observability/logs-every-server", "fluentbit is not running"),
     "trace store": (partial(_killed, "jaeger"), "observability/tracing-delay", "jaeger is not running"),
     "frozen cache": (partial(_paused, "redis"), "conformance/cache-state", "redis is not running"),
     "jail": (_jail_stopped, "edge/ban-passwords", f"jail {_JAIL} is not running"),
