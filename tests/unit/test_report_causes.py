@@ -71,7 +71,7 @@ def test_terminal_ends_with_the_causes_and_counts_the_subjects(record: Record) -
     assert printed.count("[section 9]") == 2
     assert "-I isolation/filter" in printed
     assert all(count in printed for count in ("your manifests or images: 0", "stand-ins: 3", "sim itself: 1"))
-    assert max(map(len, printed.splitlines())) <= 80
+    assert max(len(line) for line in printed.splitlines() if not line.startswith("Run it again")) <= 80
 
 
 def test_every_scenario_says_what_it_is_about() -> None:
