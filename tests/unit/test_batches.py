@@ -244,6 +244,6 @@ def test_first_batch_is_reported_when_the_next_is_interrupted_or_meets_a_bug(
     monkeypatch.setitem(BACKENDS, "fake", _FailingInProduction(error()))  # type: ignore[arg-type]
     with pytest.raises(error):
         _run(tmp_path, "pings/0", "pings/production")
-    (record,) = map(read_record, tmp_path.glob(f"*/{RECORD_FILE}"))
+    (record,) = map(read_record, tmp_path.glob(f"2*/{RECORD_FILE}"))
     assert [result.verdict for result in record.scenarios] == [Status.PASS, Status.UNKNOWN]
     assert record.interrupted is (error is KeyboardInterrupt)
