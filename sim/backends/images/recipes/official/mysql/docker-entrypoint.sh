@@ -16,7 +16,7 @@ docker_process_sql() {
 }
 
 quoted() { local text=${1//\\/\\\\} && printf "'%s'" "${text//\'/\'\'}"; }
-setting() { awk -v name="$1" '$1 == name { sub(/^[^ ]+ +/, ""); print; exit }' <<<"$settings"; }
+setting() { awk -v name="$1" 'index($0, name " ") == 1 { sub(/^[^ ]+ +/, ""); print; exit }' <<<"$settings"; }
 
 read_variables() {
   local name file
