@@ -7,6 +7,7 @@ from pathlib import Path
 
 from sim.backends.containers.engine import connect
 from tests.bench import (
+    auditing,
     backing_up,
     compare,
     drivers,
@@ -27,7 +28,7 @@ from tests.bench import (
 )
 
 _KINDS = ("initialising", "golden")
-_WITHOUT_ENGINE = ("policies", "load", "judging", "protocols")
+_WITHOUT_ENGINE = ("audit", "policies", "load", "judging", "protocols")
 _ON_A_STACK = (
     "gateway",
     "services",
@@ -50,6 +51,8 @@ def main() -> None:
     parser.add_argument("--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK), help="one comparison alone")
     parser.add_argument("--reports", type=Path, default=Path("reports"))
     options = parser.parse_args()
+    if options.only in {None, "audit"}:
+        auditing.measure(options.pairs, options.reports)
     if options.only in {None, "policies"}:
         policies.measure(options.pairs, options.reports)
     if options.only in {None, "load"}:

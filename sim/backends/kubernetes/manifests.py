@@ -2,27 +2,24 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
-from sim.manifests.audit.locations import Locations
+from sim.manifests.audit.answers import causes
+from sim.manifests.read.manifest_set import Location, ManifestSet
 from sim.manifests.read.objects import ObjectId, objects_of
+from sim.manifests.read.paths import read_paths
 from sim.topology.policy.tree import ManifestTree, read_tree
-
-_REFUSED_FIELD = re.compile(
-    r"(\w+)(?:\[\d+\])?: (?:Invalid value|Unsupported value|Forbidden|Too long|field not declared|expected )"
-    r'|unknown field "(?:[^"]*\.)?(\w+)"'
-)
 
 
 def identity(found: Object) -> ObjectId:
     return ObjectId(namespace_of(found), found["kind"], name_of(found), found["apiVersion"].rpartition("/")[0])
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Manifests:
     """Files are named relative to ``base``."""
 
@@ -32,10 +29,15 @@ class Manifests:
 
     def refusal(self, found: Object, words: str) -> str:
         """The API server's ``words``, after the line of the field that they name, or else of the object."""
-        field = _REFUSED_FIELD.search(words)
-        file, line = Locations(self.tree).find(identity(found), f"{field[1] or field[2]}:" if field else "")
-        shown = file.relative_to(self.base) if file.is_relative_to(self.base) else file
-        return f"{shown}:{line}: {identity(found)}: {words}"
+        known, (_, path) = identity(found), next(causes(words, found))
+        manifest = self._traced.manifests.get(known)
+        location = manifest.locate(*path) if manifest else Location(self.tree.root)
+        return f"{location.relative_to(self.base)}:{location.line}: {known}: {words}"
+
+    @cached_property
+    def _traced(self) -> ManifestSet:
+        """Read again, with the origin of each object: that takes longer, and only a refusal needs it."""
+        return read_paths([self.tree.root])
 
 
 def read_manifests(folder: Path, base: Path) -> Manifests:

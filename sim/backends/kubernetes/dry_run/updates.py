@@ -45,13 +45,15 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
         before, after = (deepcopy(without_addresses(sendable(each[known]))) for each in (old, new))
         if not session.serves(after):
             return
+        for key in ("strategy", "updateStrategy"):
+            # It may change. Server-side apply would keep the old type's defaults, which kubectl apply and helm clear.
+            if known.group == "apps" and at(after, "spec", key) and isinstance(before.get("spec"), dict):
+                before["spec"][key] = after["spec"][key]
         if not session.store(before):
             session.leave_unchecked(known, "it refuses the old version")
             return
         if known.kind == "PersistentVolumeClaim":
             _bind(session, before, after)
-        if at(after, "spec", "strategy", "type") == "Recreate" and known.kind == "Deployment":
-            after["spec"]["strategy"].setdefault("rollingUpdate", None)  # as kubectl apply clears the defaults
         session.dry_run(known, after, update=True)
 
     updated = (known for known in changed if known in old and known not in refused)
