@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from decimal import Decimal
+from functools import lru_cache
 
 import yaml
 from yaml import events
@@ -21,6 +22,7 @@ Plain = str | int | float | bool | None | list["Plain"] | dict[str, "Plain"]
 MAX_DEPTH = 32
 MAX_VALUES = 20_000
 _REASON_WIDTH = 160
+_SHORT = 40
 
 _UNPRINTABLE = re.compile("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _INTEGER = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,17})")
@@ -96,7 +98,8 @@ def read_marked_documents(
 ) -> Iterator[MarkedDocument]:
     """Each document in ``text``, within the limits. Reading stops at the first syntax error; never raises.
 
-    ``extended``: accept merge keys as ordinary keys, and explicit tags for text, lists and mappings.
+    ``extended``: accept merge keys as ordinary keys, explicit tags for text, lists and mappings, and escaped
+    control characters.
     """
     unprintable = _UNPRINTABLE.search(text)
     if unprintable:
@@ -106,7 +109,9 @@ def read_marked_documents(
         return
     reader = _Reader(max_depth, extended=extended)
     try:
-        for event in _expanded(yaml.parse(text, Loader=_LOADER), max_values):
+        parsed = yaml.parse(text, Loader=_LOADER)
+        # Without an alias a text has fewer values than characters.
+        for event in parsed if "*" not in text and len(text) <= max_values else _expanded(parsed, max_values):
             if isinstance(event, events.DocumentStartEvent):
                 reader = _Reader(max_depth, _mark(event), extended=extended)
             elif isinstance(event, events.DocumentEndEvent):
@@ -215,16 +220,16 @@ class _Reader:
     def _scalar(self, event: events.ScalarEvent) -> None:
         self._refuse_tag(event)
         parent = self._open[-1] if self._open else None
-        unprintable = _UNPRINTABLE.search(event.value)  # an escape may produce what the text may not contain
+        # An escape may produce what the text may not contain.
+        unprintable = not self._extended and _UNPRINTABLE.search(event.value)
         if unprintable:
             raise _UnreadableError(_mark(event), (), _control_character(unprintable))
         if parent is not None and isinstance(parent.container, dict) and parent.key is None:
             self._key(event, parent)
             return
-        value = _plain(event.value) if event.implicit[0] else event.value
-        written = "nothing" if value is None else shown(event.value, quoted=isinstance(value, str))
-        if isinstance(value, bool) and event.value.lower() not in {"true", "false"}:
-            written += f", which YAML reads as {str(value).lower()}"
+        value, written = (_short_word if len(event.value) <= _SHORT else _word)(
+            event.value, quoted=not event.implicit[0]
+        )
         self._put(value, event, written)
 
     def _key(self, event: events.ScalarEvent, parent: _Open) -> None:
@@ -272,6 +277,18 @@ class _Reader:
             tag = event.tag.replace("tag:yaml.org,2002:", "!!")
             path = self._open[-1].path if self._open else ()
             raise _UnreadableError(_mark(event), path, f"tag {shown(tag)}: expected a value without one")
+
+
+def _word(text: str, *, quoted: bool) -> tuple[Plain, str]:
+    """The value, and how messages show it."""
+    value = text if quoted else _plain(text)
+    written = "nothing" if value is None else shown(text, quoted=isinstance(value, str))
+    if isinstance(value, bool) and text.lower() not in {"true", "false"}:
+        written += f", which YAML reads as {str(value).lower()}"
+    return value, written
+
+
+_short_word = lru_cache(maxsize=4096)(_word)  # manifests repeat the same few words
 
 
 def _plain(written: str) -> Plain:

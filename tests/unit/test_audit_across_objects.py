@@ -16,10 +16,10 @@ from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audit import REFUSED, Audit, audit_manifests, audit_set
 from sim.manifests.audit.text import audit_text
 from sim.manifests.audit.topology_budgets import budget_findings
-from sim.manifests.read.labels import LabelIndex
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
 from sim.topology.load import parse_topology, topology_text
+from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 from tests.unit.audit_mistakes import CORRECT, MISTAKES, manifest, service, workload
 

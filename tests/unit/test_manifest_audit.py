@@ -185,11 +185,12 @@ def test_each_rule_finds_its_mistake(tmp_path: Path, rule: str, where: str, valu
 
 
 def test_every_rule_has_a_mistake_in_the_table_above() -> None:
-    """Or in ``MISTAKES``; except one that needs a kustomization, and one that needs an API server."""
+    """Or in ``MISTAKES``; except those that need a kustomization, an API server or a chart."""
     tried = next(mark.args[1] for mark in test_each_rule_finds_its_mistake.pytestmark if mark.name == "parametrize")
     assert {rule.name for rule in RULES} == {rule for rule, *_ in (*tried, *MISTAKES)} | {
         "namespace-renamed",
         "server-warning",
+        "value-ignored",
     }
 
 

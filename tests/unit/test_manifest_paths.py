@@ -75,9 +75,9 @@ def test_broken_document_hides_neither_its_neighbours_nor_other_files(tmp_path: 
 
 
 def test_unquoted_words_are_read_as_kubectl_reads_them(tmp_path: Path) -> None:
-    text = _settings("a", "one: &one {mode: 0644, text: '0644', answer: y}\ntwo: {<<: *one}\n")
+    text = _settings("a", "one: &one {mode: 0644, text: '0644', answer: y, bell: \"\\a\"}\ntwo: {<<: *one}\n")
     (manifest,) = read_paths([_write(tmp_path, {"a.yaml": text})]).read
-    assert manifest.data["two"] == {"mode": 420, "text": "0644", "answer": True}
+    assert manifest.data["two"] == {"mode": 420, "text": "0644", "answer": True, "bell": "\a"}
 
 
 @pytest.mark.parametrize(
@@ -154,6 +154,17 @@ def test_chart_is_rendered_with_values_and_located_in_its_template(tmp_path: Pat
 def test_chart_that_does_not_render_is_located_in_its_template(tmp_path: Path) -> None:
     (unread,) = read_paths([_write(tmp_path, _CHART | {"templates/bad.yaml": "\n{{ .Values.no.such }}\n"})]).unread
     assert _line(unread.location) == "bad.yaml: {{ .Values.no.such }}"
+
+
+@needs_helm
+def test_values_that_no_template_reads_are_listed(tmp_path: Path) -> None:
+    own = "tag: '1'\nexample: {enabled: false}\ningress: {enabled: true}\n"
+    _write(tmp_path, {"given.yaml": "tag: '2'\ntga: '3'\ntag: '4'\n"})
+    found = read_paths(
+        [_write(tmp_path / "chart", _CHART | {"values.yaml": own})], ChartOptions([tmp_path / "given.yaml"])
+    )
+    lines = {_line(each.location) for each in found.ignored}
+    assert lines == {"values.yaml: ingress: {enabled: true}", "given.yaml: tga: '3'", "given.yaml: tag: '4'"}
 
 
 def test_chart_without_helm_is_not_read_and_says_so(tmp_path: Path) -> None:

@@ -62,7 +62,7 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
     remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
     if answers is not None:
         remarks = with_answers(remarks, answers, audited)
-    findings = [_unread(each, base) for each in found.unread]
+    findings = [_unread(each, base) for each in (*found.unread, *found.ignored)]
     findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
     failed = {finding.rule for finding in findings}
     not_checked = {rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed}

@@ -7,7 +7,7 @@ allowed, so that a connection is called blocked only if it is blocked in every c
 from __future__ import annotations
 
 import ipaddress
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 
@@ -16,6 +16,7 @@ from sim.manifests.pods import Pods, names_single_pods, of_workloads, pod_labels
 from sim.manifests.read.objects import ObjectId
 from sim.topology.policy.matching import port_spans
 from sim.topology.policy.objects import (
+    EVERYTHING,
     NAMESPACE_NAME_LABEL,
     Direction,
     IPBlock,
@@ -30,6 +31,7 @@ from sim.topology.policy.objects import (
 )
 
 _POD_NETWORKS = tuple(map(ipaddress.ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
+_ByLabel = dict[tuple[str, str] | None, list[tuple[Rule, Peer | None]]]
 
 
 class Isolation:
@@ -39,6 +41,7 @@ class Isolation:
         self.policies, self._declared = policies, declared
         self._selecting: dict[tuple[ObjectId, Direction], list[NetworkPolicy]] = defaultdict(list)
         self._isolated: set[tuple[ObjectId, Direction]] = set()
+        self._peers: dict[tuple[ObjectId, Direction], _ByLabel] = {}
         self._pods: dict[ObjectId, Pod] = {}
         for known, policy in policies.items():
             for workload in pods.select(known.created_in, policy.pod_selector):
@@ -57,11 +60,23 @@ class Isolation:
             return None
         for direction, own, other in ((Direction.EGRESS, source, target), (Direction.INGRESS, target, source)):
             if self.isolating(own, direction) and not any(
-                (not rule.peers or any(self._may_be(peer, own.namespace, other) for peer in rule.peers))
-                for rule in self.rules(own, direction, target, port)
+                _has_port(rule, self.pod(target), port) and (peer is None or self._may_be(peer, own.namespace, other))
+                for rule, peer in self._peers_for(own, direction, other)
             ):
                 return direction
         return None
+
+    def _peers_for(self, own: Workload, direction: Direction, other: Workload) -> Iterator[tuple[Rule, Peer | None]]:
+        """The peers that may be ``other``, looked up by one of their labels: a server may have thousands."""
+        if (own.id, direction) not in self._peers:
+            found = self._peers[own.id, direction] = defaultdict(list)
+            peers = [(rule, peer) for rule in self.rules(own, direction, None, None) for peer in rule.peers or (None,)]
+            wanted = [of_workloads((peer and peer.pod_selector) or EVERYTHING).match_labels for _, peer in peers]
+            counts = Counter(label for labels in wanted for label in labels)
+            for each, labels in zip(peers, wanted, strict=True):
+                found[min(labels, key=counts.__getitem__, default=None)].append(each)
+        for label in (None, *self.pod(other).labels.items()):
+            yield from self._peers[own.id, direction].get(label, ())
 
     def may_leave(self, source: Workload, port: int | None) -> bool:
         """Whether it may connect to some address outside the cluster."""
@@ -74,10 +89,7 @@ class Isolation:
         """The rules for ``own`` that allow this TCP port of ``target``."""
         pod = None if target is None else self.pod(target)
         for policy in self.isolating(own, direction):
-            for rule in policy.rules(direction):
-                spans = (span for each in rule.ports if each.protocol is Protocol.TCP for span in port_spans(each, pod))
-                if port is None or not rule.ports or any(low <= port <= high for low, high in spans):
-                    yield rule
+            yield from (rule for rule in policy.rules(direction) if _has_port(rule, pod, port))
 
     def pod(self, workload: Workload) -> Pod:
         if workload.id not in self._pods:
@@ -89,14 +101,10 @@ class Isolation:
             self._pods[workload.id] = Pod(workload.name, workload.namespace, pod_labels(workload), ports=tuple(ports))
         return self._pods[workload.id]
 
-    def may_select(self, wanted: LabelSelector, namespace: str) -> bool:
+    def _may_select(self, wanted: LabelSelector, namespace: str) -> bool:
         if namespace in self._declared:
             return wanted.matches(self._declared[namespace].labels)
-        by_name = LabelSelector(
-            tuple(each for each in wanted.match_labels if each[0] == NAMESPACE_NAME_LABEL),
-            tuple(each for each in wanted.match_expressions if each.key == NAMESPACE_NAME_LABEL),
-        )
-        return by_name.matches({NAMESPACE_NAME_LABEL: namespace})
+        return by_name_only(wanted).matches({NAMESPACE_NAME_LABEL: namespace})
 
     def _may_be(self, peer: Peer, namespace: str, other: Workload) -> bool:
         if peer.ip_block is not None:
@@ -106,7 +114,20 @@ class Isolation:
         if peer.namespace_selector is None:
             return other.namespace == namespace
         # Objects without a namespace go wherever they are applied.
-        return not other.id.namespace or self.may_select(peer.namespace_selector, other.namespace)
+        return not other.id.namespace or self._may_select(peer.namespace_selector, other.namespace)
+
+
+def by_name_only(wanted: LabelSelector) -> LabelSelector:
+    """What can be decided of a selector for a namespace of which only the name is known."""
+    return LabelSelector(
+        tuple(each for each in wanted.match_labels if each[0] == NAMESPACE_NAME_LABEL),
+        tuple(each for each in wanted.match_expressions if each.key == NAMESPACE_NAME_LABEL),
+    )
+
+
+def _has_port(rule: Rule, target: Pod | None, port: int | None) -> bool:
+    spans = (span for each in rule.ports if each.protocol is Protocol.TCP for span in port_spans(each, target))
+    return port is None or not rule.ports or any(low <= port <= high for low, high in spans)
 
 
 @cache

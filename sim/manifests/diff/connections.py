@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 
 from sim.topology.policy.address_ranges import address_ranges, outside_address
 from sim.topology.policy.implied_pods import is_implied
@@ -50,7 +51,7 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     places = [{pod.full_name for pod in cluster.pods} | set(addresses) for cluster in clusters]
     touched = {workloads.get(pod, pod) for pod in _differing(clusters)}
     affected = {pod for pod in places[0] | places[1] if workloads.get(pod, pod) in touched}
-    ports = {place: _ports(place, resolved, places) for place in places[0] | places[1]} if affected else {}
+    ports = cache(lambda place: _ports(place, resolved, places))
     before, after = (
         _allowed(Oracle(each), _names(each.cluster, addresses, workloads), ports, affected) for each in resolved
     )
@@ -124,7 +125,7 @@ def _names(cluster: Cluster, addresses: Mapping[str, str], workloads: Mapping[st
 
 
 def _allowed(
-    oracle: Oracle, names: Mapping[str, str], ports: Mapping[str, Mapping[_Port, str]], affected: Collection[str]
+    oracle: Oracle, names: Mapping[str, str], ports: Callable[[str], Mapping[_Port, str]], affected: Collection[str]
 ) -> set[Connection]:
     """The connections that are allowed from or to the ``affected`` pods."""
     reached = [place for place in names if place in affected]
@@ -132,7 +133,7 @@ def _allowed(
         Connection(names[destination], port, name)
         for source, name in names.items()
         for destination in (names if source in affected else reached)
-        if source != destination
-        for (protocol, number), port in ports[destination].items()
+        if source != destination and oracle.connected(source, destination)
+        for (protocol, number), port in ports(destination).items()
         if oracle.decide(source, destination, protocol, number).allowed
     }

@@ -12,10 +12,10 @@ from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.read.chart_values import ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.support.programs import program_path
-from sim.topology.policy.files import ManifestErrors, read_text
 
 CHART_FILE = "Chart.yaml"
 TIMEOUT_S = 120
@@ -24,6 +24,7 @@ _SOURCE = re.compile(r"^# Source: [^/\n]+/(.+?)\r?$", re.MULTILINE)
 _LIBRARY = re.compile(r"^type:\s*[\"']?library", re.MULTILINE)
 _TEMPLATE_PLACE = re.compile(r"[\w.-]+/((?:charts|templates)/[^\s:\"')]+)(?::(\d+))?")
 _YAML_LINE = re.compile(r"\bline (\d+)")
+_OUTPUT_LINE = re.compile(r": already given at line \d+")
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
 
@@ -38,7 +39,7 @@ class ChartOptions:
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
     own = Location(folder / CHART_FILE)
-    if _LIBRARY.search(_text(own.file)):
+    if _LIBRARY.search(text_of(own.file)):
         return ManifestSet([folder], (), notes=[f"left out, for it is a library chart: {folder.name}"])
     try:
         rendered = _run(folder, options, namespace)
@@ -52,13 +53,19 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     manifests = [
         Manifest(each.id, each.data, folder, each.top, partial(templates.locate, each)) for each in parsed.objects
     ]
-    failures = [
-        Unread(Cause.INVALID, Location(templates.file(each.offset)), f"in what helm renders: {each.message}")
+    errors = [  # of a repeated key helm takes the later value, and many charts depend on that
+        Unread(
+            Cause.IGNORED if each.repeated_key else Cause.INVALID,
+            Location(templates.file(each.offset)),
+            f"in what helm renders: {_OUTPUT_LINE.sub('', each.message)}",
+        )
         for each in parsed.errors
-        if not each.repeated_key  # helm takes the later value, and many charts depend on that
     ]
+    failures = [each for each in errors if each.cause is Cause.INVALID]
+    ignored = [*(each for each in errors if each.cause is Cause.IGNORED), *ignored_values(folder, options.values)]
     given = ", ".join(each.name for each in options.values) or "its default values"
-    return ManifestSet([folder], manifests, failures, [f"Helm chart {folder.name}: templates rendered with {given}"])
+    note = f"Helm chart {folder.name}: templates rendered with {given}"
+    return ManifestSet([folder], manifests, failures, [note], ignored=ignored)
 
 
 def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
@@ -99,10 +106,10 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
     if places:  # the last is the innermost; a YAML error counts the lines of the output, which is as near as we get
         file = folder / places[-1][1]
         number = int(places[-1][2] or (line[1] if line else 1))
-        location = Location(file, max(1, min(number, len(_text(file).splitlines()))))
+        location = Location(file, max(1, min(number, len(text_of(file).splitlines()))))
     elif "dependenc" in reason or "missing in charts" in reason:
         next_step = f"helm dependency build {folder}"
-        lines = enumerate(_text(location.file).split("\n"), 1)
+        lines = enumerate(text_of(location.file).split("\n"), 1)
         location = Location(location.file, next((at for at, text in lines if text.startswith("dependencies")), 1))
     else:
         files = (*(each.resolve() for each in options.values), folder / "values.yaml", folder / CHART_FILE)
@@ -134,7 +141,7 @@ class _Templates:
     def locate(self, rendered: Parsed, path: FieldPath) -> Location:
         file = self.file(rendered.offset)
         if file not in self._lines:
-            self._lines[file] = [line.strip() for line in _text(file).split("\n")]
+            self._lines[file] = [line.strip() for line in text_of(file).split("\n")]
         template, output = self._lines[file], rendered.text.split("\n")
 
         def written(field: FieldPath) -> str:
@@ -154,7 +161,3 @@ class _Templates:
 def _renders(template: str, output: str) -> bool:
     start, action, _ = template.partition("{{")
     return bool(start.strip("- ")) and output.startswith(start.rstrip("\"' ")) if action else template == output
-
-
-def _text(file: Path) -> str:
-    return read_text(file, ManifestErrors(file)) or ""

@@ -35,6 +35,8 @@ class Cause(StrEnum):
     """kustomize or helm failed."""
     DUPLICATE = "duplicate"
     """Two different objects have one name; the later one counts, as with ``kubectl apply``."""
+    IGNORED = "ignored"
+    """A value or a key that has no effect on what helm renders."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +81,7 @@ class ManifestSet:
     failures: Sequence[Unread] = ()
     notes: Sequence[str] = ()
     written_namespaces: frozenset[str] = frozenset()
+    ignored: Sequence[Unread] = ()
 
     @cached_property
     def manifests(self) -> Mapping[ObjectId, Manifest]:

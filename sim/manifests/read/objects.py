@@ -1,12 +1,8 @@
-"""Reads the objects of a folder of manifests, whole.
-
-For two folders, documents with the same text in both are parsed only if needed.
-"""
+"""What identifies an object, and the objects of a folder that must be valid as a whole."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,11 +11,6 @@ from sim.topology.policy.fields import Field
 from sim.topology.policy.files import FileDocument
 from sim.topology.policy.loading import DEPLOYED_AS_ONE
 from sim.topology.policy.tree import ManifestTree
-
-# Permissions and budgets depend on these objects even if they have not changed themselves.
-_ALWAYS_READ = re.compile(
-    r"""\bkind["']?\s*:\s*["']?(?:\w*Role|\w*RoleBinding|PodDisruptionBudget|HorizontalPodAutoscaler|\w*List)\b"""
-)
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -43,17 +34,12 @@ class ObjectId:
 Objects = dict[ObjectId, dict[str, Plain]]
 
 
-def objects_of(tree: ManifestTree, unread: Collection[str] = ()) -> Objects:
-    """The objects, except those whose document's text is in ``unread``. Raises BadInput as ``read_objects`` does."""
+def objects_of(tree: ManifestTree) -> Objects:
+    """Raises BadInput for objects without kind or name, and for two objects of one name."""
     objects: Objects = {}
     first: dict[ObjectId, Path] = {}
 
-    def blanked(text: str) -> str:
-        """An empty document for one that need not be read; line numbers stay the same."""
-        separator = "---" if text.startswith("---") else ""
-        return separator + "\n" * text.count("\n") if text in unread else text
-
-    for document in tree.documents([], prepare=blanked):
+    for document in tree.documents([], prepare=str):
         for item in _items(document):
             data = item.data
             if not isinstance(data, dict) or not data.keys() & {"kind", "apiVersion"}:

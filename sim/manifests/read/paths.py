@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -42,7 +43,16 @@ def read_paths(paths: Sequence[Path], charts: ChartOptions | None = None, *, nam
         list(dict.fromkeys(each for part in parts for each in part.failures)),
         list(dict.fromkeys(each for part in parts for each in part.notes)),
         frozenset(each for part in parts for each in part.written_namespaces),
+        _ignored([part for part in parts if (part.paths[0] / CHART_FILE).is_file()], charts),
     )
+
+
+def _ignored(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
+    """A given value goes to every chart, and one that reads it is enough."""
+    given = {each.resolve() for each in options.values}
+    ignoring = Counter(each.location for chart in charts for each in set(chart.ignored))
+    found = (each for chart in charts for each in chart.ignored)
+    return [each for each in found if each.location.file not in given or ignoring[each.location] >= len(charts)]
 
 
 def _read_root(root: Path, options: ChartOptions, namespace: str) -> Iterator[ManifestSet]:

@@ -10,7 +10,8 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 
 from sim.checks.comparison.runs import Repeat
-from sim.manifests.audit.audit import REFUSED, Audit
+from sim.manifests.audit.audit import Audit
+from sim.manifests.audit.rules.reading import DUPLICATED, NOT_BUILT, REFUSED
 from sim.record import ScenarioResult
 from sim.report.checklist.boxes import Box, ByHand, Manifests, Runs
 from sim.report.summary import SUBJECT_WORDS
@@ -103,7 +104,7 @@ def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]
 
 
 def _by_manifests(wanted: Manifests, audits: Sequence[Audit]) -> tuple[State, str]:
-    rules = {REFUSED.name, *wanted.rules}
+    rules = {REFUSED.name, NOT_BUILT.name, DUPLICATED.name, *wanted.rules}
     findings = [finding for audit in audits for finding in audit.findings if finding.rule.name in rules]
     if findings:
         first = findings[0]

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
+from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import (
     EVERYTHING,
     NAMESPACE_NAME_LABEL,
@@ -37,7 +38,9 @@ def with_implied_pods(cluster: Cluster) -> tuple[Cluster, tuple[str, ...]]:
     wanted = [each for policy in cluster.policies for each in _spoken_of(policy)]
     # Selectors with the most labels first: their placeholder often matches the more general selectors, too.
     wanted.sort(key=lambda each: -len(labels_for(each[1]) or ()))
-    for where, pods in (*((namespace, EVERYTHING) for namespace in strangers), *wanted):
+    present = LabelIndex((pod.namespace, pod.labels, pod) for pod in cluster.pods)
+    wanted = [(where, pods) for where, pods in wanted if not (isinstance(where, str) and present.select(where, pods))]
+    for where, pods in dict.fromkeys((*((namespace, EVERYTHING) for namespace in strangers), *wanted)):
         cluster, name = _with_one(cluster, where, pods)
         implied += [name] if name else []
     return cluster, tuple(implied)

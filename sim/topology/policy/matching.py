@@ -10,7 +10,19 @@ import ipaddress
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.topology.policy.objects import Cluster, Direction, IPBlock, Namespace, Peer, Pod, PortRule, Protocol, RuleRef
+from sim.topology.policy.label_index import LabelIndex
+from sim.topology.policy.objects import (
+    EVERYTHING,
+    Cluster,
+    Direction,
+    IPBlock,
+    Namespace,
+    Peer,
+    Pod,
+    PortRule,
+    Protocol,
+    RuleRef,
+)
 
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
@@ -100,8 +112,11 @@ def resolve(cluster: Cluster) -> Resolved:
         for direction in cluster.policies[number].policy_types
     }
     sides: dict[tuple[int, Direction], PodIsolation] = {}
-    for index, pod in enumerate(cluster.pods):
-        selecting = [number for number, policy in enumerate(cluster.policies) if policy.selects(pod)]
+    selected_by: list[list[int]] = [[] for _ in cluster.pods]
+    for number, policy in enumerate(cluster.policies):
+        for index in resolver.pods.select(policy.namespace, policy.pod_selector):
+            selected_by[index].append(number)
+    for index, selecting in enumerate(selected_by):
         for direction in Direction:
             found = [number for number in selecting if direction in cluster.policies[number].policy_types]
             if found:
@@ -119,6 +134,8 @@ class _Resolver:
         self._cluster = cluster
         self._namespaces = {namespace.name: namespace for namespace in cluster.namespaces}
         self._peers: dict[tuple[str, Peer], ResolvedPeer] = {}
+        numbered = enumerate(cluster.pods)
+        self.pods = LabelIndex((pod.namespace, pod.labels, index) for index, pod in numbered if not pod.host_network)
 
     def rules(self, number: int, direction: Direction) -> tuple[ResolvedRule, ...]:
         policy = self._cluster.policies[number]
@@ -142,13 +159,7 @@ class _Resolver:
         if peer.ip_block is not None:
             return ResolvedPeer(peer, frozenset(), parsed_block(peer.ip_block))
         names = self._selected_namespaces(namespace, peer)
-        pods = frozenset(
-            index
-            for index, pod in enumerate(self._cluster.pods)
-            if pod.namespace in names
-            and not pod.host_network
-            and (peer.pod_selector is None or peer.pod_selector.matches(pod.labels))
-        )
+        pods = frozenset(index for name in names for index in self.pods.select(name, peer.pod_selector or EVERYTHING))
         return ResolvedPeer(peer, pods)
 
     def _selected_namespaces(self, namespace: str, peer: Peer) -> frozenset[str]:

@@ -9,10 +9,8 @@ from pathlib import Path
 from sim.topology.policy.files import (
     FileDocument,
     ManifestErrors,
-    document_texts,
     read_built,
     read_documents,
-    read_text,
     skimmed,
 )
 from sim.topology.policy.kustomizations import kustomization_in, sources_of
@@ -41,13 +39,6 @@ class ManifestTree:
             yield from read_built(_kustomization(build), build.text, prepare=prepare)
         for file in self.files:
             yield from read_documents(file, self.errors, passed_over, prepare=prepare)
-
-    def texts(self) -> Iterator[str]:
-        """The text of every document that can be read."""
-        for build in self.builds:
-            yield from document_texts(build.text)
-        for file in self.files:
-            yield from document_texts(read_text(file, ManifestErrors(self.root)) or "")
 
 
 def read_tree(root: Path) -> ManifestTree:

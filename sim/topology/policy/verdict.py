@@ -111,6 +111,11 @@ class Oracle:
         egress, ingress = pair[0].ruling(protocol, port), pair[1].ruling(protocol, port)
         return ConnectionResult(egress.allowed and ingress.allowed, egress, ingress)
 
+    def connected(self, source: str, destination: str) -> bool:
+        """False if an end allows no port at all. Not cached: it is asked once, to spare ``decide`` for each port."""
+        tables = self._resolve(self._end(source), self._end(destination))
+        return all(table.otherwise.allowed or any(table.spans.values()) for table in tables)
+
     def isolated_by(self, pod: Place, direction: Direction) -> tuple[str, ...]:
         """The policies that isolate ``pod`` in ``direction``; empty if it is not isolated."""
         end = self._end(pod if isinstance(pod, str) else pod.full_name)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from functools import cache
+from itertools import chain, islice, product
 
 from sim.manifests.audit.audited import Audited
+from sim.manifests.audit.isolation import by_name_only
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
 from sim.topology.policy import objects as network
+from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direction, LabelSelector, Peer, Protocol
 
 _PEERS = {Direction.INGRESS: "from", Direction.EGRESS: "to"}
@@ -68,41 +70,50 @@ class _Peers:
 
     def __init__(self, audited: Audited) -> None:
         self._audited = audited
-        self.populated = {each.namespace for each in audited.pods.workloads}
-        self._known = sorted({*self.populated, *audited.namespaces})
-        self.namespaces = cache(self._namespaces)
+        self._populated = {each.namespace for each in audited.pods.workloads}
+        self._declared = LabelIndex(("", each.labels, name) for name, each in audited.namespaces.items())
+        undeclared = sorted(self._populated.difference(audited.namespaces))
+        self._undeclared = LabelIndex(("", {NAMESPACE_NAME_LABEL: name}, name) for name in undeclared)
+        self._workloads: dict[tuple[str, Peer], Sequence[Workload]] = {}
 
-    def _namespaces(self, wanted: LabelSelector) -> Sequence[str]:
-        return [each for each in self._known if self._audited.isolation.may_select(wanted, each)]
+    def namespaces(self, own: str, peer: Peer) -> tuple[Sequence[str], Sequence[str]]:
+        """Those that it selects, and those that it may select, for their labels are not known."""
+        if peer.namespace_selector is None:
+            return [own], ()
+        by_name = by_name_only(peer.namespace_selector)
+        declared, others = self._declared.select("", peer.namespace_selector), self._undeclared.select("", by_name)
+        return ([*declared, *others], ()) if by_name == peer.namespace_selector != EVERYTHING else (declared, others)
 
-    def of(self, namespace: str, peer: Peer) -> Sequence[str]:
-        return [namespace] if peer.namespace_selector is None else self.namespaces(peer.namespace_selector)
+    def workloads(self, own: str, peer: Peer) -> Sequence[Workload]:
+        """No more than a few."""
+        key = own if peer.namespace_selector is None else "", peer
+        if key not in self._workloads:
+            selected = (
+                self._audited.pods.select(each, peer.pod_selector or EVERYTHING)
+                for each in chain(*self.namespaces(own, peer))
+            )
+            self._workloads[key] = list(islice(chain.from_iterable(selected), _MOST_PAIRS + 1))
+        return self._workloads[key]
 
-    def workloads(self, namespace: str, peer: Peer) -> Iterator[Workload]:
-        for each in self.of(namespace, peer):
-            yield from self._audited.pods.select(each, peer.pod_selector or EVERYTHING)
+    def lacks_pods(self, own: str, peer: Peer) -> bool:
+        """Whether the manifests have pods in its namespaces, but none that it selects."""
+        selected, uncertain = self.namespaces(own, peer)
+        if peer.pod_selector is None or peer.namespace_selector == EVERYTHING or uncertain or self.workloads(own, peer):
+            return False
+        elsewhere = any(self._audited.pods.made_elsewhere(each, peer.pod_selector) for each in selected)
+        return not elsewhere and not self._populated.isdisjoint(selected)
 
 
 def _peer_idle(audited: Audited) -> Iterator[Remark]:
     peers = _Peers(audited)
     for known, _, direction, path, rule in _rules(audited):
         for index, peer in enumerate(rule.peers):
-            where, namespaces = (*path, _PEERS[direction], index), peers.of(known.created_in, peer)
-            by_label = peer.namespace_selector and not any(_named(peer.namespace_selector))
-            if by_label and not namespaces and peer.namespace_selector != EVERYTHING:
-                message = f"no namespace here has the labels {peer.namespace_selector}"
-                yield Remark(known, message, (*where, "namespaceSelector"))
-            elif (
-                peer.pod_selector is not None
-                and peers.populated.intersection(namespaces)
-                and (
-                    not by_label
-                    or (peer.namespace_selector != EVERYTHING and {*namespaces} <= audited.namespaces.keys())
-                )
-                and not any(peers.workloads(known.created_in, peer))
-                and not any(audited.pods.made_elsewhere(each, peer.pod_selector) for each in namespaces)
-            ):
-                message = f"no pod in {', '.join(namespaces)} matches the peer {peer.pod_selector}"
+            where, wanted = (*path, _PEERS[direction], index), peer.namespace_selector or EVERYTHING
+            selected, uncertain = peers.namespaces(known.created_in, peer)
+            if wanted != by_name_only(wanted) and not selected and not uncertain:
+                yield Remark(known, f"no namespace here has the labels {wanted}", (*where, "namespaceSelector"))
+            elif peers.lacks_pods(known.created_in, peer):
+                message = f"no pod in {', '.join(selected[:3])} matches the peer {peer.pod_selector}"
                 yield Remark(known, message, (*where, "podSelector"))
 
 
@@ -118,12 +129,10 @@ def _one_sided(audited: Audited) -> Iterator[Remark]:
         for index, peer in enumerate(rule.peers if ports or not rule.ports else ()):
             if peer.pod_selector in (None, EVERYTHING) or not 0 < len(own) <= _MOST_PAIRS:
                 continue
-            others = list(
-                zip(range(_MOST_PAIRS // len(own) + 1), peers.workloads(known.created_in, peer), strict=False)
+            others = peers.workloads(known.created_in, peer)
+            pairs = list(
+                islice(product(own, others) if direction is Direction.EGRESS else product(others, own), _MOST_PAIRS + 1)
             )
-            pairs = [
-                (one, other) if direction is Direction.EGRESS else (other, one) for one in own for _, other in others
-            ]
             if 0 < len(pairs) <= _MOST_PAIRS and all(
                 audited.isolation.blocked(*pair, port) for pair in pairs for port in ports or [None]
             ):

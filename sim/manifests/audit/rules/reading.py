@@ -37,5 +37,18 @@ SERVER_WARNING = Rule(
     "The server accepts the object, and warns: of a deprecated field, a variable that is set twice, `100m` of memory.",
     "Follow the server's advice.",
 )
-RULE_OF_CAUSE = {Cause.NOT_BUILT: NOT_BUILT, Cause.INVALID: REFUSED, Cause.DUPLICATE: DUPLICATED}
-RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING)
+VALUE_IGNORED = Rule(
+    "value-ignored",
+    Severity.WARNING,
+    "Helm ignores a value",
+    "No template reads this top-level key, so a misspelt setting or a switch such as `ingress.enabled` does nothing. "
+    "Or a key is given twice, and only the later one counts.",
+    "Correct the key, write the template, or remove the value.",
+)
+RULE_OF_CAUSE = {
+    Cause.IGNORED: VALUE_IGNORED,
+    Cause.NOT_BUILT: NOT_BUILT,
+    Cause.INVALID: REFUSED,
+    Cause.DUPLICATE: DUPLICATED,
+}
+RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED)

@@ -8,13 +8,14 @@ from dataclasses import dataclass
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
-from sim.manifests.read.labels import LabelIndex
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
+from sim.topology.policy.label_index import LabelIndex
 
 _SELECTOR = ("spec", "selector")
+_ANYWHERE = "*"
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,23 +59,19 @@ def _ingress_paths(data: Data) -> Iterator[tuple[FieldPath, Plain, Data]]:
 
 def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[ObjectId] | None]]:
     """Each monitor with the Services or workloads that it selects; None if they may be anywhere else."""
-    services = LabelIndex(
-        (known.created_in, labels(at(data, "metadata", "labels")), known) for known, data in audited.of("Service")
-    )
-    everywhere = sorted({known.created_in for known in audited.objects})
-    for known, data in audited.of("ServiceMonitor", "PodMonitor"):
-        wanted, scope = selector(at(data, *_SELECTOR)), mapping(at(data, "spec", "namespaceSelector"))
-        namespaces = everywhere if scope.get("any") else texts(scope.get("matchNames")) or [known.created_in]
-        if not known.namespace:  # it goes where it is applied, and so do the objects beside it
-            namespaces = [*{*namespaces, known.created_in}]
-        if known.kind == "PodMonitor":
-            selected = [each.id for namespace in namespaces for each in audited.pods.select(namespace, wanted)]
-        else:
-            selected = [each for namespace in namespaces for each in services.select(namespace, wanted)]
-        elsewhere = not selected and any(
-            audited.pods.made_elsewhere(each, wanted) or each not in everywhere for each in namespaces
-        )
-        yield known, data, None if elsewhere else selected
+    services = [(known, labels(at(data, "metadata", "labels"))) for known, data in audited.of("Service")]
+    pods = [(each.id, each.labels) for each in audited.pods.workloads]
+    present = {_ANYWHERE, *(known.created_in for known in audited.objects)}
+    for kind, targets in (("ServiceMonitor", services), ("PodMonitor", pods)):
+        index = LabelIndex((place, own, known) for known, own in targets for place in (known.created_in, _ANYWHERE))
+        for known, data in audited.of(kind):
+            wanted, scope = selector(at(data, *_SELECTOR)), mapping(at(data, "spec", "namespaceSelector"))
+            namespaces = [_ANYWHERE] if scope.get("any") else texts(scope.get("matchNames"))
+            if not namespaces or not known.namespace:  # without one it goes where the objects beside it go
+                namespaces.append(known.created_in)
+            selected = [each for namespace in namespaces for each in index.select(namespace, wanted)]
+            elsewhere = any(each not in present or audited.pods.made_elsewhere(each, wanted) for each in namespaces)
+            yield known, data, None if elsewhere and not selected else selected
 
 
 def _without_pods(audited: Audited) -> Iterator[Remark]:

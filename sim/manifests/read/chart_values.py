@@ -1,0 +1,43 @@
+"""Finds values that helm ignores without a word: those that no template reads, and keys that are given twice."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from sim.manifests.read.manifest_set import Cause, Location, Unread
+from sim.manifests.read.values import mapping
+from sim.topology.marked_yaml import read_marked_documents
+from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
+from sim.topology.problems import spell_path
+
+_NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
+_WITH_ANCHOR = re.compile(r"^([\w-]+): *&", re.MULTILINE)
+
+
+def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
+    """Of the chart's own values only switches that are on count: the others may be there as examples."""
+    templates = (file for file in (folder / "templates").rglob("*") if file.is_file())
+    named = {
+        "global",
+        *(name for file in (*templates, folder / "values.yaml") for name in _NAMED.findall(text_of(file))),
+    }
+    whole = not (folder / "charts").is_dir()  # another chart may read any value
+    own = folder / "values.yaml"
+    for file in (own, *(each.resolve() for each in given)):
+        text = text_of(file)
+        for document in read_marked_documents(text, max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True):
+            for problem in (each for each in document.problems if each.message.startswith("duplicate key")):
+                yield Unread(
+                    Cause.IGNORED, Location(file, problem.mark.line), f"{spell_path(problem.path)}: {problem.message}"
+                )
+            used = named | set(_WITH_ANCHOR.findall(text))
+            for key, value in mapping(document.data).items() if whole else ():
+                if key not in used and (file != own or mapping(value).get("enabled") is True):
+                    line = document.position((key,)).key.line
+                    yield Unread(Cause.IGNORED, Location(file, line), f"no template of chart {folder.name} reads {key}")
+
+
+def text_of(file: Path) -> str:
+    return read_text(file, ManifestErrors(file)) or ""
