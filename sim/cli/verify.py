@@ -34,7 +34,6 @@ from sim.report.verify.document import stored_steps
 from sim.report.verify.model import Report
 from sim.report.write import find_run, new_run_directory, point_latest
 from sim.run.verify.context import LiveOptions, Verification
-from sim.run.verify.live.http_load import target_of
 from sim.run.verify.sources import Sources, at_revision, likely_environment, read_rendered
 from sim.run.verify.verification import Baseline, verify
 from sim.support.decoding import UndecodableError, decode_text
@@ -144,6 +143,8 @@ def verify_manifests(**given: Any) -> int:
                 next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
             )
         if live.url:
+            from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
+
             target_of(live.url, inventory)  # refused now, not after the drills
         environment = ""
         if topology is not None:

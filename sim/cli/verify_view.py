@@ -13,7 +13,7 @@ from sim.checks.verify.result import Step
 from sim.report.printable import one_line, printable
 from sim.report.verify.groups import Alike, Group, grouped, short_name, split_findings, what_differs
 from sim.report.verify.model import Report
-from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, some
+from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
 from sim.verdict import Status
 
 _COLOURS = {
@@ -175,6 +175,9 @@ class View:
             took = f" ({line.duration_s:.0f} s)" * (line.duration_s >= 1)
             self._add(line.text + took, _styled(label, line.word), dim=line.word == "skipped")
         self._lines.append("")
+        if names := single_points(report):
+            self._add(f"Single points of failure: {some(names, 6)}", following="  ")
+            self._lines.append("")
         self._add(report.sentence, _styled(report.status, report.status.lower()) + "  ")
         self._add(report.scope, " " * (len(report.status) + 2), dim=True)
         self._lines.append(f"Report: {printable(str(page))}")

@@ -210,4 +210,4 @@ def test_a_step_that_ends_early_keeps_the_others_and_leaves_nothing(
     _verify(SHOP, only="1,5")
     document = _document()
     assert (document["verdict"], left, _junit_counts()) == ("UNKNOWN", ["removed"], ("0", "1"))
-    assert document["steps"][0]["outcome"] == "pass"
+    assert document["steps"][0]["outcome"] == "warning"

@@ -117,7 +117,9 @@ def _login(host: HostReference, container: Container) -> _Login:
     """``DB_HOST`` goes with ``DB_USERNAME`` and ``DB_PASSWORD``; a URL may have both in it."""
     address = container.variables[host.variable]
     if inside := _ACCOUNT_IN_URL.search(address.text or ""):
-        user, password = ((host.variable, Value(unquote(text), address.source)) for text in inside.groups())
+        user, password = (
+            (host.variable, Value(unquote(text), address.source, address.key)) for text in inside.groups()
+        )
         return _Login(user if inside[1] else None, password, None)
     prefix = _ADDRESS_SUFFIX.sub("", host.variable)
 
@@ -149,9 +151,9 @@ def _login_results(
         if value.text == expected.text:
             yield WRONG_PASSWORD.passed(subject, f"{variable} matches", aspect=f"{variable} of {container.name}")
         elif not (value.text and (value.text in scripts or "$" in value.text)):
-            sources = f"the client's is {_source(value)}; the server's is {_source(expected)}"
+            sources = f"client: {_source(value)}", f"server: {_source(expected)}"
             yield failed(
-                WRONG_PASSWORD, variable, f"{variable} is not the password that {name} is started with", sources
+                WRONG_PASSWORD, variable, f"{variable} is not the password that {name} is started with", *sources
             )
     if login.password is None and expected and server.kind is ServerKind.REDIS and not _may_have(container, expected):
         yield failed(
@@ -174,7 +176,7 @@ def _may_have(container: Container, password: Value) -> bool:
 
 
 def _source(value: Value) -> str:
-    return f"from {value.source}" if value.source else "written in its manifest"
+    return f"{value.key} of {value.source}" if value.source else "written in its manifest"
 
 
 def _place(workload: Workload, container: Container, variable: str, inventory: Inventory) -> Place:

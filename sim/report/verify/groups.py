@@ -6,10 +6,12 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.checks.verify.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.report.verify.model import counted
+from sim.topology.policy.workloads import WORKLOADS
 from sim.verdict import Fidelity, Status
 
+_MEASURED_ON = {Fidelity.SAME_SOFTWARE: "sim's build of the software", Fidelity.STAND_IN: "a stand-in"}
 _FIRST = (
     *("build-failed", "manifest-refused", "writes-lost", "data-not-persistent", "bucket-open", "bucket-public"),
     *("does-not-start", "deny-all-voided", "host-unreachable", "host-blocked", "server-password-weak"),
@@ -37,7 +39,9 @@ class Alike:
             return self.first.subject
         if kinds == subjects:  # they are no objects, and have no kind to count them by
             return ", ".join(sorted(subjects))
-        return counted(len(subjects), kinds.pop() if len(kinds) == 1 else "object")
+        return counted(
+            len(subjects), kinds.pop() if len(kinds) == 1 else "workload" if kinds <= set(WORKLOADS) else "object"
+        )
 
     @property
     def names(self) -> list[str]:
@@ -57,11 +61,16 @@ class Group:
 
     @property
     def title(self) -> str:
-        return (self.rule.promise or self.rule.name) if self.word == "pass" else self.rule.title
+        if self.results[0].status is Status.FAIL or self.rule == unfinished(self.rule.step):
+            return self.rule.title
+        claim = self.rule.promise or self.rule.title
+        return (
+            (self.rule.promise or self.rule.name) if self.word == "pass" else f"Whether {claim[0].lower()}{claim[1:]}"
+        )
 
     @property
     def rows(self) -> list[Alike]:
-        return alike(self.results, lambda each: (each.message, each.mend, each.accepted))
+        return alike(self.results, lambda each: (each.message, each.mend, each.accepted, each.fidelity))
 
     @property
     def mend(self) -> str:
@@ -71,15 +80,15 @@ class Group:
 
     @property
     def whose(self) -> str:
-        return "; ".join(dict.fromkeys(map(whose, self.results)))
+        return whose(*self.results)
 
 
-def whose(result: Result) -> str:
-    """What a result is about, and what it was measured on if that is not the real thing."""
-    if result.fidelity is Fidelity.SAME_SOFTWARE:
-        return f"{result.origin}, on sim's build of the software"
-    stand_in = result.fidelity is Fidelity.STAND_IN and result.origin is not Origin.STAND_IN
-    return f"{result.origin}, on a stand-in" if stand_in else str(result.origin)
+def whose(*results: Result) -> str:
+    """What results are about, and what they were measured on if that is not the real thing."""
+    about = " and ".join(dict.fromkeys(each.origin.value for each in results))
+    fidelities = {each.fidelity for each in results if each.origin is not Origin.STAND_IN}
+    used = " and ".join(text for fidelity, text in _MEASURED_ON.items() if fidelity in fidelities)
+    return f"{about}, {'partly ' * (Fidelity.DOCUMENTED in fidelities)}on {used}" if used else about
 
 
 def word_of(result: Result) -> str:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from sim.report.printable import one_line
 from sim.report.verify.groups import Alike, Group, alike, grouped, split_findings, what_differs
 from sim.report.verify.model import Report
-from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows
+from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
 
 MOST_CHARACTERS = 60_000
 """GitHub refuses a comment of more than 65,536."""
@@ -34,6 +34,8 @@ def _blocks(report: Report) -> Iterator[str]:
         (f"{each.step.number} {each.step.question}", f"{SYMBOLS[each.word]} {each.text}") for each in report.step_lines
     ]
     yield _table(("Step", "Result"), steps)
+    if names := single_points(report):
+        yield f"Single points of failure: {_text(some(names, 12))}"
     findings, differences = split_findings(report.failures)
     if findings:
         yield "### Worse" if report.against else "### What is wrong"

@@ -33,7 +33,7 @@ class Against:
 
 @dataclass(frozen=True, slots=True)
 class StepLine:
-    """A step in the summary. ``word`` is pass, fail, unknown, beyond (nothing could be shown here) or skipped."""
+    """A step in the summary. ``word`` is pass, warning, fail, unknown, beyond (nothing was checked) or skipped."""
 
     step: Step
     word: str
@@ -100,8 +100,8 @@ class Report:
             parts += [f"{len(changes.better)} better"] * bool(changes.better)
             parts += [f"{len(changes.undecided)} undecided"] * bool(changes.undecided)
             return f"{', '.join(parts)} against {self.against.name}; {counted(changes.unchanged, 'finding')} unchanged."
-        text = _tally([*self.failures, *self.undecided] if self.failures or self.undecided else self.results)
-        ran = f" in {len(self.steps)} of the {len(Step)} steps" * (len(self.steps) < len(Step))
+        text = _tally([*self.failures, *self.undecided] if self.status is Status.FAIL else self.results)
+        ran = f" in {len(self.steps)} of the {len(Step)} steps" * (len(self.steps) < len(Step) - (not self.topology))
         return f"{text[0].upper()}{text[1:]}{ran}."
 
     @property
@@ -117,7 +117,11 @@ class Report:
     @property
     def step_lines(self) -> list[StepLine]:
         runs = {run.step: run for run in self.steps}
-        return [self._line(runs[step]) if step in runs else StepLine(step, "skipped", "not run", 0) for step in Step]
+        why = {Step.DOCUMENTED: "not run" if self.topology else "no topology"}
+        return [
+            self._line(runs[step]) if step in runs else StepLine(step, "skipped", why.get(step, "not run"), 0)
+            for step in Step
+        ]
 
     def _line(self, run: StepRun) -> StepLine:
         status, text = step_status(run.results, strict=self.strict), _tally(run.results)
@@ -127,7 +131,8 @@ class Report:
             counts = {word: sum(each.rule.step is run.step for each in own) for word, own in sides.items()}
             text = ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "no change"
             status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["undecided"] else Status.PASS
-        return StepLine(run.step, status.lower() if status else "beyond", text, run.duration_s)
+        warned = status is Status.PASS and any(each.rule.step is run.step for each in self.failures)
+        return StepLine(run.step, "warning" if warned else status.lower() if status else "beyond", text, run.duration_s)
 
 
 def counted(count: int, noun: str) -> str:

@@ -14,7 +14,7 @@ from sim.report.printable import one_line, printable
 from sim.report.summary import duration_text, number_text
 from sim.report.verify.groups import Group, grouped, split_findings, what_differs
 from sim.report.verify.model import Report
-from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, some
+from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
 from sim.verdict import Status
 
 _TEMPLATES = Path(__file__).parent / "templates"
@@ -44,6 +44,7 @@ def render_page(report: Report) -> str:
         beyond=grouped(report.beyond),
         passed=grouped(passed),
         replaced=replacement_rows(report),
+        single_points=single_points(report),
         accepted_file=FILE,
         version=__version__,
     )

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from sim.checks.verify.live.survives import SINGLE_POINT
 from sim.report.verify.groups import short_name
 from sim.report.verify.model import Report
-from sim.verdict import Fidelity
+from sim.verdict import Fidelity, Status
 
 SYMBOLS = {
     **dict.fromkeys(("fail", "critical", "error"), "✗"),
@@ -39,6 +40,14 @@ def replacement_rows(report: Report) -> list[tuple[str, str, str]]:
     for each in report.replacements:
         wanted[each.used, each.fidelity][each.wanted or short_name(each.subject)] = None
     return [(some(list(names)), used, _FIDELITIES[fidelity]) for (used, fidelity), names in wanted.items()]
+
+
+def single_points(report: Report) -> list[str]:
+    """The workloads without which the platform had no service, as step 5 measured them. Also accepted ones."""
+    found = report.failures if report.against else report.results
+    return [
+        short_name(each.subject) for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL
+    ]
 
 
 def some(names: list[str], most: int = _NAMED) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -11,18 +12,27 @@ from sim.errors import SimError
 from sim.run.verify.accepted import accepted
 from sim.run.verify.as_documented import as_documented
 from sim.run.verify.context import Verification
-from sim.run.verify.live.isolating import isolated
-from sim.run.verify.live.rates import fast_enough
-from sim.run.verify.live.starting import starts
-from sim.run.verify.live.surviving import survives
 
-STEPS: Mapping[Step, Callable[[Verification], Iterable[Result]]] = {
+StepFunction = Callable[[Verification], Iterable[Result]]
+
+
+def _live(module: str, function: str) -> StepFunction:
+    """Loaded when it runs: the servers' drivers would double the time that steps 1 and 2 take to begin."""
+
+    def step(context: Verification) -> Iterable[Result]:
+        loaded: StepFunction = getattr(importlib.import_module(f"sim.run.verify.live.{module}"), function)
+        return loaded(context)
+
+    return step
+
+
+STEPS: Mapping[Step, StepFunction] = {
     Step.ACCEPTED: accepted,
     Step.DOCUMENTED: as_documented,
-    Step.STARTS: starts,
-    Step.ISOLATED: isolated,
-    Step.SURVIVES: survives,
-    Step.FAST: fast_enough,
+    Step.STARTS: _live("starting", "starts"),
+    Step.ISOLATED: _live("isolating", "isolated"),
+    Step.SURVIVES: _live("surviving", "survives"),
+    Step.FAST: _live("rates", "fast_enough"),
 }
 
 
@@ -42,9 +52,6 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
 
 
 def _results(step: Step, context: Verification) -> Iterator[Result]:
-    if step not in STEPS:
-        yield unfinished(step).unknown("", "This version of sim does not have this step.", origin=Origin.SIM)
-        return
     try:
         yield from STEPS[step](context)
     except SimError as error:
