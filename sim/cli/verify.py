@@ -127,8 +127,8 @@ def verify_manifests(**given: Any) -> int:
     given["paths"] = given["paths"] or find_project().verify
     if not given["paths"]:
         raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
-    _refuse_contradictions(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
+    _refuse_contradictions(given, steps)
     acceptances = _acceptances(given["accepted"])
     topology = None if given["no_topology"] else read_topology_file(given["topology_path"]).topology
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
@@ -199,7 +199,9 @@ def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool
     return tuple(step for step in Step if step in left)
 
 
-def _refuse_contradictions(given: dict[str, Any]) -> None:
+def _refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
+    if given["url"] and Step.FAST not in steps:
+        raise BadInput("--url is for step 6, which is left out.", next_step="add it to --only, or leave --url out")
     if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
     if given["locustfile"] and not given["url"]:

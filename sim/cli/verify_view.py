@@ -87,14 +87,15 @@ class View:
         count = f" ({len(group.results)})" * (len(group.results) > 1)
         self._add(f"{group.title}{count}", _styled(f"{SYMBOLS[word]} {LABELS[word]}", word) + "  ", "  ")
         rows = [Alike([each]) for each in group.results] if self._everything else group.rows
-        most = self._most(rows, _ROWS.get(word, 1))
+        usual = _ROWS.get(word, 1)
+        most = self._most(rows, usual + (len(rows) == usual + 1))
         mended = word not in {"better", "accepted"}
         for row in rows[:most]:
             self._row(row)
             if mended and row.first.mend and not group.mend:
                 self._add(row.first.mend, f"    {_styled('Mend:', 'pass')} ", "    ")
         if left := [each for row in rows[most:] for each in row.results]:
-            names = list(dict.fromkeys(short_name(each.subject) for each in left))
+            names = list(dict.fromkeys(short_name(each.subject) or str(each.place) for each in left))
             self._add(f"and {len(left)} more: {', '.join(names[:2])}{', …' * (len(names) > 2)}", "  ")
         if mended and group.mend:
             self._add(group.mend, f"  {_styled('Try:' if word == 'unknown' else 'Mend:', 'pass')} ", "  ")
@@ -121,7 +122,9 @@ class View:
             self._add(first.subject, "  ")
         if first.place.file:
             self._lines.append(
-                "    " + click.style(printable(str(first.place)), fg="cyan") + ", …" * (len(row.results) > 1)
+                "  " * (1 + bool(first.subject))
+                + click.style(printable(str(first.place)), fg="cyan")
+                + ", …" * (len(row.results) > 1)
             )
         self._add(first.message, "    ")
         for line in first.evidence[: self._most(first.evidence, _EVIDENCE_LINES)]:

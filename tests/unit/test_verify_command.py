@@ -160,6 +160,13 @@ def test_a_wrong_file_of_accepted_findings_is_refused_with_its_line(text: str) -
     assert "sim-accepted.yaml:" in str(error)
 
 
+@pytest.mark.parametrize("value", ["*canary-alias", "!canary-tag x"])
+def test_no_secret_of_a_broken_file_is_quoted(value: str) -> None:
+    ran = _verify(f"apiVersion: v1\nkind: Secret\nmetadata: {{name: a}}\nstringData:\n  any: {value}\n")
+    assert ran.return_value == 1
+    assert "canary" not in ran.stdout
+
+
 def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any], None]) -> None:
     """A password that is also a name is removed only where it stands as a password."""
 

@@ -14,6 +14,8 @@ _ABOUT_A_SECRET = re.compile(
     r"[_.-](?:FILE|PATH|DIR|NAME|TTL|URL|URI|LENGTH|ENABLED|LIFETIME|TIMEOUT|HEADER)$|ALLOW|RANDOM"
 )
 _IN_URL = re.compile(r"://[^/:@\s]*:([^/@\s]+)@")
+_ASSIGNMENT = re.compile(r"(?<![\w.-])([\w.-]+)(?:: +|=)(\S.*)")
+_LITERALS = re.compile(r"literal sources \[(.*?)\]: ")  # as kustomize lists those of a generator
 _IN_COMMAND = re.compile(
     r"""(?:--(?:requirepass|masterauth|password)[= ]+|\bmysql\w*\b[^\n|;&]*?\s-p|\bredis-cli\b[^\n|;&]*?\s-a\s+"""
     r"""|\bmc\s+(?:alias\s+set|config\s+host\s+add)\s+\S+\s+\S+\s+\S+\s+|IDENTIFIED\s+(?:WITH\s+\w+\s+)?BY\s+)"""
@@ -52,3 +54,16 @@ def secret_values(objects: Objects, workloads: Sequence[Workload], servers: Sequ
         yield from passwords_in(" ".join(word.text or "" for word in container.words))
     for server in servers:
         yield from (each.text or "" for each in (server.credentials.password, server.credentials.root_password) if each)
+
+
+def secrets_in_text(text: str) -> Iterator[str]:
+    """What looks like a secret in a file that did not parse or build, or in the message that says so and quotes it."""
+    yield from passwords_in(text)
+    for listed in _LITERALS.findall(text):
+        yield from (each.partition("=")[2] or each for each in listed.split())
+    in_secret = False
+    for line in text.splitlines():
+        in_secret = line.startswith(("data:", "stringData:")) or (in_secret and line[:1] in " \t#")
+        for name, value in _ASSIGNMENT.findall(line):
+            if in_secret or names_a_secret(name):
+                yield from (value.strip("\"'"), value.strip("\"'*!&").partition(" ")[0].removesuffix(":"))

@@ -132,7 +132,7 @@ def split_findings(failures: Sequence[Result]) -> tuple[list[Group], list[Alike]
     )
     ordered = (each for group in grouped(differing) for each in group.results)
     return grouped(listed), alike(
-        ordered, lambda each: (each.rule.name, what_differs(each), each.documented, each.found)
+        ordered, lambda each: (each.rule.name, each.severity, what_differs(each), each.documented, each.found)
     )
 
 

@@ -27,7 +27,9 @@ def accepted(context: Verification) -> Iterator[Result]:
     found = audit_set(context.manifests, context.base, answers, why_not)
     for each in found.findings:
         severity = Severity(each.rule.severity.value)
-        yield _rule(each.rule).failed(each.subject, each.message, place=Place(each.file, each.line), severity=severity)
+        message, _, next_step = each.message.partition(". Try: ")
+        place, mend = Place(each.file, each.line), next_step or each.rule.mend
+        yield _rule(each.rule).failed(each.subject, message, place=place, severity=severity, mend=mend)
     failed = {each.rule for each in found.findings}
     for rule in found.judged:
         if rule not in failed:

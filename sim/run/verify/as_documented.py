@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 from sim.checks.verify.documented.differences import differences
-from sim.checks.verify.documented.rules import Sides
+from sim.checks.verify.documented.rules import MISSING, Sides
 from sim.checks.verify.result import Result
 from sim.errors import RigError
 from sim.manifests.discover.inventory import discover
@@ -14,6 +15,7 @@ from sim.run.verify.context import Verification
 from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import NetworkPolicy
+from sim.verdict import Status
 
 
 def as_documented(context: Verification) -> Iterator[Result]:
@@ -26,7 +28,14 @@ def as_documented(context: Verification) -> Iterator[Result]:
         )
     sides = Sides(discover(documented.objects), context.inventory, context.topology)
     policies = _policies(documented), _policies(context.manifests)
-    yield from differences(sides, policies, whole=not context.manifests.failures)
+    results = list(differences(sides, policies, whole=not context.manifests.failures))
+    deployed = Counter(each.status for each in results if each.rule is MISSING)
+    if deployed[Status.FAIL] > 2 * deployed[Status.PASS]:
+        context.notes.append(
+            f"most of the topology {context.topology.name} is not in these paths. For another platform, give"
+            " --no-topology, or a --topology of its own; for a part of this one, name the other paths too"
+        )
+    yield from results
 
 
 def _policies(manifests: ManifestSet) -> list[NetworkPolicy]:

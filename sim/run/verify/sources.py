@@ -18,13 +18,15 @@ import psutil
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import NOWHERE, FieldPath, Place
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.discover.secrets import secrets_in_text
+from sim.manifests.read.charts import CHART_FILE, ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
 from sim.support.programs import program_path
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
+from sim.topology.policy.files import ManifestErrors, read_text
 
 _GIT_TIMEOUT_S = 120
 _SCRATCH = "sim-verify-"
@@ -51,7 +53,17 @@ class Sources:
             location = found.locate(known, *path)
             return Place(location.relative_to(self.base), location.line)
 
-        return found, discover(found.objects, locate)
+        inventory = discover(found.objects, locate)
+        return found, replace(inventory, secrets=inventory.secrets | frozenset(self._unread_secrets(found)))
+
+    def _unread_secrets(self, found: ManifestSet) -> Iterator[str]:
+        """Discovery has not seen these, and the messages of YAML's parser, kustomize and helm may quote them."""
+        files = {each.location.file for each in found.failures}
+        charts = {folder for file in files for folder in file.parents if (folder / CHART_FILE).is_file()}
+        files |= {chart / "values.yaml" for chart in charts} | set(self.values if charts else ())
+        texts = (read_text(file, ManifestErrors(file)) or "" for file in files)
+        for text in (*texts, *(each.message for each in found.failures if "literal sources" in each.message)):
+            yield from filter(None, secrets_in_text(text))
 
 
 def likely_environment(topology: Topology, sources: Sources, inventory: Inventory) -> EnvironmentName:

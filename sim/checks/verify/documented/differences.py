@@ -45,7 +45,8 @@ def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence
     for part in pairing.missing:
         if part.server or part.workload.name in programs - planned:
             subject = f"{part.kind or 'service'} {part.workload.name}"
-            yield compared(rules.MISSING, subject, "deployed", ("present", "none"))
+            message = "no workload has its image, or a name or label like its own"
+            yield rules.MISSING.failed(subject, message, aspect="deployed", documented="present", found="none")
     for part in pairing.extra:
         if parse_image(part.container.image).name not in AROUND_IMAGES:
             place = sides.found.locate(part.workload.id)
