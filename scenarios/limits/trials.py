@@ -17,6 +17,8 @@ from sim.topology.plan.model import ServerSpec
 
 READY_DEADLINE_S = 90.0
 """The time the documented liveness probe gives MySQL to start (section 5): 60 s, then three failures, 10 s apart."""
+BROKER_DEADLINE_S = 310.0
+"""The document gives the broker no probe. Its operator's startup probe allows 10 s, then 30 failures, 10 s apart."""
 SERVING_S = 4.0
 _ASK_EVERY_S = 0.25
 _POLL_S = 0.25
@@ -103,15 +105,15 @@ def _try(context: ScenarioContext, trial: Trial) -> None:
         if not limited:
             return  # the fault has recorded the reason
         began = _usage(context, name)
-        _watch(context, name, ready, seen)
+        _watch(context, trial.server, ready, seen)
         ended = _usage(context, name)
         context.record(ops.LIMITED, name, Outcome.OK, **_described(trial, seen, began, ended))
 
 
-def _watch(context: ScenarioContext, name: str, ready: Callable[[], bool], seen: _Seen) -> None:
+def _watch(context: ScenarioContext, server: ServerSpec, ready: Callable[[], bool], seen: _Seen) -> None:
     """Wait until the server is ready, has exited or the deadline passes; if ready, send requests for a while."""
-    began_s = context.clock.now_s()
-    while context.clock.now_s() < began_s + READY_DEADLINE_S:
+    name, began_s = server.name, context.clock.now_s()
+    while context.clock.now_s() < began_s + (BROKER_DEADLINE_S if server.kind == "rabbitmq" else READY_DEADLINE_S):
         seen.state = context.control.state(name)
         if seen.state.state != "running":
             return
