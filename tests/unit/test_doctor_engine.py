@@ -58,3 +58,17 @@ def test_next_step_depends_on_why_the_engine_did_not_answer(found_by: str, reaso
     error = no_engine([Refusal(Address("unix:///x.sock", found_by), reason)])
     assert step in error.next_step
     assert "/x.sock" in error.evidence
+
+
+@pytest.mark.parametrize(
+    ("url", "remote"),
+    [
+        ("unix:///run/user/7/docker.sock", False),
+        ("tcp://127.0.0.1:2375", False),
+        ("ssh://me@localhost", False),
+        ("tcp://builder.invalid:2376", True),
+        ("ssh://me@builder.invalid", True),
+    ],
+)
+def test_engine_on_another_machine_is_known_by_its_address(url: str, remote: bool) -> None:
+    assert Address(url, "DOCKER_HOST").remote is remote

@@ -55,7 +55,9 @@ def test_suitable_machine_passes_every_check_without_advice() -> None:
         ({"orphan_stacks": ("old",)}, "leftovers", Level.WARNING),
         ({"foreign_containers": 60, "available_memory_bytes": 4 * GIB}, "other containers", Level.WARNING),
         ({"nftables": False}, "nftables", Level.WARNING),
-        ({"nftables": None}, "nftables", Level.WARNING),
+        ({"product": "Podman 5.4"}, "engine", Level.PROBLEM),
+        ({"rootless": True}, "engine", Level.WARNING),
+        ({"local": False, "remote": True}, "place", Level.PROBLEM),
     ],
 )
 def test_one_unsuitable_fact_lowers_its_own_check_and_gives_advice(

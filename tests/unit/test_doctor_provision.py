@@ -23,7 +23,7 @@ def test_only_root_on_a_debian_based_system_needs_no_advice(release: dict[str, s
     ("system", "release", "words"),
     [
         ("Linux", {"ID": "fedora"}, "dnf install moby-engine"),
-        ("Linux", {"ID": "rocky", "ID_LIKE": "rhel centos fedora"}, "podman"),
+        ("Linux", {"ID": "rocky", "ID_LIKE": "rhel centos fedora"}, "docker-ce"),
         ("Linux", {"ID": "opensuse-leap", "ID_LIKE": "suse opensuse"}, "zypper"),
         ("Linux", {"ID": "nobody-knows"}, "install Docker 20.10 or later"),
         ("Linux", {}, "install Docker 20.10 or later"),

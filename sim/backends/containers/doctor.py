@@ -72,6 +72,8 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
         storage_driver=str(info["Driver"]),
         cgroup_version=str(info.get("CgroupVersion") or "1"),
         local=local,
+        remote=address.remote,
+        rootless=any("rootless" in option for option in info.get("SecurityOptions") or ()),
         kept_stacks=tuple(sorted(stacks_present(client) - abandoned)),
         orphan_stacks=tuple(sorted(abandoned)),
         foreign_containers=sum(labels.STACK not in (c.get("Labels") or {}) for c in running),

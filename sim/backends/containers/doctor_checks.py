@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.backends.containers.engine import REMOTE_ADVICE
+
 _GIB = 1 << 30
 OLDEST_API = (1, 41)
 _WANTED_CPUS = 2
@@ -54,6 +56,8 @@ class Facts:
     kept_stacks: tuple[str, ...] = ()
     orphan_stacks: tuple[str, ...] = ()
     foreign_containers: int = 0
+    remote: bool = False
+    rootless: bool = False
     netem: bool | None = None
     nftables: bool | None = None
 
@@ -68,7 +72,7 @@ def healthy(checks: tuple[Check, ...]) -> bool:
 
 
 def _checks(facts: Facts) -> Iterator[Check]:
-    yield Check("engine", Level.OK, f"{facts.product} at {facts.address} ({facts.found_by})")
+    yield _engine(facts)
     yield _api(facts)
     yield _locality(facts)
     yield _cpus(facts)
@@ -83,6 +87,17 @@ def _checks(facts: Facts) -> Iterator[Check]:
     yield _nftables(facts)
 
 
+def _engine(facts: Facts) -> Check:
+    found = f"{facts.product} at {facts.address} ({facts.found_by})"
+    if facts.product.startswith("Podman"):
+        why = "its DNS, log files and outgoing traffic differ from Docker's, so verdicts on isolation could be wrong"
+        return Check("engine", Level.PROBLEM, f"{found}: {why}", "install Docker and start it")
+    if facts.rootless:
+        why = "rootless: no cluster can run, and stacks are untried"
+        return Check("engine", Level.WARNING, f"{found}, {why}", "use an engine that runs as root")
+    return Check("engine", Level.OK, found)
+
+
 def _api(facts: Facts) -> Check:
     version = tuple(int(part) for part in facts.api_version.split(".") if part.isdigit())
     oldest = ".".join(map(str, OLDEST_API))
@@ -92,18 +107,20 @@ def _api(facts: Facts) -> Check:
         "API version",
         Level.PROBLEM,
         f"{facts.api_version}, {oldest} is needed",
-        "install Docker 20.10 or Podman 4, or later",
+        "install Docker 20.10 or later",
     )
 
 
 def _locality(facts: Facts) -> Check:
     if facts.local:
         return Check("place", Level.OK, "on this machine")
+    if facts.remote:
+        return Check("place", Level.PROBLEM, "on another machine, whose loopback ports are out of reach", REMOTE_ADVICE)
     return Check(
         "place",
         Level.WARNING,
-        "not on this machine, or in a virtual machine of its own",
-        "servers start, but network faults need the engine's own host: run sim there for isolation and failover",
+        "in a virtual machine or container of its own: no cluster can run, and stacks are untried",
+        "run sim inside that Linux machine",
     )
 
 
@@ -210,12 +227,7 @@ def _nftables(facts: Facts) -> Check:
                 "apt-get install nftables (or your distribution's package)",
             )
         case None:
-            return Check(
-                "nftables",
-                Level.WARNING,
-                "not tried: that needs root",
-                "run sim as root for network faults and policies",
-            )
+            return Check("nftables", Level.OK, "not tried without root: rules are set from a container instead")
 
 
 def _gib(size_bytes: int) -> str:

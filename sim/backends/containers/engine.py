@@ -9,6 +9,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+from weakref import WeakKeyDictionary
 
 from sim.errors import RigError
 
@@ -18,6 +20,8 @@ if TYPE_CHECKING:
 TIMEOUT_S = 120
 _PROBE_TIMEOUT_S = 10
 _NO_SOCKET = "no such socket"
+_THIS_MACHINE = (None, "localhost", "127.0.0.1", "::1")
+REMOTE_ADVICE = "run sim on the engine's machine, or unset DOCKER_HOST / docker context use default"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +36,20 @@ class Address:
     def socket(self) -> Path | None:
         """The path of a local socket, None for a network address."""
         return Path(self.url.removeprefix("unix://")) if self.url.startswith("unix://") else None
+
+    @property
+    def remote(self) -> bool:
+        """Whether the engine is on another machine, whose loopback is not ours."""
+        return self.socket is None and urlsplit(self.url).hostname not in _THIS_MACHINE
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """The variables that lead another library to this engine."""
+        tls = {"DOCKER_TLS_VERIFY": "1", "DOCKER_CERT_PATH": str(self.certificates)} if self.certificates else {}
+        return {"DOCKER_HOST": self.url, **tls}
+
+
+_ADDRESSES: WeakKeyDictionary[docker.DockerClient, Address] = WeakKeyDictionary()
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +162,24 @@ def _open(address: Address, timeout_s: int) -> docker.DockerClient:
     except (DockerException, OSError, ValueError) as error:
         raise RigError(f"No engine at {address.url}.", evidence=_plain(error)) from error
     client.api.timeout = timeout_s
+    _ADDRESSES[client] = address
     return client
+
+
+def address_of(client: docker.DockerClient) -> Address | None:
+    """Where ``connect`` found this client's engine; None for a client from elsewhere."""
+    return _ADDRESSES.get(client)
+
+
+def refuse_remote(client: docker.DockerClient) -> None:
+    """Raises RigError for an engine on another machine: servers are published on its loopback, out of our reach."""
+    address = address_of(client)
+    if address is not None and address.remote:
+        raise RigError(
+            f"The engine at {address.url} ({address.found_by}) is on another machine.",
+            evidence="servers are published on loopback only, so nothing here could reach them",
+            next_step=REMOTE_ADVICE,
+        )
 
 
 def _plain(error: BaseException) -> str:
@@ -175,7 +210,7 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     elif "connection refused" in reasons:
         step = "the engine has died: start it again (sim doctor --provision does, on Debian and Ubuntu as root)"
     else:
-        step = "sim doctor --provision (Debian or Ubuntu, as root), or install Docker or Podman and start it"
+        step = "sim doctor --provision (Debian or Ubuntu, as root), or install Docker and start it"
     return RigError("No container engine answers.", evidence=evidence, next_step=step)
 
 

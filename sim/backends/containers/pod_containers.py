@@ -15,6 +15,7 @@ from testcontainers.core.config import testcontainers_config
 from testcontainers.core.container import DockerContainer
 
 from sim.backends.containers import cgroups, labels
+from sim.backends.containers.engine import address_of
 from sim.backends.containers.state import state_root
 from sim.services.alert_sink import restarts
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, SHARED_VOLUME, Plan, ServerSpec
@@ -46,7 +47,9 @@ class PodContainers:
         self._settings = settings
         # Testcontainers opens a client for each container. Without a fixed version each client negotiates one, which
         # makes the engine run two programs.
-        self._client_options = {"version": client.api.api_version}
+        self._client_options: dict[str, Any] = {"version": client.api.api_version}
+        if address := address_of(client):
+            self._client_options["environment"] = address.environment  # it knows fewer places of a socket than we do
         testcontainers_config.ryuk_disabled = True
 
     def pause(self, plan: Plan, server: ServerSpec) -> DockerContainer:

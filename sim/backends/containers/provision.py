@@ -20,12 +20,12 @@ from sim.support.waiting import poll
 
 Say = Callable[[str], None]
 
-# Program → its package. The engine needs iptables, the faults need nftables, and the image builds need debootstrap.
+# Program → its package. The engine needs iptables, the faults need nftables, and the image builds need mmdebstrap.
 _PACKAGES = {
     "dockerd": "docker.io",
     "iptables": "iptables",
     "nft": "nftables",
-    "debootstrap": "debootstrap",
+    "mmdebstrap": "mmdebstrap",
 }
 _KEYRING = (Path("/usr/share/keyrings/debian-archive-keyring.gpg"), "debian-archive-keyring")
 _SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -39,10 +39,11 @@ _LOG = Path("/var/log/sim-dockerd.log")
 _START_DEADLINE_S = 60.0
 _POLL_S = 0.2
 _APT_DEADLINE_S = 900
+_DOCKER_CE = "install docker-ce as Docker's manual says for this system, then sudo systemctl start docker"
 _ELSEWHERE = {
     "fedora": "sudo dnf install moby-engine && sudo systemctl start docker",
-    "rhel": "sudo dnf install podman && sudo systemctl start podman.socket",
-    "centos": "sudo dnf install podman && sudo systemctl start podman.socket",
+    "rhel": _DOCKER_CE,
+    "centos": _DOCKER_CE,
     "arch": "sudo pacman -S docker && sudo systemctl start docker",
     "alpine": "apk add docker && rc-service docker start",
     "opensuse": "sudo zypper install docker && sudo systemctl start docker",
