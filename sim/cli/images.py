@@ -105,7 +105,9 @@ def ensure(
 
     lock = load_lock(lock_path)
     wanted = components or lock.servers
-    found = ensure_images(wanted, say=say, offline=offline, from_source=frozenset(from_source), lock=lock)
+    found = ensure_images(
+        wanted, say=say, offline=offline, from_source=frozenset(from_source), lock=lock, ask_again=True
+    )
     tag_latest(connect(), found.values())
     if as_json:
         click.echo(json.dumps({"images": [asdict(image) for image in found.values()]}, indent=2))

@@ -199,6 +199,7 @@ def test_rate_limit_leads_to_the_next_mirror_and_is_said(registry: Registry) -> 
 def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
     """It accepts and never answers: one question serves all components, and the local recipes go on."""
     monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
+    monkeypatch.setattr("sim.backends.images.registry.PATIENT_TIMEOUT_S", ASK_TIMEOUT_S)
     with _silence() as (silent, connections):
         began_s = time.monotonic()
         registries = Registries(registry.client, lambda _line: None)
@@ -206,12 +207,35 @@ def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pyt
         asked_s = time.monotonic() - began_s
         assert asked_s < 3 * ASK_TIMEOUT_S, "it waited for one image after the other"
         assert asked_s > ASK_TIMEOUT_S - 1, "it gave up without waiting"
+        assert registries.unavailable_reason(f"{silent}/library/a:1") == "does not answer"
         seen = len(connections)
         assert seen >= 1
         assert registries.unavailable_reason(f"{silent}/library/d:1") == "does not answer"
         assert len(connections) == seen
         image, _ = registry.ensure(registry.lock(f"{silent}/library/thing:1"))
     assert image.fidelity is Fidelity.SAME_SOFTWARE
+
+
+def test_slow_answer_does_not_exclude_a_registry(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", 0.0001)
+    image, said = registry.ensure(registry.lock(f"{registry.repository}:1"))
+    assert image.fidelity is Fidelity.DOCUMENTED
+    assert any(line.startswith("waiting up to") for line in said)
+
+
+def test_local_build_hides_the_documented_image_for_a_week(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
+    lock = registry.lock(f"{registry.repository}:1")
+
+    def fidelity(**options: bool) -> Fidelity:
+        return ensure_images(["thing"], say=print, client=registry.client, lock=lock, **options)["thing"].fidelity
+
+    registry.ensure(registry.lock(f"{registry.repository}:absent"))
+    assert fidelity() is Fidelity.SAME_SOFTWARE
+    assert fidelity(ask_again=True) is Fidelity.DOCUMENTED
+    registry.ensure(registry.lock(f"{registry.repository}:absent"))
+    monkeypatch.setattr("sim.backends.images.ensure.ASK_AGAIN_AFTER_S", -1)
+    assert fidelity(offline=True) is Fidelity.SAME_SOFTWARE
+    assert fidelity() is Fidelity.DOCUMENTED
 
 
 def test_offline_asks_nobody(registry: Registry) -> None:

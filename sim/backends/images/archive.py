@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import io
 import json
+import re
 import tarfile
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -19,8 +20,10 @@ from typing import IO, TYPE_CHECKING, Any, cast
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
+from sim.backends.images.events import error_in
 from sim.backends.images.golden import LABEL_GOLDEN_OF
 from sim.backends.images.lock import Lock
+from sim.backends.images.reference import short_reference
 from sim.backends.images.store import local_images
 from sim.errors import BadInput, RigError
 from sim.topology.resolved_image import ResolvedImage
@@ -34,6 +37,7 @@ _IMAGES, _MANIFEST = "images.tar", "manifest.json"
 _CHUNK_BYTES = 1 << 20
 _LARGEST_MANIFEST_BYTES = 1 << 20
 _SAVE_TIMEOUT_S = 600
+_LOADED = re.compile(r"Loaded image: (\S+)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,14 +132,16 @@ def _member(file: IO[bytes], name: str, size: int) -> None:
 
 def import_images(client: docker.DockerClient, source: Path) -> tuple[ArchivedImage, ...]:
     """Verify the archive, then load it. Raises BadInput when it is no such archive, truncated or altered."""
+    loaded: set[str] = set()
     try:
         with tarfile.open(source, mode="r:") as file:
             manifest = _manifest(file, source)
             images = _verified(file, manifest, source)
             try:
                 for event in client.api.load_image(images):
-                    if "error" in event:
-                        raise RigError(f"The engine did not load {source}.", evidence=str(event["error"])[:300])
+                    if failure := error_in(event):
+                        raise RigError(f"The engine did not load {source}.", evidence=failure[:300])
+                    loaded.update(map(short_reference, _LOADED.findall(event.get("stream", ""))))
             except (DockerException, RequestException) as error:
                 raise RigError(f"The engine did not load {source}.", evidence=str(error)[:300]) from error
     except (tarfile.TarError, EOFError) as error:
@@ -143,7 +149,8 @@ def import_images(client: docker.DockerClient, source: Path) -> tuple[ArchivedIm
     except OSError as error:
         raise BadInput(f"{source} cannot be read.", evidence=str(error)) from error
     listed = tuple(ArchivedImage(str(i["name"]), str(i["digest"])) for i in manifest["images"])
-    _check_arrival(client, listed)
+    # An image's id differs between the engine's two kinds of store, so the engine's own word comes first.
+    _check_arrival(client, tuple(image for image in listed if short_reference(image.name) not in loaded))
     return listed
 
 

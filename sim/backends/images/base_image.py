@@ -104,19 +104,9 @@ class BaseImage:
         self.builder.say(f"base: bootstrapping Debian {_SUITE} from {mirror}")
         with tempfile.TemporaryDirectory(prefix="sim-base-", dir=large_temporary_folder()) as folder:
             root = Path(folder) / "root"
-            # In a separate mount namespace, debootstrap's mounts disappear with its process, however it ends.
-            self._run(
-                [
-                    "unshare",
-                    "--mount",
-                    "debootstrap",
-                    "--variant=minbase",
-                    f"--keyring={_KEYRING}",
-                    _SUITE,
-                    str(root),
-                    mirror,
-                ]
-            )
+            # In a separate mount namespace, the mounts disappear with the process, however it ends.
+            options = ["--variant=minbase", f"--keyring={_KEYRING}"]
+            self._run(["unshare", "--mount", _bootstrapper(), *options, _SUITE, str(root), mirror])
             excluded = [f"--exclude=./{path}/*" for path in _LEFT_OUT]
             with subprocess.Popen(
                 ["tar", "--create", "--numeric-owner", "--one-file-system", "--directory", str(root), *excluded, "."],
@@ -145,21 +135,26 @@ class BaseImage:
                     process.kill()
                     process.wait()
                     raise ImageUnavailableError(
-                        f"debootstrap did not end within {_BOOTSTRAP_DEADLINE_S:.0f} s, or was interrupted"
+                        f"{_bootstrapper()} did not end within {_BOOTSTRAP_DEADLINE_S:.0f} s, or was interrupted"
                     )
                 self.builder.stop.wait(_POLL_S)
             log.seek(0)
             tail = "".join(deque(log, maxlen=12))
         if process.returncode:
-            raise ImageUnavailableError(f"debootstrap failed (exit {process.returncode})", tail)
+            raise ImageUnavailableError(f"{_bootstrapper()} failed (exit {process.returncode})", tail)
+
+
+def _bootstrapper() -> str:
+    """The quicker of the two programs that this machine has; empty for none."""
+    return next(filter(shutil.which, ("mmdebstrap", "debootstrap")), "")
 
 
 def _lacking() -> str:
     """What this machine lacks to bootstrap Debian; empty when nothing."""
     if os.geteuid() != 0:
         return "only root can bootstrap one from packages"
-    if not shutil.which("debootstrap") or not shutil.which("unshare"):
-        return "debootstrap is not installed (apt-get install debootstrap)"
+    if not _bootstrapper() or not shutil.which("unshare"):
+        return "mmdebstrap is not installed (apt-get install mmdebstrap)"
     if not _KEYRING.exists():
         return "Debian's archive keys are not installed (apt-get install debian-archive-keyring)"
     return ""

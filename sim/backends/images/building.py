@@ -16,6 +16,7 @@ from typing import IO, TYPE_CHECKING
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
+from sim.backends.images.events import error_in
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.resolution import ImageUnavailableError
 
@@ -77,10 +78,8 @@ class Builder:
                     tail.clear()
                 elif text:
                     tail.extend(text.splitlines())
-                if "error" in event:
-                    raise ImageUnavailableError(
-                        f"build failed at {step or event['error']}", "\n".join([*tail, event["error"]])
-                    )
+                if failure := error_in(event):
+                    raise ImageUnavailableError(f"build failed at {step or failure}", "\n".join([*tail, failure]))
                 if "aux" in event and "ID" in event["aux"]:
                     built = str(event["aux"]["ID"])
         except (DockerException, RequestException, OSError) as error:

@@ -50,7 +50,7 @@ def candidates(
     builds = [
         _built(component, own, build, fidelity, below)
         for build, fidelity in builds_for(component, entry, named)
-        if not build.conda_packages or machine() in build.conda_packages
+        if _is_locked_here(build)
     ]
     newer = tuple(
         replace(way, reason=f"built from {way.build.made_from}; the newer version was asked for, not {own.image}")
@@ -58,6 +58,12 @@ def candidates(
         if versions == "newer" and way.build and way.build.newer
     )
     return newer or (*_pulls(component, own), *builds)
+
+
+def _is_locked_here(build: BuildEntry) -> bool:
+    """False when its downloads have checksums for other processors only."""
+    locked = build.conda_packages or build.wheel_sha256
+    return not locked or machine() in locked
 
 
 def base_pulls(lock: Lock) -> tuple[Candidate, ...]:

@@ -1,12 +1,15 @@
-"""Makes the needed images available: local ones first, then registries, then local builds; two at a time."""
+"""Makes the needed images available: local ones first, then registries, then local builds."""
 
 from __future__ import annotations
 
 import tempfile
+import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,13 +28,16 @@ from sim.backends.images.resolution import Found, ImageUnavailableError, eligibl
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import LABEL_COMPONENT, LABEL_VERSION, LocalImages, local_images
 from sim.errors import BadInput, RigError
+from sim.support.conda_forge import cache_folder
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
     import docker
 
 Say = Callable[[str], None]
-_AT_ONCE = 2
+_AT_ONCE = 3  # one of them is usually waiting for a download
+ASK_AGAIN_AFTER_S = 7 * 24 * 3600
+"""How long a local build runs in place of a documented image before its registries are asked again."""
 
 
 def ensure_images(
@@ -44,13 +50,15 @@ def ensure_images(
     lock: Lock | None = None,
     named: Mapping[str, str] | None = None,
     versions: ServerVersions | None = None,
+    ask_again: bool = False,
 ) -> Mapping[str, ResolvedImage]:
     """Every requested component's image, pulled or built when it is missing.
 
     ``named``: component → the topology's own image reference. One that differs from the lock's is requested from its
     registry before a local build replaces it. ``offline`` contacts no registry. ``from_source`` names builds that are
     made only on request. Raises BadInput for an unknown component, and RigError when an image is not available, after
-    the others were tried. ``versions`` are by default those that the user chose.
+    the others were tried. ``versions`` are by default those that the user chose. ``ask_again`` looks for
+    the documented images now, although local builds are present.
     """
     lock = lock or load_lock()
     given = _changed(lock, named or {})
@@ -61,7 +69,10 @@ def ensure_images(
     }
     _check_requests(lock, from_source)
     client = client or connect()
-    return ensure_ways(wanted, say=say, client=client, lock=lock, offline=offline, from_source=from_source, given=given)
+    due = [] if offline or from_source else [name for name in wanted if ask_again or _is_due(name)]
+    return ensure_ways(
+        wanted, say=say, client=client, lock=lock, offline=offline, from_source=from_source, given=given, due=due
+    )
 
 
 def ensure_ways(
@@ -73,14 +84,21 @@ def ensure_ways(
     offline: bool = False,
     from_source: frozenset[str] = frozenset(),
     given: Mapping[str, str] | None = None,
+    due: Collection[str] = (),
 ) -> Mapping[str, ResolvedImage]:
-    """As ``ensure_images``, with each component's ways to try; ``given`` are the images that differ from the lock's."""
+    """As ``ensure_images``, with each component's ways to try.
+
+    ``given`` are the images that differ from the lock's; for the components ``due``, a local build does not hide the
+    documented image.
+    """
     local, given = local_images(client), given or {}
     resolved: dict[str, ResolvedImage] = {}
     for name, ways in wanted.items():
         # An explicitly requested build is made even when a lesser or pulled image is present.
         asked = [way for way in ways if way.build and way.build.on_request in from_source]
-        found = find_present([way for way in ways if way.pull] if name in given else asked or ways, local)
+        pulls = [way for way in ways if way.pull]
+        pull_first = pulls and (name in given or (name in due and pulls[0].documented))
+        found = find_present(pulls if pull_first else asked or ways, local)
         if found is not None:
             resolved[name] = found
     missing = {name: ways for name, ways in wanted.items() if name not in resolved}
@@ -89,6 +107,8 @@ def ensure_ways(
         builder = Builder(client, say)
         supply = _Supply(local, builder, registries, BaseImage(lock, builder, registries), given)
         resolved |= _obtained(missing, supply, from_source, say)
+        for name in () if offline else missing:
+            _note_asked(name)
     return {name: resolved[name] for name in wanted}
 
 
@@ -104,6 +124,24 @@ def resolve_present(
     names, versions = lock.components if components is None else components, chosen_versions()
     present = {name: find_present(candidates(lock, name, "", versions), local, as_it_is=True) for name in names}
     return {name: image for name, image in present.items() if image is not None}
+
+
+def _asked_file(component: str) -> Path:
+    return cache_folder() / "registries-asked" / component
+
+
+def _is_due(component: str) -> bool:
+    try:
+        return time.time() - _asked_file(component).stat().st_mtime > ASK_AGAIN_AFTER_S
+    except OSError:
+        _note_asked(component)  # its images came from elsewhere, such as an archive: the week begins now
+        return False
+
+
+def _note_asked(component: str) -> None:
+    with suppress(OSError):  # a cache that cannot be written must not stop a run
+        _asked_file(component).parent.mkdir(parents=True, exist_ok=True)
+        _asked_file(component).touch()
 
 
 def _changed(lock: Lock, named: Mapping[str, str]) -> Mapping[str, str]:
@@ -162,6 +200,7 @@ class _Supply:
     registries: Registries
     base_image: BaseImage
     given: Mapping[str, str]
+    recipes: defaultdict[str, threading.Lock] = field(default_factory=lambda: defaultdict(threading.Lock))
 
     def obtain(self, candidate: Candidate) -> Found:
         return self._built(candidate) if candidate.build is not None else self._pulled(candidate)
@@ -188,13 +227,17 @@ class _Supply:
         if entry is None:
             raise ImageUnavailableError("there is no recipe")
         component, say = candidate.component, self.builder.say
-        base = self.base_image.image()
         say(f"{component}: building {entry.software} from {entry.made_from}")
         started_s = time.monotonic()
-        with tempfile.TemporaryDirectory(prefix="sim-build-", dir=large_temporary_folder()) as folder:
-            files = {**recipe_files(entry), **fetch(entry, Path(folder), say)}
-            with context_tar(files) as context:
-                plain = self.builder.build(context, "", {"BASE": base})
+        with (
+            # Components of one recipe take turns: the later ones find every layer in the engine's cache.
+            self.recipes[entry.recipe],
+            tempfile.TemporaryDirectory(prefix="sim-build-", dir=large_temporary_folder()) as folder,
+            ThreadPoolExecutor(1) as beside,
+        ):
+            base = beside.submit(self.base_image.image)
+            with context_tar({**recipe_files(entry), **fetch(entry, Path(folder), say)}) as context:
+                plain = self.builder.build(context, "", {"BASE": base.result()})
         version = self.builder.measure(plain, candidate.version)
         labels = {LABEL_COMPONENT: component, LABEL_VERSION: version}
         with context_tar({}, {"Dockerfile": f"FROM {plain}\n"}) as context:

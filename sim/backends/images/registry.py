@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from docker.errors import DockerException, ImageNotFound, NotFound
 from requests.exceptions import RequestException
 
+from sim.backends.images.events import error_in
 from sim.backends.images.reference import registry_of
 from sim.backends.images.resolution import ImageUnavailableError
 
@@ -19,6 +20,9 @@ if TYPE_CHECKING:
     import docker
 
 ASK_TIMEOUT_S = 4.5
+PATIENT_TIMEOUT_S = 30.0
+"""For a slow registry, once an image is needed from it. Longer than the engine waits for a connection."""
+_SLOW = "does not answer"
 _RATE_LIMITED = re.compile(r"toomanyrequests|too many requests|\b429\b|rate limit", re.IGNORECASE)
 _NO_SUCH_IMAGE = re.compile(
     r"manifest unknown|not found|does not exist|name unknown|no such manifest|repository .* denied|requested access",
@@ -45,6 +49,7 @@ class Registries:
     offline: bool = False
     expected: Sequence[str] = ()
     _unavailable: dict[str, str] = field(default_factory=dict)  # host → why it cannot be used; "" when it can
+    _slow: dict[str, str] = field(default_factory=dict)  # host → the reference that it did not answer about in time
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def ask(self, references: Iterable[str]) -> None:
@@ -59,29 +64,39 @@ class Registries:
             if self.offline:
                 self._unavailable |= dict.fromkeys(new, "not used (offline)")
                 return
-            with ThreadPoolExecutor(len(new)) as pool:
-                self._unavailable |= dict(zip(new, pool.map(self._check, new.values()), strict=True))
-            unavailable = [f"{host} ({self._unavailable[host]})" for host in new if self._unavailable[host]]
-            if unavailable:
-                self.say(f"registries unavailable in this run: {', '.join(unavailable)}")
+            answers = self._answers(new, ASK_TIMEOUT_S)
+            self._slow |= {host: new[host] for host, answer in answers.items() if answer == _SLOW}
+            self._record({host: "" if answer == _SLOW else answer for host, answer in answers.items()})
 
     def unavailable_reason(self, reference: str) -> str:
         """Why the reference's registry cannot be used in this run; empty when it can."""
         self.ask([reference, *self.expected])
+        with self._lock:
+            if registry_of(reference) in self._slow:
+                self.say(f"waiting up to {PATIENT_TIMEOUT_S:.0f} s for {', '.join(self._slow)}")
+                self._record(self._answers(self._slow, PATIENT_TIMEOUT_S))
+                self._slow.clear()
         return self._unavailable[registry_of(reference)]
 
-    def _check(self, reference: str) -> str:
-        """Any answer counts as available, even "no such image"; only no answer or a rate limit excludes a registry."""
+    def _answers(self, references: Mapping[str, str], timeout_s: float) -> dict[str, str]:
+        with ThreadPoolExecutor(len(references)) as pool:
+            answers = pool.map(lambda reference: self._check(reference, timeout_s), references.values())
+            return dict(zip(references, answers, strict=True))
+
+    def _record(self, answers: Mapping[str, str]) -> None:
+        self._unavailable |= answers
+        if unavailable := [f"{host} ({answer})" for host, answer in answers.items() if answer]:
+            self.say(f"registries unavailable in this run: {', '.join(unavailable)}")
+
+    def _check(self, reference: str, timeout_s: float) -> str:
+        """Any answer counts as available, even a refusal: this question is anonymous, and a pull has a login."""
         api = self.client.api  # its inspect_distribution() takes no timeout
         try:
-            answer = api.get(f"{api.base_url}/v{api.api_version}/distribution/{reference}/json", timeout=ASK_TIMEOUT_S)
+            answer = api.get(f"{api.base_url}/v{api.api_version}/distribution/{reference}/json", timeout=timeout_s)
         except RequestException as error:
-            return "does not answer" if "timed out" in str(error).lower() else "not checked: the engine did not answer"
-        if answer.ok or not answer.text:
-            return ""
-        if _RATE_LIMITED.search(answer.text):
-            return "rate limit reached (429)"
-        return "cannot be reached" if _NO_CONNECTION.search(answer.text) else ""
+            return _SLOW if "timed out" in str(error).lower() else "not checked: the engine did not answer"
+        answered = answer.ok or _RATE_LIMITED.search(answer.text)
+        return "cannot be reached" if not answered and _NO_CONNECTION.search(answer.text) else ""
 
     def digest(self, reference: str) -> str:
         """The tag's current digest. Raises ImageUnavailableError."""
@@ -101,8 +116,8 @@ class Registries:
         self.say(f"pulling {reference}")
         try:
             for event in self.client.api.pull(reference, stream=True, decode=True):
-                if "error" in event:
-                    raise ImageUnavailableError(self._note_failure(reference, str(event["error"])))
+                if failure := error_in(event):
+                    raise ImageUnavailableError(self._note_failure(reference, failure))
             return str(self.client.api.inspect_image(reference)["Id"])
         except (ImageNotFound, NotFound) as error:
             raise ImageUnavailableError(self._note_failure(reference, f"not found: {error.explanation}")) from error

@@ -72,7 +72,8 @@ def _references(name: str, entry: Component, topology: Topology) -> set[str]:
 
 
 def _before_the_choice(client: docker.DockerClient, lock: Lock, component: str, named: str) -> ServerVersions:
-    """A cluster of an earlier release ran the pulled image where there was one, and else the newer build."""
-    local = local_images(client)
-    pulled = any(way.pull and local.present(way) for way in candidates(lock, component, named))
-    return "documented" if pulled else "newer"
+    """A cluster of an earlier release ran the newer build, unless this machine pulled the image and built none."""
+    local, ways = local_images(client), candidates(lock, component, named)
+    present = [way for way in ways if local.present(way)]
+    built = any(way.build and way.build.newer for way in present)
+    return "documented" if any(way.pull for way in present) and not built else "newer"
