@@ -28,7 +28,8 @@ def _started(reference: str, files: Mapping[str, bytes] | None = None, **options
     client = connect()
     image = resolve_documented(client, load_topology(), reference, print)
     assert image is not None
-    container = client.containers.create(image.reference, network_mode="none", labels=task_labels("test"), **options)
+    options |= {"network_mode": "none", "hostname": "localhost", "labels": task_labels("test")}  # RabbitMQ looks it up
+    container = client.containers.create(image.reference, **options)
     try:
         archive = io.BytesIO()
         with tarfile.open(fileobj=archive, mode="w") as tar:

@@ -20,7 +20,7 @@ CREATE DATABASE IF NOT EXISTS auth_db;
 CREATE USER IF NOT EXISTS 'auth_user'@'%' IDENTIFIED BY 'auth-pw';
 GRANT ALL PRIVILEGES ON `auth_db`.* TO 'auth_user'@'%';
 """
-_SHAPE = "--no-defaults --user=root --secure-file-priv=NULL --innodb-buffer-pool-size=64M"
+_SHAPE = "--user=root --secure-file-priv=NULL --innodb-buffer-pool-size=64M"
 _START = (
     "mkdir -p /var/run/mysqld && rm -rf /var/lib/mysql && mkdir -p /var/lib/mysql && "
     f"mysqld {_SHAPE} --initialize-insecure && "
