@@ -88,6 +88,8 @@ class Backend(ABC):
     """Scenarios of different lanes may use one of its stacks at the same time."""
     one_at_a_time: ClassVar[bool] = False
     """A run cannot have several of its stacks up."""
+    partial_stacks: ClassVar[bool] = False
+    """What a stack that is up lacks of its topology was left out on purpose, so scenarios judge the rest."""
 
     @abstractmethod
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:

@@ -8,7 +8,6 @@ from functools import cached_property
 
 from sim.backends.interface import Backend, FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
-from sim.backends.table import BACKENDS
 from sim.errors import BadInput
 from sim.record import KUBERNETES, LeftOut
 from sim.run.partial_stack import fitted_to, lacking_for_all, part_of
@@ -41,7 +40,7 @@ class Place:
     @property
     def started(self) -> Plan | None:
         """The plan of a running stack that ``sim up`` started: what it lacks was left out on purpose."""
-        return self.running.plan if self.running and self.backend is BACKENDS["docker"] else None
+        return self.running.plan if self.running and self.backend.partial_stacks else None
 
     @property
     def noun(self) -> str:

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from scenarios import SCENARIOS
+from sim.backends.control import PARTS, without
 from sim.run.needed_servers import NeededServers
+from sim.run.scenario_runner import ScenarioRunner
+from sim.scenario import Scenario, ScenarioContext
 
 _FOLDER = Path(__file__).parent
 
@@ -24,3 +29,21 @@ def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
 def unnoticed_deaths(monkeypatch: pytest.MonkeyPatch) -> None:
     """The run does not look for servers that are down, so that a check meets them by itself."""
     monkeypatch.setattr(NeededServers, "record_down", lambda *_: False)
+
+
+@pytest.fixture(autouse=True, scope="package")
+def _only_declared_capabilities() -> Iterator[None]:
+    """Each of sim's scenarios gets just the parts of ``Control`` that it declares, so all tests here check that."""
+    unrestricted = ScenarioRunner._context
+
+    def restricted(runner: ScenarioRunner, scenario: Scenario) -> ScenarioContext:
+        context = unrestricted(runner, scenario)
+        if scenario.name not in SCENARIOS or scenario.run is not SCENARIOS[scenario.name].run:
+            return context
+        declared = SCENARIOS[scenario.name].capabilities
+        lacks = {part: f"{scenario.name} does not declare it" for part in PARTS if part not in declared}
+        return replace(context, control=without(context.control, lacks))
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ScenarioRunner, "_context", restricted)
+        yield

@@ -24,6 +24,7 @@ from sim.topology.resolved_image import ResolvedImage
 class Containers(Backend):
     runtime = "docker"
     concurrent = True
+    partial_stacks = True
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
         return NO_CLUSTER
