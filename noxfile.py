@@ -49,7 +49,7 @@ def verify(session: nox.Session) -> None:
     ``--jobs 2`` behind it rehearses on two stacks at once. ``-- PATH… [OPTIONS]`` verifies your own manifests instead.
     """
     _install(session, ".")
-    _provision(session)
+    session.run("sim", "doctor", "--provision")  # the run gets the images that it needs, and no others
     arguments = list(session.posargs)
     if arguments and Path(session.invoked_from, arguments[0]).exists():
         with session.chdir(session.invoked_from):

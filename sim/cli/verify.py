@@ -56,6 +56,7 @@ _WIDEST = 110
 @click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release.")
 @click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace of objects that name none.")
 @options.topology_option
+@options.server_versions_option
 @click.option("--no-topology", is_flag=True, help="Any other platform: skip step 2 and the topology's rules.")
 @click.option(
     "--env",
