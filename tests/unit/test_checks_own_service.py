@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from scenarios.failover.checks.own_service import CONTROL, LEADER, READ, SETTLE_S, WRITE, judge_own_service
-from sim.checks.operations import FAULT
+from sim.checks.operations import FAULT, MACHINE_LOAD
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
@@ -71,6 +71,13 @@ def test_one_acknowledged_write_that_is_not_whole_fails(status: int, word: str) 
 def test_a_service_that_does_not_recover_fails(down: Callable[[float], bool], when: str) -> None:
     verdict = _judged(_history(down))
     assert (verdict.status, when in verdict.reason) == (Status.FAIL, True)
+
+
+@pytest.mark.parametrize(("place", "status"), [(-1, Status.UNKNOWN), (-2, Status.FAIL)])
+def test_a_busy_machine_explains_a_late_message_and_no_lost_one(place: int, status: Status) -> None:
+    history = _history()
+    history[place] = _seen(240, READ, history[place].target, processed=False, after_s=SETTLE_S)
+    assert _judged([*history, _seen(241, MACHINE_LOAD, "", outside_share=0.9)]).status is status
 
 
 @pytest.mark.parametrize("missing", [CONTROL, LEADER, FAULT, READ])

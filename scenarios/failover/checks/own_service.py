@@ -17,7 +17,7 @@ STEADY_WRITES = 10
 """So many acknowledged writes show that the service works: before a fault, and again after it."""
 SETTLE_S = 60.0
 """How long after the last fault an entry may take to be readable and processed."""
-_NOT_FOUND = 404
+_NOT_FOUND, _TIMEOUT = 404, 504
 _SHOWN = 3
 
 
@@ -31,6 +31,10 @@ def judge_own_service(key: str, evidence: Evidence) -> Verdict:
         return unknown(
             f"{service.name} acknowledged {len(acknowledged)} of {len(writes)} writes, too few to drill{why}"
         )
+    control = only(seen, CONTROL)
+    if not control or control[0].detail["status"] != _NOT_FOUND:
+        got = _answer(control[0]) if control else "no answer"
+        return unknown(f"reading an entry that was never written gave {got}, not 404: a loss cannot be seen")
     findings = Findings(numbers={"writes": float(len(writes)), "acknowledged": float(len(acknowledged))})
     _check_entries(findings, seen, acknowledged, has_marker=bool(service.drill.processed))
     if service.database:
@@ -38,13 +42,6 @@ def judge_own_service(key: str, evidence: Evidence) -> Verdict:
         _check_recovery(findings, seen, "database", database, while_down=False)
     if service.named_queues:
         _check_leader(findings, seen, service.named_queues[0])
-    control = only(seen, CONTROL)
-    if not control or control[0].detail["status"] != _NOT_FOUND:
-        got = _answer(control[0]) if control else "no answer"
-        findings.inconclusive.append(
-            f"reading an entry that was never written gave {got}, not 404: a loss cannot be seen"
-        )
-        findings.measurement_invalid = True
     kept = "kept and processed" if service.drill.processed else "kept"
     return findings.verdict(lambda numbers: f"{service.name} {kept} {_summary(numbers)}")
 
@@ -73,13 +70,17 @@ def _check_entries(
         ],
         "unprocessed": [read for read in final if read.outcome is Outcome.OK],
     }
+    # Entries that are only late are the last ones; one that later entries have overtaken has lost its message.
+    last_whole = max((n for n, read in enumerate(written) if read and read.detail["processed"]), default=-1)
+    overtaken = {read.target for read in written[: last_whole + 1] if read}
     for what, found in kinds.items():
         findings.numbers[what] = float(len(found))
-        if found:
-            examples = ", ".join(f"{read.target} ({_answer(read)})" for read in found[:_SHOWN])
-            findings.failures.append(
-                f"{len(found)} of {len(written)} acknowledged writes are {what} after {SETTLE_S:g} s: {examples}"
-            )
+        examples = ", ".join(f"{read.target} ({_answer(read)})" for read in found[:_SHOWN])
+        line = f"{len(found)} of {len(written)} acknowledged writes are {what} after {SETTLE_S:g} s: {examples}"
+        if any(what != "unprocessed" or read.target in overtaken for read in found):
+            findings.data_fault(line)
+        elif found:
+            findings.late(line, _outside_share(seen))
     if open_count := written.count(None) + len(bad) - len(final):
         findings.inconclusive.append(f"{open_count} of {len(written)} acknowledged writes were not read to the end")
     if not has_marker:
@@ -120,11 +121,17 @@ def _check_recovery(
         return
     refused = [write for write in tried if write.outcome is not Outcome.OK and write.detail["status"]]
     if refused and until_s - since_s >= RECOVERY_DEADLINE_S and any(write.t_s >= until_s for write in writes):
-        findings.failures.append(
-            f"{len(good)} of {len(tried)} writes succeeded in {RECOVERY_DEADLINE_S:g} s {when}: {_answer(refused[-1])}"
-        )
+        line = f"{len(good)} of {len(tried)} writes succeeded in {RECOVERY_DEADLINE_S:g} s {when}"
+        # A busy machine explains timeouts, and no other refusal.
+        timed_out = all(write.detail["status"] == _TIMEOUT for write in refused)
+        findings.late(f"{line}: {_answer(refused[-1])}", _outside_share(seen) if timed_out else None)
     else:
         findings.inconclusive.append(f"too few writes were answered {when}")
+
+
+def _outside_share(seen: Sequence[Observation]) -> float | None:
+    loads = only(seen, ops.MACHINE_LOAD)
+    return loads[-1].detail.get("outside_share") if loads else None
 
 
 def _answer(observation: Observation) -> str:
