@@ -27,7 +27,7 @@ _ROWS = {"critical": 3, "error": 3, "unknown": 3, "better": 3}
 _EVIDENCE_LINES = 3
 _WARNINGS_IN_FULL = 5
 _TABLE_ROWS = 3
-_MEASUREMENTS = 6
+_LIST_ITEMS = 8
 _GAP = "  "
 _NARROWEST = 10
 
@@ -59,7 +59,7 @@ class View:
                 self._group(group, "accepted")
             self._not_checked(report)
             self._measurements(report)
-        self._list("Replaced", [f"{wanted} by {used}, {what}" for wanted, used, what in replacement_rows(report)])
+        self._list("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
         self._list("Notes", report.notes)
         self._summary(report, page)
         return "\n".join(self._lines)
@@ -166,7 +166,7 @@ class View:
 
     def _list(self, title: str, items: Sequence[str]) -> None:
         if items:
-            most = self._most(items, _MEASUREMENTS + (len(items) == _MEASUREMENTS + 1))
+            most = self._most(items, _LIST_ITEMS + (len(items) == _LIST_ITEMS + 1))
             self._lines.append(click.style(title, bold=True))
             for item in [*items[:most], *[f"and {len(items) - most} more"] * (len(items) > most)]:
                 self._add(item, "  ", "    ")

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from sim.checks.verify.accounts import account_results
+from sim.checks.verify.jobs import job_results
 from sim.manifests.discover.hosts import hosts_in
 from sim.manifests.discover.recognition import parse_image, recognize
 from sim.verdict import Status
@@ -142,3 +145,22 @@ def test_clients_against_their_servers(change: tuple[str, ...], rules: list[str]
 
 def test_no_servers_give_no_verdict_on_accounts() -> None:
     assert not list(account_results(inventory_of("{apiVersion: v1, kind: Namespace, metadata: {name: a}}")))
+
+
+@pytest.mark.parametrize(
+    ("script", "found"),
+    [
+        ("migrate\necho done\n", True),
+        ("migrate; echo done", True),
+        ("set -eu\nmigrate\necho done", False),
+        ("migrate &&\n  echo done", False),
+        ("migrate || exit 1\necho done", False),
+        ("echo start\nmigrate", False),
+        ("echo hello", False),
+        ("", False),
+    ],
+)
+def test_a_job_that_cannot_fail(script: str, found: bool) -> None:
+    pod = {"containers": [{"name": "job", "image": "busybox", "command": ["/bin/sh", "-c"], "args": [script]}]}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a"}, "spec": {"template": {"spec": pod}}}
+    assert any(job_results(inventory_of(json.dumps(job)))) == found

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import json
 from collections.abc import Callable
 from typing import Any
@@ -34,11 +33,10 @@ def compare() -> Compare:
         known: read_policy(each.top) for known, each in rendered.manifests.items() if known.kind == "NetworkPolicy"
     }
 
+    texts = {known: json.dumps(data) for known, data in rendered.objects.items()}
+
     def compared(change: Callable[[Objects], object] = len, *, whole: bool = True) -> list[Result]:
-        objects = {
-            known: copy.deepcopy(data) if known.kind != "ConfigMap" else data
-            for known, data in rendered.objects.items()
-        }
+        objects = {known: json.loads(text) for known, text in texts.items()}
         change(objects)
         left = [each for known, each in policies.items() if known in objects]
         sides = Sides(documented, discover(objects), topology)

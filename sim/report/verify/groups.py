@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from sim.checks.verify.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.report.verify.model import counted
@@ -61,7 +61,7 @@ class Group:
 
     @property
     def title(self) -> str:
-        if self.results[0].status is Status.FAIL or self.rule == unfinished(self.rule.step):
+        if self.results[0].status is Status.FAIL or self.rule.name == unfinished(self.rule.step).name:
             return self.rule.title
         claim = self.rule.promise or self.rule.title
         return (
@@ -105,7 +105,7 @@ def short_name(subject: str) -> str:
 def grouped(results: Iterable[Result]) -> list[Group]:
     """Worst first."""
     members: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
-    for each in results:
+    for each in _with_unfinished_as_one(list(results)):
         members[each.rule.step, each.rule.name, word_of(each)].append(each)
 
     def order(group: Group) -> tuple[int, int, int]:
@@ -115,6 +115,16 @@ def grouped(results: Iterable[Result]) -> list[Group]:
         return first.severity.rank, _FIRST.index(name) if name in _FIRST else len(_FIRST), group.rule.step.number
 
     return sorted((Group(own[0].rule, own) for own in members.values()), key=order)
+
+
+def _with_unfinished_as_one(results: Sequence[Result]) -> Iterator[Result]:
+    """A cluster that does not start, or Ctrl-C, ends several steps for one reason."""
+    ended = [each for each in results if each.rule.name == unfinished(each.rule.step).name]
+    for same in alike(ended, lambda each: each.message):
+        *others, last = (str(each.rule.step.number) for each in same.results)
+        steps = f"Steps {', '.join(others)} and {last}" if others else f"Step {last}"
+        yield replace(same.first, rule=replace(same.first.rule, title=f"{steps} did not finish"))
+    yield from (each for each in results if each.rule.name != unfinished(each.rule.step).name)
 
 
 def alike(results: Iterable[Result], key: Callable[[Result], Hashable]) -> list[Alike]:

@@ -59,7 +59,7 @@ def _blocks(report: Report) -> Iterator[str]:
     if report.replacements:
         yield "### Replaced"
         rows_replaced = [tuple(map(_text, row)) for row in replacement_rows(report)]
-        yield _table(("In the manifests", "Ran instead", "Which is"), rows_replaced)
+        yield _table(("In the manifests", "Ran instead", "Why"), rows_replaced)
     if report.notes:
         yield "\n".join(f"- Note: {_text(note)}" for note in report.notes)
 
@@ -68,7 +68,7 @@ def _group(group: Group) -> str:
     lines = [f"**{LABELS[group.word]}: {_text(group.title)}** ({_code(group.rule.name)}, about {group.whose})", ""]
     rows = group.rows
     for row in rows[:_ROWS]:
-        lines.append(f"- {_where(row)}: {_text(row.first.message)}")
+        lines.append(f"- {_told(row, row.first.message)}")
         lines += (f"  - {_code(line)}" for line in row.first.evidence[:_EVIDENCE_LINES])
         lines += [f"  - Mend: {_text(row.first.mend)}"] * bool(row.first.mend and not group.mend)
     if more := sum(len(row.results) for row in rows[_ROWS:]):
@@ -78,14 +78,18 @@ def _group(group: Group) -> str:
 
 def _brief(group: Group) -> str:
     rows = alike(group.results, lambda each: each.accepted or each.message)
-    told = [f"  - {_where(row)}: {_text(row.first.accepted or row.first.message)}" for row in rows[:_ROWS]]
+    told = [f"  - {_told(row, row.first.accepted or row.first.message)}" for row in rows[:_ROWS]]
     more = [f"  - and {len(rows) - _ROWS} more"] * (len(rows) > _ROWS)
     return "\n".join([f"- {_text(group.title)}", *told, *more])
 
 
+def _told(row: Alike, text: str) -> str:
+    return ": ".join(filter(None, (_where(row), _text(text))))
+
+
 def _where(row: Alike) -> str:
     place = f" ({_code(str(row.first.place))}{', …' * (len(row.results) > 1)})" if row.first.place.file else ""
-    return f"{_text(row.subjects or row.first.rule.step.question)}{place}"
+    return f"{_text(row.subjects)}{place}".strip()
 
 
 def _table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import json
+from functools import cache
 from pathlib import Path
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 from markupsafe import Markup
 
 from sim import __version__
 from sim.checks.verify.acceptance import FILE
 from sim.report.printable import one_line, printable
-from sim.report.summary import duration_text, number_text
+from sim.report.summary import duration_text
 from sim.report.verify.groups import Group, grouped, split_findings, what_differs
 from sim.report.verify.model import Report
 from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
@@ -20,7 +21,8 @@ from sim.verdict import Status
 _TEMPLATES = Path(__file__).parent / "templates"
 
 
-def render_page(report: Report) -> str:
+@cache
+def _template() -> Template:
     environment = Environment(
         loader=FileSystemLoader(_TEMPLATES),
         autoescape=True,
@@ -29,11 +31,15 @@ def render_page(report: Report) -> str:
         lstrip_blocks=True,
         finalize=lambda value: printable(value) if type(value) is str else value,
     )
-    environment.filters |= {"line": one_line, "number": number_text, "duration": duration_text, "some": some}
+    environment.filters |= {"line": one_line, "duration": duration_text, "some": some}
     environment.globals |= {"labels": LABELS, "symbols": SYMBOLS, "what_differs": what_differs, "entry": _entry}
+    return environment.get_template("verify.html.j2")
+
+
+def render_page(report: Report) -> str:
     findings, differences = split_findings(report.failures)
     passed = [each for each in report.results if each.status is Status.PASS]
-    return environment.get_template("verify.html.j2").render(
+    return _template().render(
         report=report,
         css=Markup((_TEMPLATES / "verify.css").read_text(encoding="utf-8")),  # noqa: S704 - our own file
         findings=findings,

@@ -26,20 +26,16 @@ LABELS = {
     "beyond": "NOT CHECKED",
     "skipped": "NOT RUN",
 }
-_FIDELITIES = {
-    Fidelity.DOCUMENTED: "the same image",
-    Fidelity.SAME_SOFTWARE: "another build of the same software",
-    Fidelity.STAND_IN: "a stand-in: no result is about the real program",
-}
 _NAMED = 3
 
 
 def replacement_rows(report: Report) -> list[tuple[str, str, str]]:
-    """What the manifests name, what ran instead, and what that is; one row for all that one thing replaced."""
-    wanted: dict[tuple[str, Fidelity], dict[str, None]] = defaultdict(dict)
-    for each in report.replacements:
-        wanted[each.used, each.fidelity][each.wanted or short_name(each.subject)] = None
-    return [(some(list(names)), used, _FIDELITIES[fidelity]) for (used, fidelity), names in wanted.items()]
+    """What the manifests name, what ran instead, and why; one row for all that one thing replaced. Stand-ins first."""
+    wanted: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
+    for each in sorted(report.replacements, key=lambda each: each.fidelity is not Fidelity.STAND_IN):
+        why = each.reason if each.fidelity is Fidelity.STAND_IN else "sim's build of the same software"
+        wanted[each.used, why][each.wanted or short_name(each.subject)] = None
+    return [(some(list(names), 2), used, why) for (used, why), names in wanted.items()]
 
 
 def single_points(report: Report) -> list[str]:

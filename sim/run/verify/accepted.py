@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
+from sim.checks.verify.jobs import job_results
 from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
 from sim.errors import SimError
 from sim.manifests.audit import model as audit
@@ -39,6 +40,7 @@ def accepted(context: Verification) -> Iterator[Result]:
         yield _rule(rule).unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
     context.notes += found.notes
     yield from account_results(context.inventory)
+    yield from job_results(context.inventory)
     yield from chart_value_results(context.manifests, context.values, context.base)
 
 
