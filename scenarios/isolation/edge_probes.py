@@ -20,7 +20,9 @@ _RETRY_TIMEOUT_FACTOR = 3.0
 _NO_ANSWER = frozenset({Reach.DROPPED.value, SILENT})
 
 
-def ask(network: PodNetwork, questions: Sequence[Question], timeout_s: float) -> dict[Edge, Answer]:
+def ask(
+    context: ScenarioContext, network: PodNetwork, questions: Sequence[Question], timeout_s: float
+) -> dict[Edge, Answer]:
     """The result for every connection. If the policies allow one that got no answer, it is probed a second time."""
     asked = {question.edge: question for question in questions}
     answers = dict(zip(asked, network.probe(list(asked.values()), timeout_s), strict=True))
@@ -28,6 +30,7 @@ def ask(network: PodNetwork, questions: Sequence[Question], timeout_s: float) ->
     expected = expected_edges(network.cluster, unanswered)
     silent = [edge for edge in unanswered if expected[edge].allowed]
     if silent:
+        context.record(ops.REPEAT, f"the probe of {len(silent)} allowed connections", Outcome.OK, why="no answer")
         again = network.probe([asked[edge] for edge in silent], timeout_s * _RETRY_TIMEOUT_FACTOR)
         answers |= zip(silent, again, strict=True)
     return answers

@@ -128,7 +128,7 @@ def _probe(context: ScenarioContext, network: PodNetwork, claim: Claim) -> None:
     asked = [*node_edges(edges), *edges]
     began_s = context.clock.now_s()
     with network.listening(receivers):
-        answers = ask(network, [served.question(edge) for edge in asked], _TIMEOUT_S)
+        answers = ask(context, network, [served.question(edge) for edge in asked], _TIMEOUT_S)
     spent_s = context.clock.now_s() - began_s
     write(context, answers, expected_edges(network.cluster, asked))
     write_counters(context, network)

@@ -50,7 +50,7 @@ class _PolicyScope:
 
     def probe(self, edges: Sequence[Edge], context: ScenarioContext) -> None:
         questions = [Question(edge) for edge in (*node_edges(edges), *edges)]
-        write(context, ask(self.network, questions, _TIMEOUT_S))
+        write(context, ask(context, self.network, questions, _TIMEOUT_S))
 
     def control(self, edges: Sequence[Edge], context: ScenarioContext) -> None:
         """The control without changes: one connection blocked, then allowed, and all those that mutants affect."""

@@ -65,7 +65,7 @@ def _play(context: ScenarioContext, network: PodNetwork, base: Cluster, case: Ca
 
 def _matrix(context: ScenarioContext, network: PodNetwork, case: Case, number: int) -> None:
     edges = [*node_edges(case_edges(case)), *case_edges(case)]
-    write(context, ask(network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
+    write(context, ask(context, network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
 
 
 def _first_packets(context: ScenarioContext, network: PodNetwork, number: int) -> None:

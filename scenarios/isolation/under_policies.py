@@ -93,7 +93,7 @@ def _probe_phase(context: ScenarioContext, network: PodNetwork, victim: str, pha
             context.record(ops.STARTED, server.name, Outcome.OK, at=at, phase=phase, victim=server.name == victim)
     served = FirstBytes.of(context.plan)
     questions = [served.question(edge) for edge in dict.fromkeys(asked)]
-    write(context, ask(network, questions, _TIMEOUT_S), phase=phase)
+    write(context, ask(context, network, questions, _TIMEOUT_S), phase=phase)
 
 
 def _kubelet_edges(network: PodNetwork) -> Iterable[Edge]:

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any
 
+from sim.actions.machine_load import outside_load_now
+from sim.actions.repeating import repeat
 from sim.checks import operations as ops
+from sim.checks.findings import busy_machine, is_busy
 from sim.checks.journey import ANONYMOUS, Step, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -14,6 +19,7 @@ from sim.servers.http_protocol import HttpReply
 
 from .shoppers import ADMIN, LOGIN, REGISTER, address, administrator, new_login
 
+_ATTEMPTS = 4
 _POLL_S = 0.1
 _RECORDED_BODY_BYTES = 160
 
@@ -71,7 +77,7 @@ class JourneyRunner:
     def _take(self, step: Step) -> None:
         ends_s = self.context.clock.now_s() + step.within_s
         while True:
-            reply = self.ask(step)
+            reply = self._answer(step)
             document = reply.document()
             seen = {place: found(document, place) for place in step.shows}
             known = {**self.memory, **{name: found(document, place) for name, place in step.keeps.items()}}
@@ -80,6 +86,18 @@ class JourneyRunner:
                 break
             self.context.clock.sleep_s(_POLL_S)
         self._write(step, reply, seen)
+
+    def _answer(self, step: Step) -> HttpReply:
+        """A step that times out on a busy machine is sent again; its key makes that give the first one's result."""
+        key = uuid.uuid4().hex
+
+        def why_again(reply: HttpReply) -> str:
+            if reply.status == step.status or (reply.answered and reply.status != HTTPStatus.GATEWAY_TIMEOUT):
+                return ""
+            share = outside_load_now(self.context)
+            return f"it timed out, and {busy_machine(share)}" if share and is_busy(share) else ""
+
+        return repeat(self.context, step.name, lambda: self.ask(step, key), why_again, most=_ATTEMPTS)
 
     def _write(self, step: Step, reply: HttpReply, seen: Mapping[str, Any]) -> None:
         document = reply.document()
@@ -103,7 +121,7 @@ class JourneyRunner:
             latency_s=round(reply.latency_s, 4),
         )
 
-    def ask(self, step: Step) -> HttpReply:
+    def ask(self, step: Step, key: str = "") -> HttpReply:
         """Send a step's request. Raises KeyError when it needs a value that was not kept."""
         gateway = self.context.servers.gateway()
         path = str(filled(step.path, self.memory))
@@ -116,7 +134,11 @@ class JourneyRunner:
             json=None if step.body is None else filled(step.body, self.memory),
             body=step.content,
             token=str(filled(token, self.memory)),
-            headers={"X-Forwarded-For": self._address(step.who), **filled(step.headers, self.memory)},
+            headers={
+                "X-Forwarded-For": self._address(step.who),
+                **({"Idempotency-Key": key} if key else {}),
+                **filled(step.headers, self.memory),
+            },
         )
 
     def _address(self, who: str) -> str:

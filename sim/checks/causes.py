@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 
 from sim.checks import operations as ops
 from sim.history import Observation, only
+from sim.verdict import Status, Verdict
 
 BEFORE, AFTER = "before", "after"
 INTERRUPTED = "interrupted"
@@ -42,7 +44,28 @@ def rig_left_a_fault(observations: Sequence[Observation]) -> bool:
     return any(o.detail.get("rig_error") for o in observations if o.op in {ops.FAULT, ops.RIG_FAULT})
 
 
-def repeats(observations: Sequence[Observation]) -> Counter[str]:
+def with_absent(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
+    if not (left_out := absent(observations)):
+        return verdict
+    line = f"left out, because the stack was started without them: {', '.join(sorted(left_out))}"
+    reason = (
+        f"{verdict.reason} (on a stack without {len(left_out)} documented server{'' if len(left_out) == 1 else 's'})"
+    )
+    return replace(
+        verdict, reason=reason if verdict.status is Status.PASS else verdict.reason, evidence=(*verdict.evidence, line)
+    )
+
+
+def with_repeats(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
+    repeats = _repeats(observations)
+    if not repeats:
+        return verdict
+    lines = (f"repeated {'once' if n == 1 else f'{n} times'}: {what}" for what, n in repeats.items())
+    counted = f"{repeats.total()} repeat{'' if repeats.total() == 1 else 's'}"
+    return replace(verdict, reason=f"{verdict.reason} (after {counted})", evidence=(*verdict.evidence, *lines))
+
+
+def _repeats(observations: Sequence[Observation]) -> Counter[str]:
     """What was tried again and why → how often."""
     return Counter(f"{o.target} ({o.detail.get('why', '')})" for o in only(observations, ops.REPEAT))
 

@@ -52,7 +52,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         scenario = scenario.among(partial_stack.detail["kinds"])
     fidelity = fidelity_of(scenario, evidence.images)
     verdict, cause = _verdict(scenario, evidence, fidelity)
-    verdict = _with_repeats(_with_absent(verdict, evidence.observations), evidence.observations)
+    verdict = causes.with_repeats(causes.with_absent(verdict, evidence.observations), evidence.observations)
     times_s = [o.t_s for o in evidence.observations if math.isfinite(o.t_s)]
     return ScenarioResult(
         name=scenario.name,
@@ -229,25 +229,6 @@ def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity,
     if verdict.contradiction and (verdict.status is not Status.FAIL or verdict.data_fault):
         return replace(verdict, contradiction="")
     return verdict
-
-
-def _with_absent(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
-    if not (absent := causes.absent(observations)):
-        return verdict
-    line = f"left out, because the stack was started without them: {', '.join(sorted(absent))}"
-    reason = f"{verdict.reason} (on a stack without {len(absent)} documented server{'' if len(absent) == 1 else 's'})"
-    return replace(
-        verdict, reason=reason if verdict.status is Status.PASS else verdict.reason, evidence=(*verdict.evidence, line)
-    )
-
-
-def _with_repeats(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
-    repeats = causes.repeats(observations)
-    if not repeats:
-        return verdict
-    lines = (f"repeated {'once' if n == 1 else f'{n} times'}: {what}" for what, n in repeats.items())
-    counted = f"{repeats.total()} repeat{'' if repeats.total() == 1 else 's'}"
-    return replace(verdict, reason=f"{verdict.reason} (after {counted})", evidence=(*verdict.evidence, *lines))
 
 
 def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:

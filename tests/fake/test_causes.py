@@ -9,6 +9,7 @@ from typing import Any, cast
 import pytest
 
 from scenarios import SCENARIOS
+from scenarios.platform import journey_runner
 from scenarios.platform.last_items import last_items
 from sim.actions.faults.by_hand import context_on
 from sim.actions.machine_load import measure_outside_load
@@ -141,3 +142,23 @@ def test_checkouts_whose_answers_timed_out_are_settled_and_shown(monkeypatch: py
     assert result.verdict is Status.PASS, result.evidence
     assert result.reason.endswith("(after 3 repeats)")
     assert (result.numbers["accepted"], result.numbers["unsure"]) == (10, 0)
+
+
+@pytest.mark.parametrize(("outside_share", "status"), [(0.9, Status.PASS), (0.1, Status.FAIL)])
+def test_a_step_of_a_journey_that_timed_out_is_sent_again_on_a_busy_machine_only(
+    monkeypatch: pytest.MonkeyPatch, outside_share: float, status: Status
+) -> None:
+    """The first registration takes effect, so a second without its key would be refused."""
+    run = FakePlatformRun(SCENARIOS["platform/addresses"])
+    gateway = type(run.platform.servers.gateway())
+    request, time_outs = gateway.request, [504]
+
+    def lose_answer(self: Any, method: str, path: str, **options: Any) -> Any:
+        reply = request(self, method, path, **options)
+        return replace(reply, status=time_outs.pop(), body=b"{}") if path.endswith("/register") and time_outs else reply
+
+    monkeypatch.setattr(gateway, "request", lose_answer)
+    monkeypatch.setattr(journey_runner, "outside_load_now", lambda _: outside_share)
+    result = run.execute()
+    assert result.verdict is status, result.evidence
+    assert result.reason.endswith("(after 1 repeat)") is (status is Status.PASS)
