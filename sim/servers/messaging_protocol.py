@@ -242,7 +242,7 @@ class BrokerCluster(Protocol):
         ...
 
     def term(self, queue: str) -> int:
-        """The highest Raft term that any member of a quorum queue reports; each election starts a new term."""
+        """The highest Raft term that any member of a quorum queue reports; 0 where that cannot be had at once."""
         ...
 
     def raft_log(self, queue: str, node: str) -> RaftLog:

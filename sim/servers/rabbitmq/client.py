@@ -255,8 +255,7 @@ class RabbitCluster:
             link.close()
 
     def term(self, queue: str) -> int:
-        found = self._quorum_queues.members(self._application.vhost, queue)
-        return max((member.term or 0 for member in found), default=0)
+        return self._quorum_queues.term(self._application.vhost, queue)
 
     def raft_log(self, queue: str, node: str) -> RaftLog:
         where = self._endpoint(node, "metrics")

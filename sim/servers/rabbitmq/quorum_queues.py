@@ -19,18 +19,15 @@ class QuorumQueues:
         self._nodes = nodes
         self._management = management
         self._execute = execute
+        self._api_tells_members = True
 
     def members(self, vhost: str, queue: str) -> tuple[RaftMember, ...]:
         """The members of a quorum queue.
 
         Raises Refused when there is none of that name, Unreachable without an answer.
         """
-        try:
-            return read_members(self._management.ask_any("queues", "quorum", vhost, queue, "status"))
-        except Refused as refusal:
-            known = self._management.find("queues", vhost, queue) or {}
-            if refusal.code not in _NO_SUCH_CALL or known.get("type") != "quorum":
-                raise
+        if (found := self._members_by_api(vhost, queue)) is not None:
+            return found
         unreachable = Unreachable(f"No node tells the members of {queue}.")
         for node in self._nodes:
             command = ("rabbitmq-queues", "quorum_status", queue, "--vhost", vhost, "--formatter", "json")
@@ -39,6 +36,22 @@ class QuorumQueues:
             except Unreachable as error:
                 unreachable = error
         raise unreachable
+
+    def term(self, vhost: str, queue: str) -> int:
+        """0 where only the command could tell: it takes seconds, in which another leader may be elected."""
+        found = self._members_by_api(vhost, queue) if self._api_tells_members else None
+        return max((member.term or 0 for member in found or ()), default=0)
+
+    def _members_by_api(self, vhost: str, queue: str) -> tuple[RaftMember, ...] | None:
+        """None for a release without that call."""
+        try:
+            return read_members(self._management.ask_any("queues", "quorum", vhost, queue, "status"))
+        except Refused as refusal:
+            known = self._management.find("queues", vhost, queue) or {}
+            if refusal.code not in _NO_SUCH_CALL or known.get("type") != "quorum":
+                raise
+        self._api_tells_members = False
+        return None
 
     def grow(self) -> tuple[str, ...]:
         """Add the missing members of every quorum queue, as ``rabbitmq-queues grow`` does; returns the changed queues.
