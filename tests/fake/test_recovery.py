@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import functools
 from dataclasses import replace
-from typing import Any
+from types import SimpleNamespace
+from typing import Any, NoReturn
 
 import pytest
 
@@ -13,7 +14,8 @@ from scenarios.recovery import cluster_drill
 from scenarios.recovery.table import SCENARIOS
 from sim.actions.load import writing
 from sim.checks.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
-from sim.history import Outcome, only
+from sim.errors import Unreachable
+from sim.history import only
 from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
@@ -70,16 +72,21 @@ def test_read_after_a_failover_is_repeated_twice_and_the_result_says_so(
 ) -> None:
     left = iter(range(stalls))
 
-    def stalling(context: ScenarioContext, storage: StorageServer, op: str) -> bool:
-        if op == SURVIVORS_INVENTORY and next(left, None) is not None:
-            context.record(op, storage.server, Outcome.INDETERMINATE, message="timed out")
-            return False
-        return take_inventory(context, storage, op)
+    def stalling(context: ScenarioContext, storage: StorageServer, op: str, **options: Any) -> bool:
+        def time_out() -> NoReturn:
+            raise Unreachable("timed out")
+
+        def connect() -> Any:
+            stalls = op == SURVIVORS_INVENTORY and next(left, None) is not None
+            return SimpleNamespace(inventory=time_out, close=lambda: None) if stalls else storage.ledger_store()
+
+        return take_inventory(context, replace(storage, ledger_store=connect), op, **options)
 
     monkeypatch.setattr(cluster_drill, "take_inventory", stalling)
     result = run(_BY_NAME["recovery/mysql-primary-killed"], environment="production").result
     assert result.verdict is status
-    assert any("was repeated: timed out" in line for line in result.evidence), result.evidence
+    assert result.reason.endswith("(after 2 repeats)")
+    assert result.evidence[-1].endswith("(timed out)")
 
 
 def test_migration_that_damaged_nothing_proves_nothing() -> None:
