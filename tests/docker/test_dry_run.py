@@ -114,6 +114,15 @@ def test_kind_without_a_definition_is_not_checked(api: KubernetesApi, tmp_path: 
     assert "1 SecretStore" in _audit(api, tmp_path, manifest("SecretStore", "a")).not_checked[REFUSED]
 
 
+def test_chart_is_rendered_by_helm_and_refused_at_its_template(api: KubernetesApi, tmp_path: Path) -> None:
+    (tmp_path / "templates").mkdir()
+    (tmp_path / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\n")
+    (tmp_path / "templates/a.yaml").write_text(manifest("ConfigMap", "a", "data:\n  port: {{ add 80 1 }}"))
+    found = read_paths([tmp_path])
+    (finding,) = audit_set(found, tmp_path, dry_run(api, found)).findings
+    assert (finding.rule, finding.file, finding.line) == (REFUSED, "templates/a.yaml", 6)
+
+
 def test_diff_names_the_updates_that_are_refused_and_no_others(tmp_path: Path) -> None:
     def claim(name: str, size: str) -> str:
         return manifest("PersistentVolumeClaim", name, f"spec: {_CLAIM % size}")
@@ -128,11 +137,19 @@ def test_diff_names_the_updates_that_are_refused_and_no_others(tmp_path: Path) -
         "job": (job("job", "a"), job("job", "sesame")),
         "shrunk": (claim("shrunk", "2Gi"), claim("shrunk", "1Gi")),
         "fixed": tuple(manifest("ConfigMap", "fixed", f"immutable: true\ndata: {{a: {each}}}") for each in "bc"),
+        "host": (workload("host", pod="hostPID: true"),) * 2,
         "invalid": ("", workload("invalid", _MOUNT)),
     }
     accepted = (
         (claim("grown", "1Gi"), claim("grown", "2Gi")),
         (workload("strategy"), workload("strategy", spec="strategy: {type: Recreate}")),
+        (
+            claim("live", "1Gi")
+            .replace("name: live,", "name: live, uid: a,")
+            .replace("{access", "{volumeName: a, access"),
+            claim("live", "1Gi"),
+        ),
+        (manifest("Namespace", "shop", namespace=""), _BASELINE),
         (service("port"), service("port", "port: 81")),
         tuple(job("hook", each).replace("name: hook,", hook) for each in "ab"),
     )

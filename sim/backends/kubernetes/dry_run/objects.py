@@ -34,18 +34,17 @@ def dry_run(api: KubernetesApi, found: ManifestSet) -> ServerAnswers:
 
 def check(session: Session, asked: Objects, whole: Objects) -> None:
     """Dry-run ``asked``, a part of the deployment ``whole``, as new objects."""
-    classes = {(known.kind, known.name) for known in whole if known.kind in _CLASSES.values()}
     accepted: list[ObjectId] = []
 
     def check_object(known: ObjectId) -> None:
         wanted = sendable(asked[known])
         if known.kind == "Pod" and isinstance(wanted.get("spec"), dict):
-            wanted["spec"] = _admissible(wanted["spec"], classes)
+            wanted["spec"] = _admissible(wanted["spec"], session.stored)
         if session.dry_run(known, without_addresses(wanted)):
             accepted.append(known)
 
     def check_pod(known: ObjectId) -> None:
-        for made in _made_by(known, asked[known], classes):
+        for made in _made_by(known, asked[known], session.stored):
             session.dry_run(known, made, Asked.POD)
 
     session.for_each([known for known in asked if known.kind not in _ADMITTED], check_object)
@@ -63,18 +62,18 @@ def without_addresses(wanted: Object) -> Object:
     return wanted | {"spec": {key: value for key, value in spec.items() if key not in {"clusterIP", "clusterIPs"}}}
 
 
-def _admissible(spec: Object, classes: set[tuple[str, str]]) -> Object:
+def _admissible(spec: Object, stored: set[tuple[str, str]]) -> Object:
     """Without references to what the real cluster may have; the audit's own rules report those."""
-    unknown = {key for key, kind in _CLASSES.items() if (kind, str(spec.get(key))) not in classes}
+    unknown = {key for key, kind in _CLASSES.items() if (kind, str(spec.get(key))) not in stored}
     unknown |= {"priority", "preemptionPolicy"} if "priorityClassName" in unknown else set()
     unknown |= {"overhead"} if "runtimeClassName" in unknown else set()
     return {key: value for key, value in spec.items() if key not in {*unknown, "serviceAccountName", "serviceAccount"}}
 
 
-def _made_by(known: ObjectId, data: Object, classes: set[tuple[str, str]]) -> Iterator[Object]:
+def _made_by(known: ObjectId, data: Object, stored: set[tuple[str, str]]) -> Iterator[Object]:
     """The pod and the claims that the controller would create first. The server has accepted ``data``."""
     template = mapping(at(data, *WORKLOADS[known.kind].template))
-    spec = _admissible(dict(mapping(template.get("spec"))), classes)
+    spec = _admissible(dict(mapping(template.get("spec"))), stored)
     labels = dict(mapping(at(template, "metadata", "labels")))
     metadata: Object = {"namespace": known.created_in, "name": f"{known.name.rstrip('-')[:240]}-0"}
     if known.kind == "StatefulSet":

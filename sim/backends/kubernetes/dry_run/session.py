@@ -40,6 +40,8 @@ class Session:
         self._unserved: set[tuple[str, str]] = set()
         groups = (each["name"] for each in api.request("GET", "/apis").json()["groups"])
         self._built_in = {name for name in groups if name.endswith(".k8s.io")}
+        self.stored: set[tuple[str, str]] = set()
+        """Kind and name of the objects that were really created."""
         self.defined: set[tuple[str, str]] = set()
         """Group and kind of the definitions that were made from the manifests."""
 
@@ -79,6 +81,7 @@ class Session:
             self._applier.apply(wanted)
         except Refused:
             return False
+        self.stored.add((wanted["kind"], name_of(wanted)))
         return True
 
     def set_status(self, stored: Object, status: Object) -> None:

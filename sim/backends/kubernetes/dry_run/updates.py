@@ -9,22 +9,23 @@ from sim.backends.kubernetes.dry_run.admission import prepare
 from sim.backends.kubernetes.dry_run.objects import check, without_addresses
 from sim.backends.kubernetes.dry_run.session import Session, sendable
 from sim.backends.kubernetes.resources import Object
-from sim.manifests.audit.answers import ServerAnswers
+from sim.manifests.audit.answers import Asked, ServerAnswers
 from sim.manifests.diff.updates import is_recreated
 from sim.manifests.discover.containers import at, requested_bytes
 from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.values import mapping
+from sim.topology.policy.workloads import WORKLOADS
 
+_ADMISSION = frozenset({"Namespace", "LimitRange", "ResourceQuota"})
 # Once stored, these make the server call the addresses that they name, or refuse the objects that follow.
 _NEVER_STORED = frozenset(
     {
+        *_ADMISSION,
         "APIService",
         "CustomResourceDefinition",
         "FlowSchema",
-        "LimitRange",
         "MutatingAdmissionPolicyBinding",
         "MutatingWebhookConfiguration",
-        "Namespace",
-        "ResourceQuota",
         "ValidatingAdmissionPolicyBinding",
         "ValidatingWebhookConfiguration",
     }
@@ -36,10 +37,16 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
     changed = {known: data for known, data in new.items() if old.get(known) != data}
     session = Session(api)
     prepare(
-        session, {known: data for known, data in new.items() if known not in changed or known.kind != "PriorityClass"}
+        session,
+        {known: data for known, data in new.items() if known not in changed or not known.kind.endswith("Class")},
     )
-    check(session, changed, new)
-    refused = {each.subject for each in session.answers().refusals}
+    # Where admission changes, the next pods of unchanged workloads may be refused.
+    stricter = {
+        each.name if each.kind == "Namespace" else each.created_in for each in changed if each.kind in _ADMISSION
+    }
+    affected = {known: data for known, data in new.items() if known.kind in WORKLOADS and known.created_in in stricter}
+    check(session, changed | affected, new)
+    refused = {each.subject for each in session.answers().refusals if each.asked is Asked.OBJECT}
 
     def update(known: ObjectId) -> None:
         before, after = (deepcopy(without_addresses(sendable(each[known]))) for each in (old, new))
@@ -49,6 +56,12 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
             # It may change. Server-side apply would keep the old type's defaults, which kubectl apply and helm clear.
             if known.group == "apps" and at(after, "spec", key) and isinstance(before.get("spec"), dict):
                 before["spec"][key] = after["spec"][key]
+        if at(old[known], "metadata", "uid") and known.kind in {"Pod", "PersistentVolume", "PersistentVolumeClaim"}:
+            # An export has what the cluster has filled in, such as a claim's volume. Applying does not remove that.
+            if known.kind == "Pod":
+                session.leave_unchecked(known, "exported from a cluster")
+                return
+            after["spec"] = {**mapping(before.get("spec")), **after["spec"]}
         if not session.store(before):
             session.leave_unchecked(known, "it refuses the old version")
             return
