@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from sim.backends.kubernetes.api import CONFLICT, KubernetesApi
 from sim.backends.kubernetes.applying import Applier
+from sim.backends.kubernetes.dry_run.connections import Connections
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers
@@ -19,6 +20,7 @@ Item = TypeVar("Item")
 
 MANAGER = "sim-dry-run"
 _PARALLEL = 8
+_JSON, _APPLY = "application/json", "application/apply-patch+yaml"
 _WARNING = re.compile(r'299 - "((?:[^"\\]|\\.)*)"')
 _SET_BY_CLUSTER = frozenset(
     {"creationTimestamp", "generation", "managedFields", "ownerReferences", "resourceVersion", "selfLink", "uid"}
@@ -34,6 +36,7 @@ class Session:
     def __init__(self, api: KubernetesApi) -> None:
         self.api = api
         self._applier = Applier(api, MANAGER)
+        self._connections = Connections(api.access)
         self._refusals: list[Answer] = []
         self._warnings: list[Answer] = []
         self._unchecked: dict[ObjectId, str] = {}
@@ -60,6 +63,7 @@ class Session:
             list(pool.map(action, items))
         finally:
             pool.shutdown(cancel_futures=True)  # after Ctrl-C, thousands may be waiting
+            self._connections.close()
 
     def serves(self, wanted: Object) -> bool:
         try:
@@ -121,18 +125,17 @@ class Session:
 
     def _send(self, wanted: Object, validation: str, *, update: bool) -> list[str]:
         parameters = {"dryRun": "All", "fieldValidation": validation, "fieldManager": MANAGER}
-        if update:
-            headers = {"Content-Type": "application/apply-patch+yaml"}
-            parameters["force"] = "true"
-            answer = self.api.request("PATCH", self.path(wanted), wanted, parameters=parameters, headers=headers)
-        else:
-            try:
-                answer = self.api.request("POST", self.path(wanted, named=False), wanted, parameters=parameters)
-            except Refused as error:
-                if error.code == CONFLICT and "already exists" in error.evidence:
-                    return []  # it has passed validation and admission, which come first
-                raise
-        return [re.sub(r"\\(.)", r"\1", each) for each in _WARNING.findall(answer.headers.get("Warning", ""))]
+        try:
+            if update:
+                parameters["force"] = "true"
+                warnings = self._connections.send("PATCH", self.path(wanted), wanted, parameters, _APPLY)
+            else:
+                warnings = self._connections.send("POST", self.path(wanted, named=False), wanted, parameters, _JSON)
+        except Refused as error:
+            if error.code == CONFLICT and "already exists" in error.evidence:
+                return []  # it has passed validation and admission, which come first
+            raise
+        return [re.sub(r"\\(.)", r"\1", each) for each in _WARNING.findall(warnings)]
 
 
 def sendable(data: Object) -> Object:
