@@ -64,7 +64,7 @@ class OwnCluster:
 
     def image_for(self, reference: str) -> Provided | None:
         """Nodes pull nothing but the images that sim knows, so any other must be in the local engine."""
-        if built := resolve_documented(self._client, self._topology, reference, self._progress):
+        if built := resolve_documented(self._client, self._topology, reference, self._progress, self._running.cluster):
             return Provided(built.fidelity, built.software, built.version, built.reason)
         try:
             self._client.api.inspect_image(reference)

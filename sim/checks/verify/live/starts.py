@@ -53,7 +53,7 @@ _CAUSES: dict[str, tuple[str, FieldPath, str]] = {
 }
 """Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""
 _OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
-_OF_THE_NODES = ("privileged", "this node", "node affinity", "anti-affinity", "Insufficient")
+_OF_THE_NODES = ("this node", "node affinity", "anti-affinity", "Insufficient")
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 
 
@@ -129,6 +129,8 @@ def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects
     detail = seen.detail
     if is_busy(detail) and not (detail["definite"] and detail["reason"] != "Unhealthy"):
         yield busy_note(detail)
+    if any(at(each.spec, "securityContext", "privileged") for each in workload.containers):
+        yield "it ran without the privileges that it asks for"
     if detail["stand_ins"]:
         yield "its pod has a stand-in for an image"
     for host in (each for each in subjects.inventory.hosts if each.workload.id == workload.id):

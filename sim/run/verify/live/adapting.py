@@ -116,6 +116,8 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
         if not image:
             continue  # the API server says what is wrong with that
         spec["image"] = image if provided else STAND_IN
+        if _below(spec, "securityContext").pop("privileged", False):
+            adapted.note(workload.id, "privileged", "an unprivileged container", "the nodes are this machine")
         if provided is None:
             adapted.note(workload.id, image, STAND_IN, _NO_IMAGE)
             _declare_ports(spec, inventory, workload, container)
