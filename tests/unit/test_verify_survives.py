@@ -108,6 +108,11 @@ def test_on_a_busy_machine_only_a_definite_cause_fails(definite: bool, outcome: 
     assert outcomes(judge_survives(history, SHOP), "does-not-recover") == [(outcome, "web")]
 
 
+def test_a_client_that_never_reconnects_fails() -> None:
+    stuck = seen(ops.DROPPED_OUT, WEB, ok=False, part=ops.SURVIVES, reason="Unhealthy", message="503", definite=False)
+    assert ("error", "web") in outcomes(judge_survives([*drill(WEB, gap_s=0, left=1), stuck], SHOP), "does-not-recover")
+
+
 def test_a_budget_that_allows_no_eviction_fails() -> None:
     *history, injected, healed = drill(WEB, gap_s=0)
     refused = seen(ledger.FAULT, WEB, ok=False, part=ops.DRAIN, **{**injected.detail, "by_budget": True})

@@ -62,6 +62,9 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
     for subject, seen in by_workload(observations).items():
         before = next(iter(only(seen, ops.SUBJECT)), None)
         drills = list(drills_in(seen))
+        for cause in only(seen, ops.DROPPED_OUT):
+            details: Details = {"aspect": "others disrupted", "place": subjects.place(subject)}
+            yield _not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
         if before is None or before.outcome is not Outcome.OK or not drills:
             yield NO_RETURN.unknown(
                 subject, "It was not disrupted, since it was not running.", place=subjects.place(subject)
@@ -103,12 +106,12 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
         elif not drill.took_place:
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
         elif drill.healed.outcome is not Outcome.OK:
-            yield _not_back(subject, drill, details, subjects)
+            what = "Its rollout does not finish" if drill.name == ops.ROLLOUT else f"It is not back ({drill.name})"
+            yield _not_back(drill.healed, what, details, subjects)
 
 
-def _not_back(subject: str, drill: Drill, details: Details, subjects: Subjects) -> Result:
-    cause = drill.healed.detail
-    what = "Its rollout does not finish" if drill.name == ops.ROLLOUT else f"It is not back ({drill.name})"
+def _not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
+    subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
     if is_busy(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
         return NO_RETURN.unknown(subject, message, *evidence, busy_note(cause), **details)

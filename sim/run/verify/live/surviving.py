@@ -37,6 +37,7 @@ _BEFORE, _AFTER = 15, 3
 _BASELINE_S = 60.0
 _AT_ONCE = 16
 _T = TypeVar("_T")
+_Disruption = Callable[[Deployed, Sequence[Workload]], Hits]
 
 
 def survives(context: Verification) -> Iterator[Result]:
@@ -52,6 +53,7 @@ def survives(context: Verification) -> Iterator[Result]:
 @dataclass(slots=True)
 class _Drills:
     platform: Deployed
+    running: list[Workload] = field(default_factory=list)
     ledgers: dict[ObjectId, Server] = field(default_factory=dict)
 
     def run(self) -> None:
@@ -59,24 +61,46 @@ class _Drills:
         platform = self.platform
         self._prepare()
         servers = {each.workload.id for each in platform.real_servers()}
-        self._drill(ops.KILL, [each for each in platform.running() if each.id in servers], disruptions.kill)
+        self._drill(ops.KILL, [each for each in self._settled() if each.id in servers], disruptions.kill)
 
-        evictable = [each for each in platform.running() if each.id.kind != "DaemonSet"]
+        evictable = [each for each in self._settled() if each.id.kind != "DaemonSet"]
         node, on_node = disruptions.busiest_node(platform, evictable)
         drained = self._drill(ops.DRAIN, on_node, partial(disruptions.drain, node=node))
 
         # The eviction of a workload's only pod was its deletion.
         deleted = {each.id for each in on_node if each.replicas == 1 and not drained[each.id].refusal}
-        self._drill(ops.DELETE, [each for each in platform.running() if each.id not in deleted], disruptions.delete)
+        self._in_two_turns(ops.DELETE, lambda each: each.id not in deleted, disruptions.delete)
 
         lost = lost_with_its_pod(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
-        keeping = [each for each in platform.running() if str(each.id) not in lost]
-        self._drill(ops.ROLLOUT, [w for w in keeping if disruptions.can_roll_out(platform, w)], disruptions.roll_out)
+        self._in_two_turns(
+            ops.ROLLOUT,
+            lambda each: str(each.id) not in lost and disruptions.can_roll_out(platform, each),
+            disruptions.roll_out,
+        )
+        self._settled()
+
+    def _settled(self) -> list[Workload]:
+        """Those that run, once the clients of a server that was disrupted are ready again."""
+        causes = self.platform.wait_for(self.running, self.platform.view.is_complete, "settling")
+        for workload in (each for each in self.running if each.id in causes):
+            detail = self.platform.described(workload, causes[workload.id])
+            self.platform.recorder.of(ops.SURVIVES).record(ops.DROPPED_OUT, str(workload.id), Outcome.FAILED, **detail)
+        self.running = [each for each in self.running if each.id not in causes]
+        return self.running
+
+    def _in_two_turns(self, name: str, is_hit: Callable[[Workload], bool], disrupt: _Disruption) -> None:
+        """A real program with several pods goes apart from the servers, or their outage would look like its own."""
+        platform, servers = self.platform, {each.workload.id for each in self.platform.real_servers()}
+        programs = (each for each in self.running if each.id not in servers and not platform.has_stand_in(each))
+        apart = {each.id for each in programs if each.replicas > 1}
+        for first in (True, False):
+            self._drill(name, [w for w in self._settled() if is_hit(w) and (w.id in apart) == first], disrupt)
 
     def _prepare(self) -> None:
         platform, recorder = self.platform, self.platform.recorder.of(ops.SURVIVES)
         platform.say("trying the ledgers")
-        running = {each.id for each in platform.running()}
+        self.running = platform.running()
+        running = {each.id for each in self.running}
         for workload in (each for each in platform.workloads if not each.runs_to_completion):
             port = answering_port(platform, workload)
             recorder.record(
@@ -92,9 +116,7 @@ class _Drills:
         usable = _at_once(partial(try_ledger, platform, recorder), list(first.values()))
         self.ledgers = {known: server for (known, server), works in zip(first.items(), usable, strict=True) if works}
 
-    def _drill(
-        self, name: str, workloads: Sequence[Workload], disrupt: Callable[[Deployed, Sequence[Workload]], Hits]
-    ) -> Hits:
+    def _drill(self, name: str, workloads: Sequence[Workload], disrupt: _Disruption) -> Hits:
         if not workloads:
             return {}
         platform, recorder = self.platform, self.platform.recorder.of(name)
@@ -114,6 +136,7 @@ class _Drills:
             recovery.record(recorder, workload, causes.get(workload.id))
             if name == ops.ROLLOUT and workload.id in causes:
                 disruptions.roll_back(platform, workload)
+        self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
         serving = [each.id for each in workloads if platform.view.ready_pods(each)]
         _at_once(partial(self._inventory, recorder), [self.ledgers[each] for each in serving if each in self.ledgers])
         return hits
