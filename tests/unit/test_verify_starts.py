@@ -91,8 +91,12 @@ def test_every_change_to_the_objects_is_named() -> None:
     assert (spec["replicas"], spec["template"]["spec"]) == (2, {"containers": [container], "nodeSelector": {}})
     assert (adapted.objects[known(claim)]["spec"], adapted.objects[known(cache)]) == ({}, cache)
     assert known(scaler) not in adapted.objects
-    changed = {"HorizontalPodAutoscaler", "storageClassName", "nodeSelector pool=a", "shop/app:1", "redis:7"}
-    assert {each.wanted for each in adapted.replacements} == changed
+    assert [each.wanted for each in adapted.replacements] == ["shop/app:1", "redis:7"]
+    assert [each.split()[0] for each in adapted.notes()] == [
+        "HorizontalPodAutoscaler",
+        "storageClassName",
+        "nodeSelector",
+    ]
     assert web["spec"]["replicas"] == 9
 
 

@@ -67,7 +67,12 @@ class ChildProcessConnection:
     def __init__(self) -> None:
         environment = {"PATH": os.environ.get("PATH", ""), "PYTHONPATH": str(_SOURCES), "PYTHONDONTWRITEBYTECODE": "1"}
         self._process = subprocess.Popen(
-            [sys.executable, *PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment, cwd="/"
+            [sys.executable, *PROGRAM],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,  # it replies with its errors; Ctrl-C would print its traceback
+            env=environment,
+            cwd="/",
         )
 
     @property

@@ -10,6 +10,7 @@ from typing import Any
 
 from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.backends.kubernetes.resources import Object
+from sim.checks.verify.live.subjects import listed
 from sim.checks.verify.result import Replacement
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -53,9 +54,14 @@ class Adapted:
     objects: dict[ObjectId, Object] = field(default_factory=dict)
     provided: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
     replacements: list[Replacement] = field(default_factory=list)
+    _changed: dict[str, list[str]] = field(default_factory=dict)
 
-    def note(self, subject: ObjectId, wanted: str, used: str, reason: str) -> None:
-        self.replacements.append(Replacement(str(subject), wanted, used, Fidelity.STAND_IN, reason))
+    def note(self, subject: ObjectId, change: str) -> None:
+        self._changed.setdefault(change, []).append(subject.name)
+
+    def notes(self) -> list[str]:
+        """The changes other than those of images, each once."""
+        return [f"{change} ({listed(names)})" for change, names in self._changed.items()]
 
 
 def wanted_image(workload: Workload, container: Container, chosen: Mapping[str, str]) -> str:
@@ -70,11 +76,11 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
     for known, data in inventory.objects.items():
         target = str(at(data, "spec", "target", "name") or known.name)
         if known.kind in _NOT_APPLIED:
-            adapted.note(known, known.kind, "nothing", _NOT_APPLIED[known.kind])
+            adapted.note(known, f"{known.kind} not applied: {_NOT_APPLIED[known.kind]}")
         elif known.kind == "Job" and (why := _why_not_run(data)):
-            adapted.note(known, known.kind, "nothing", why)
+            adapted.note(known, f"Job not applied: {why}")
         elif known.kind == "ExternalSecret" and (known.created_in, target) in written:
-            adapted.note(known, known.kind, f"the Secret {target} as written", "the values of its store are not known")
+            adapted.note(known, "ExternalSecret not applied: the manifests have its Secret, and that is used")
         else:
             adapted.objects[known] = copy.deepcopy(dict(data))
     for known, found in adapted.objects.items():
@@ -97,7 +103,7 @@ def _why_not_run(job: Mapping[str, Any]) -> str:
 
 def _on_default_class(adapted: Adapted, known: ObjectId, claim: Object) -> None:
     if dropped := [key for key in _OF_ONE_VOLUME if claim.pop(key, None) is not None]:
-        adapted.note(known, ", ".join(dropped), "the default storage class", "this cluster has no other volumes")
+        adapted.note(known, f"{', '.join(dropped)} dropped: claims get volumes of the cluster's default class")
 
 
 def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, supply: Supply) -> None:
@@ -107,7 +113,7 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
     pod = _below(found, *workload.path)
     selector = _below(pod, "nodeSelector")
     for key in [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]:
-        adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)}", "any node", "no node here has that label")
+        adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)} dropped: no node here has that label")
     adapted.provided[workload.id] = {}
     for container in workload.containers:
         spec = pod if workload.id.kind == RABBITMQ_CLUSTER else _below(found, *container.path)
@@ -117,9 +123,9 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
             continue  # the API server says what is wrong with that
         spec["image"] = image if provided else STAND_IN
         if _below(spec, "securityContext").pop("privileged", False):
-            adapted.note(workload.id, "privileged", "an unprivileged container", "the nodes are this machine")
+            adapted.note(workload.id, "privileged dropped: the nodes are this machine")
         if provided is None:
-            adapted.note(workload.id, image, STAND_IN, _NO_IMAGE)
+            adapted.replacements.append(Replacement(str(workload.id), image, STAND_IN, Fidelity.STAND_IN, _NO_IMAGE))
             _declare_ports(spec, inventory, workload, container)
         elif provided.fidelity is not Fidelity.DOCUMENTED:
             used = f"{provided.software} {provided.version}"

@@ -47,6 +47,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     cluster, clock = context.once(empty_cluster), SystemClock()
     adapted = adapt(context.inventory, _supply(context, cluster))
     context.replacements += adapted.replacements
+    context.notes += adapted.notes()
     with ExitStack() as undo:
         history, stopping = undo.enter_context(closing(History(context.folder / "history.jsonl"))), threading.Event()
         undo.callback(stopping.set)
