@@ -131,3 +131,12 @@ def test_buckets(tried: Observation, outcome: str) -> None:
         (outcome, "minio")
     ]
     assert outcomes(judge_buckets([tried], inventory, TOPOLOGY), "bucket-open") == [("UNKNOWN", "minio")]
+
+
+def test_a_job_that_succeeds_without_its_buckets_fails() -> None:
+    script = "mc mb -p s3/products\nmc mb s3/sav --ignore-existing; mc mb s3/of-$NAME; echo done"
+    job = deployment("set-up", "minio/mc", pod={"restartPolicy": "Never"}, command=["sh", "-c", script])
+    completed, inventory = seen(ops.START, job, stand_ins=[], log="i/o timeout"), inventory_of(STORE, job)
+    *_, result = judge_buckets([completed, bucket("control"), bucket("products")], inventory, None)
+    assert (result.message.endswith("do not exist: sav."), result.evidence) == (True, ("log: i/o timeout",))
+    assert not list(judge_buckets([completed], inventory, None))

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects
+from sim.checks.verify.live.subjects import Subjects, listed, log_lines
 from sim.checks.verify.result import Details, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -22,6 +22,14 @@ OPEN_BUCKET = Rule(
     "Remove its anonymous policy, and hand out pre-signed URLs.",
     "Buckets are no more open than they should be",
 )
+MISSING_BUCKET = Rule(
+    "bucket-missing",
+    Step.ISOLATED,
+    Severity.ERROR,
+    "A Job succeeds without making its buckets",
+    "Let the policies pass its connection to the store, and begin its script with set -e.",
+)
+_MAKES_BUCKET = re.compile(r"\bmc\s+mb\s+(?:-\S+\s+)*[\w-]+/([a-z0-9][a-z0-9.-]+)(?![^\s;&|])")
 
 
 def judge_buckets(
@@ -39,6 +47,18 @@ def judge_buckets(
         else:
             for seen in (each for each in own if not each.detail["control"]):
                 yield _bucket(seen, documented.get(seen.detail["bucket"], ""), subjects)
+    if tried and all(each.outcome is Outcome.OK for each in tried):
+        yield from _missing(only(observations, ops.START), {each.detail["bucket"] for each in tried}, subjects)
+
+
+def _missing(starts: Sequence[Observation], existing: set[str], subjects: Subjects) -> Iterator[Result]:
+    for start in (each for each in starts if each.outcome is Outcome.OK and not each.detail["stand_ins"]):
+        workload = subjects.workloads[start.target]
+        for container in workload.containers if workload.runs_to_completion else ():
+            if missing := set(_MAKES_BUCKET.findall(" ".join(word.text or "" for word in container.words))) - existing:
+                message = f"It has completed, but these buckets do not exist: {listed(missing)}."
+                place = subjects.place(start.target, *container.path, "args" if "args" in container.spec else "command")
+                yield MISSING_BUCKET.failed(start.target, message, *log_lines(start.detail), place=place)
 
 
 def _is_closed(seen: Observation) -> bool:

@@ -84,15 +84,16 @@ class Deployed:
             "message": cause.message,
             "container": cause.container,
             "definite": cause.seen_at_s > 0,
-            "log": self._log(workload.namespace, cause),
+            "log": self.log(workload.namespace, cause.pod, cause.container, previous=cause.previous),
             "load_per_core": round(self.cluster.load_per_core(), 1),
         }
 
-    def _log(self, namespace: str, cause: Cause) -> str:
-        for previous in (cause.previous, not cause.previous) if cause.container else ():
-            asked = {"container": cause.container, "tailLines": str(_LOG_LINES), "previous": str(previous).lower()}
+    def log(self, namespace: str, pod: str, container: str, *, previous: bool = False) -> str:
+        """The last lines of that run of the container, or else of the other."""
+        for which in (previous, not previous) if container else ():
+            asked = {"container": container, "tailLines": str(_LOG_LINES), "previous": str(which).lower()}
             try:
-                answer = self.cluster.api.request("GET", PODS.path(namespace, cause.pod, "log"), parameters=asked)
+                answer = self.cluster.api.request("GET", PODS.path(namespace, pod, "log"), parameters=asked)
             except Refused:
                 continue
             return answer.content.decode(errors="replace").strip()

@@ -34,7 +34,7 @@ def isolated(context: Verification) -> Iterator[Result]:
     recorder = platform.recorder.of(ops.ISOLATED)
     platform.say("trying the buckets")
     try_buckets(platform, recorder)
-    yield from judge_buckets(recorder.observations(ops.ISOLATED), context.inventory, context.topology)
+    yield from judge_buckets(recorder.observations(ops.STARTS, ops.ISOLATED), context.inventory, context.topology)
 
     platform.say("probing between the pods")
     with canary_pods(platform) as (stranger, canary):

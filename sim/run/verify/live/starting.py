@@ -172,17 +172,24 @@ class _Start:
             cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
         states = [each for pod in pods for each in pod["status"].get("containerStatuses", ())]
         ready_s = self.ready_s.get(workload.id, platform.recorder.clock.now_s())
+        if cause is not None:
+            detail = platform.described(workload, cause)
+        elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
+            detail = {"log": platform.log(workload.namespace, name_of(pods[-1]), workload.containers[0].name)}
+        else:
+            detail = {}
         platform.recorder.record(
             ops.START,
             str(workload.id),
             outcome_of(cause is None),
             wanted=platform.view.wanted(workload),
-            after_s=round(ready_s - self.applied_s[workload.id], 1),
+            # Nobody looks at a stand-in while the servers start.
+            after_s=round(ready_s - self.applied_s[workload.id], 1) if any(provided.values()) else None,
             restarts=sum(each["restartCount"] for each in states),
             fidelity=platform.fidelity(workload).value,
             stand_ins=[name for name, each in provided.items() if each is None],
             versions={name: each.version for name, each in provided.items() if each and each.version},
-            **(platform.described(workload, cause) if cause else {}),
+            **detail,
         )
 
 
