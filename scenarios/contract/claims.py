@@ -46,7 +46,8 @@ def scenario(key: str, claim: str) -> Scenario:
         requires=() if key == GATEWAY else services(key),
         capabilities=(Capability.FAULTS, Capability.PLANNED_SERVERS),
         lane="contract",
-        disrupts=("gateway", "service"),
+        # It stops a pod, and would take another scenario's login or consumer for the service's own.
+        disrupts=needs,
     )
 
 

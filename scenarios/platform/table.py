@@ -10,9 +10,14 @@ from .bad_messages import bad_messages
 from .commit_kills import orders_killed_at_commit
 from .last_items import last_items
 
+_JOURNEYS = [journey for journey in journeys.SCENARIOS if "rabbitmq" not in journey.needs]
+_WITH_DEAD_LETTERS = [journey for journey in journeys.SCENARIOS if "rabbitmq" in journey.needs]
+"""The broker's own scenarios take messages out of the same queues, so these have no lane."""
+
 # Scenarios that only send requests come first, then many users at once, then faults.
 SCENARIOS = (
-    *in_lane("shop", (*journeys.SCENARIOS, shopping_journey.SCENARIO, compensation.SCENARIO, replicas.SCENARIO)),
+    *in_lane("shop", (*_JOURNEYS, shopping_journey.SCENARIO, compensation.SCENARIO, replicas.SCENARIO)),
+    *_WITH_DEAD_LETTERS,
     last_items(),
     *needing((gateway_errors.SCENARIO,), Capability.FAULTS),
     bad_messages(),

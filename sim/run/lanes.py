@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
 
+from sim.backends.stack_under_test import StackUnderTest
 from sim.clock import Clock
 from sim.scenario import Scenario
 from sim.topology.plan.model import Plan, ServerKind
@@ -19,7 +20,8 @@ from sim.topology.plan.order import with_dependencies
 Step = tuple[Scenario, ...]
 """Scenarios that go to one stack together. There is no reset between them."""
 
-AT_ONCE = 4
+AT_ONCE = 6
+_RUNNABLE_PER_CORE = 2
 _SIGNALS_POLL_S = 0.2
 
 
@@ -49,7 +51,10 @@ class Lanes:
     _uses: dict[str, frozenset[ServerKind]] = field(default_factory=dict)
 
     def begin_next(self) -> Scenario | None:
-        for number, scenario in enumerate(self.waiting):
+        """Lanes for which a disrupting scenario waits come first; the others can run beside that."""
+        disrupting = [scenario for scenario in self.waiting if scenario.disrupts]
+        urgent = {other.lane for other in self.waiting if any(self._disrupts(one, other) for one in disrupting)}
+        for number, scenario in sorted(enumerate(self.waiting), key=lambda pair: pair[1].lane not in urgent):
             earlier = self.waiting[:number]
             if any(other.lane == scenario.lane for other in (*self.running, *earlier)):
                 continue
@@ -68,15 +73,27 @@ class Lanes:
         return not self._uses[other.name].isdisjoint(scenario.disrupts)
 
 
+def _has_room(stack: StackUnderTest, running: int) -> bool:
+    """Not while threads queue for the cores: one more lane would then save no time, and bring time-outs closer."""
+    if not running:
+        return True
+    host = stack.control.host()
+    return running < AT_ONCE and (host is None or host.running - 1 <= _RUNNABLE_PER_CORE * host.cpus)
+
+
 def run_together(
-    step: Step, plan: Plan, clock: Clock, announce: Callable[[Scenario], None], run: Callable[[Scenario, Clock], bool]
+    step: Step,
+    stack: StackUnderTest,
+    clock: Clock,
+    announce: Callable[[Scenario], None],
+    run: Callable[[Scenario, Clock], bool],
 ) -> bool:
     """Run a step. ``run`` returns False when sim failed on the way, and so does this if any scenario's did.
 
     An interrupt reaches each running scenario when it next waits, and is raised again once all have healed their
     faults. A second one is raised at once.
     """
-    lanes, stop = Lanes(list(step), plan), threading.Event()
+    lanes, stop = Lanes(list(step), stack.plan), threading.Event()
     ended: queue.SimpleQueue[tuple[Scenario, bool | BaseException]] = queue.SimpleQueue()
     threads: list[threading.Thread] = []
     entering = threading.Lock()
@@ -95,7 +112,7 @@ def run_together(
     def hand_out() -> bool:
         whole = True
         while lanes.waiting or lanes.running:
-            while len(lanes.running) < AT_ONCE and (scenario := lanes.begin_next()):
+            while _has_room(stack, len(lanes.running)) and (scenario := lanes.begin_next()):
                 announce(scenario)
                 threading.Thread(target=work, args=(scenario,), name=scenario.name, daemon=True).start()
             try:

@@ -31,7 +31,7 @@ class Session:
         if len(step) == 1:
             whole = runner.run_one(step[0])
         else:
-            whole = run_together(step, runner.stack.plan, runner.clock, announce, self._run_beside_others)
+            whole = run_together(step, runner.stack, runner.clock, announce, self._run_beside_others)
         reasons = (runner.reset_reason(scenario, whole=whole) for scenario in reversed(step))
         self._changed_by = next(filter(None, reasons), "")
         return whole

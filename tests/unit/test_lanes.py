@@ -17,7 +17,7 @@ from sim.history import History, Outcome
 from sim.run.lanes import Lanes, steps_of
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
-from sim.scenario import Capability, Scenario, ScenarioContext
+from sim.scenario import Capability, HostLoad, Scenario, ScenarioContext
 from sim.verdict import passed
 from tests.unit.plan_sample import packaged, plan
 
@@ -78,6 +78,24 @@ def test_fault_waits_for_those_that_use_its_servers_even_indirectly_and_holds_ba
     assert _begun(lanes) == ["drill/mysql"]
     del lanes.running[1]
     assert _begun(lanes) == ["shop/after"]
+
+
+def test_lanes_that_hold_up_a_fault_begin_first() -> None:
+    drill = _scenario("drill/mysql", needs=("mysql",), disrupts=("mysql",))
+    lanes = Lanes([_scenario("cache/1"), _scenario("sql/1", needs=("mysql",)), drill], plan())
+    assert _begun(lanes) == ["sql/1", "cache/1"]
+
+
+def test_on_a_crowded_machine_one_scenario_runs_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    def take_a_moment(context: ScenarioContext) -> None:
+        context.record("began", "", Outcome.OK)
+        context.clock.sleep_s(0.05)
+        context.record("ended", "", Outcome.OK)
+
+    session = _session()
+    monkeypatch.setattr(session.runner.stack.control, "host", lambda: HostLoad(2, 0.0, 0.0, running=6))
+    assert session.run((_scenario("a/1", take_a_moment), _scenario("b/1", take_a_moment)), lambda _: None)
+    assert [o.op for o in session.runner.history] == ["began", "ended"] * 2
 
 
 def test_scenarios_in_lanes_declare_the_servers_that_they_disrupt() -> None:
