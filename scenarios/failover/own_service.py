@@ -113,6 +113,7 @@ def _kill_leader(context: ScenarioContext, queue: str, load: Progress) -> None:
         with Kill(leader, ready=partial(serves, context, leader)).inject(context):
             wait_under_load(context, load, OUTAGE_S)
             _writes_flow(context, load, RECOVERY_DEADLINE_S + 2.0)
+            load.stop.set()  # nothing more is measured, and the node starts sooner without the load
 
 
 def _writes_flow(context: ScenarioContext, load: Progress, deadline_s: float) -> bool:
