@@ -221,7 +221,7 @@ MISTAKES = [
         "applications-overlap",
         "warning",
         "same place",
-        _application("a", "path: k8s") + _application("b", "path: ./k8s/"),
+        _application("a", "path: k8s") + _application("b", "path: ./k8s/, directory: {recurse: true}"),
     ),
     (
         "applications-overlap",

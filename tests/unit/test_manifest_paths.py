@@ -158,7 +158,7 @@ def test_chart_that_does_not_render_is_located_in_its_template(tmp_path: Path) -
 
 @needs_helm
 def test_values_that_no_template_reads_are_listed(tmp_path: Path) -> None:
-    own = "tag: '1'\nexample: {enabled: false}\ningress: {enabled: true}\n"
+    own = "tag: '1'\nexample: {enabled: false, a.ingress: b}\ningress: {enabled: true}\n"
     _write(tmp_path, {"given.yaml": "tag: '2'\ntga: '3'\ntag: '4'\n"})
     found = read_paths(
         [_write(tmp_path / "chart", _CHART | {"values.yaml": own})], ChartOptions([tmp_path / "given.yaml"])

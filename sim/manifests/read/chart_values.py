@@ -13,16 +13,14 @@ from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, rea
 from sim.topology.problems import spell_path
 
 _NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
+_IN_A_VALUE = re.compile(r"\.Values\.([\w-]+)")  # a value may be a template itself
 _WITH_ANCHOR = re.compile(r"^([\w-]+): *&", re.MULTILINE)
 
 
 def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
     """Of the chart's own values only switches that are on count: the others may be there as examples."""
     templates = (file for file in (folder / "templates").rglob("*") if file.is_file())
-    named = {
-        "global",
-        *(name for file in (*templates, folder / "values.yaml") for name in _NAMED.findall(text_of(file))),
-    }
+    named = {"global", *(name for file in templates for name in _NAMED.findall(text_of(file)))}
     whole = not (folder / "charts").is_dir()  # another chart may read any value
     own = folder / "values.yaml"
     for file in (own, *(each.resolve() for each in given)):
@@ -32,7 +30,7 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
                 yield Unread(
                     Cause.IGNORED, Location(file, problem.mark.line), f"{spell_path(problem.path)}: {problem.message}"
                 )
-            used = named | set(_WITH_ANCHOR.findall(text))
+            used = {*named, *_WITH_ANCHOR.findall(text), *_IN_A_VALUE.findall(text + text_of(own))}
             for key, value in mapping(document.data).items() if whole else ():
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line

@@ -108,10 +108,11 @@ def _overlap(audited: Audited) -> Iterator[Remark]:
     for known, path, source, destination in sources:
         place = _place(source, destination, str(PurePosixPath(str(source.get("path") or source.get("chart")))))
         directory = mapping(source.get("directory"))
-        if directory.get("recurse") and not (directory.get("include") or directory.get("exclude")):
+        filters = directory.get("include"), directory.get("exclude")
+        if directory.get("recurse") and not any(filters):
             recursing.setdefault(place, known)
         release = at(source, "helm", "releaseName") or (known.name if source.get("chart") or "helm" in source else "")
-        same = (*place, str(destination.get("namespace")), str((release, source.get("kustomize"), directory)))
+        same = (*place, str(destination.get("namespace")), str((release, source.get("kustomize"), filters)))
         if whole.setdefault(same, known) != known:
             yield Remark(known, f"{whole[same]} deploys {place[-1]} to the same place", path)
     for known, path, source, destination in sources:
