@@ -13,6 +13,7 @@ from . import (
     access,
     admission,
     autoscaler,
+    backups,
     budgets,
     gitops,
     maintenance,
@@ -28,6 +29,7 @@ from .checks import admission as admission_checks
 from .checks import availability as availability_checks
 from .checks import shopping as shopping_checks
 from .checks.autoscaler import judge_autoscaler
+from .checks.backups import judge_backups
 from .checks.manifests import judge_manifests
 from .checks.policies import judge_policies
 from .pods import largest_environment
@@ -202,6 +204,22 @@ SCENARIOS: tuple[Scenario, ...] = (
         requires=(_SPREAD,),
         expected_duration_s=80.0,
         source="Kubernetes documentation, Node controller",
+    ),
+    _with_pods(
+        name="kubernetes/backups",
+        claim="From what the rendered CronJob saves, a database that lost its volume is restored to a chosen second.",
+        section="5",
+        run=backups.restore_from_cron_job,
+        judge=judge_backups,
+        stand_ins=("kubelet", "pod-network", "operators"),
+        requires=(
+            Requirement(
+                "an environment with backups, binary logs and volumes",
+                lambda topology: backups.backed_up_environment(topology) is not None,
+            ),
+        ),
+        expected_duration_s=120.0,
+        source="MySQL 8.0 manual, 9.5 Point-in-Time (Incremental) Recovery",
     ),
     _with_shoppers(
         name="kubernetes/rolling-update",

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from scenarios.kubernetes.checks import autoscaler, availability, policies, shopping
+from scenarios.kubernetes.checks import autoscaler, availability, backups, policies, shopping
 from sim.checks import operations as ops
 from sim.history import Observation
 from tests.unit.kubernetes_claims_histories import FAILED, OK, UNSURE, Case, change, seen
@@ -169,9 +169,29 @@ def _drain_while_buying() -> Case:
     )
 
 
+def _backups() -> Case:
+    restored, control = {"written": [1, 2], "message": ""}, {"control": backups.DUMP_ALONE}
+    return Case(
+        [
+            seen(ops.BACKUP, log="Saved"),
+            seen(ops.RESTORE, "orders", found=[1], control=backups.DUMP_ALONE, written=[1, 2], message=""),
+            seen(ops.RESTORE, "orders", OK, 0.0, found=[1, 2], **restored),
+        ],
+        {
+            "lacks 1 of 2 rows": change({"op": ops.RESTORE}, found=[2]),
+            "1 rows from after": change({"op": ops.RESTORE}, found=[1, 2, 3]),
+            "could not be restored: ERROR": change({"op": ops.RESTORE}, FAILED, found=[], message="ERROR"),
+            "failed: no dump": change({"op": ops.BACKUP}, FAILED, log="no dump"),
+        },
+        [change(control, found=[1, 2])],
+        {"no rows": change({"op": ops.RESTORE}, written=[], found=[])},
+    )
+
+
 WITH_PODS: Mapping[str, Case] = {
     "network-policies": _policies(),
     "drain-budget": _drains(),
+    "backups": _backups(),
     "spread": _spread(),
     "autoscaler": _autoscaler(),
     "node-loss": _loss(),

@@ -16,7 +16,7 @@ from sim.backends.kubernetes.operators.external_secrets import target_secret
 from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_IN, ignored_fields
 from sim.backends.kubernetes.operators.monitoring import alertmanager_objects, prometheus_objects
 from sim.backends.kubernetes.operators.objects import secret, secret_values
-from sim.backends.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
+from sim.backends.kubernetes.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
 from sim.backends.kubernetes.operators.reconciling import Outcome, owned, status_of
 from sim.backends.kubernetes.operators.scrape_configuration import Monitored
 from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values
@@ -32,6 +32,8 @@ from sim.manifests.render.kustomize.stores import database_secret
 from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.topology.plan.model import Plan
 
+_ADMINISTRATOR = "servers/administration rabbitmq_admin_password"
+_LOGIN = ("someone", "generated")
 _SHOP = "e-commerce-prod"
 
 
@@ -66,9 +68,13 @@ def _changed(found: Object, **spec: Any) -> Object:
 
 
 def _synced(external: Object) -> tuple[dict[str, str], dict[str, str]]:
-    """The store's values, and the Secret's."""
-    stored = generated_values(each["remoteRef"]["property"] for each in external["spec"]["data"])
-    return stored, secret_values(target_secret(external, {"ecommerce": stored}))
+    """The store's values by entry and property, and the Secret's."""
+    references = [each["remoteRef"] for each in external["spec"]["data"]]
+    stored = generated_values(f"{each['key']} {each['property']}" for each in references)
+    entries: dict[str, dict[str, str]] = {}
+    for each in references:
+        entries.setdefault(each["key"], {})[each["property"]] = stored[f"{each['key']} {each['property']}"]
+    return stored, secret_values(target_secret(external, entries))
 
 
 def _gateway(*conditions: Object) -> tuple[Object, Object]:
@@ -108,10 +114,10 @@ def test_status_and_objects_name_the_stand_in_and_what_it_ignores() -> None:
 
 def test_template_is_merged_with_the_values_or_replaces_them() -> None:
     stored, merged = _synced(_one("ExternalSecret", "auth-mysql-secret"))
-    assert (merged["username"], merged["password"]) == ("auth_user", stored["AUTH_SERVICE_MYSQL_PASSWORD"])
+    assert (merged["username"], merged["password"]) == ("auth_user", stored["database/auth-service-mysql password"])
     stored, replaced = _synced(_one("ExternalSecret", "rabbitmq-cluster-definitions"))
     assert list(replaced) == ["definitions.json"]
-    assert json.loads(replaced["definitions.json"])["users"][0]["password"] == stored["RABBITMQ_ADMIN_PASSWORD"]
+    assert json.loads(replaced["definitions.json"])["users"][0]["password"] == stored[_ADMINISTRATOR]
 
 
 def test_alertmanager_keeps_its_own_template_and_gets_addresses_on_loopback() -> None:
@@ -151,9 +157,21 @@ def test_certificate_is_for_its_names_and_signed_by_the_authority_beside_it() ->
 def test_broker_pods_have_the_labels_settings_and_files_of_the_plan() -> None:
     node = _rendered()[0].of_kind("rabbitmq")[0]
     planned = {file.path: file.content for file in node.files}
-    objects = rabbitmq_objects(_all("RabbitmqCluster")[0], "cookie")
+    objects = rabbitmq_objects(_all("RabbitmqCluster")[0], "cookie", _LOGIN)
     files = _all("ConfigMap", objects)[0]["data"]
-    assert sorted(files["rabbitmq.conf"].splitlines()) == sorted(planned["/etc/rabbitmq/rabbitmq.conf"].splitlines())
+    running, stacked = (
+        set(files["rabbitmq.conf"].splitlines()),
+        set(planned["/etc/rabbitmq/rabbitmq.conf"].splitlines()),
+    )
+    # The operator keeps a fifth of the 2 GiB back. The disk limit is twice the rest, as documented.
+    assert running - stacked == {
+        "total_memory_available_override_value = 1717986919",
+        "disk_free_limit.absolute = 3435973838",
+    }
+    assert {line.split()[0] for line in stacked - running} == {
+        "total_memory_available_override_value",
+        "disk_free_limit.relative",
+    }
     template = _one("StatefulSet", "rabbitmq-cluster-server", objects)["spec"]["template"]
     assert node.labels.items() <= template["metadata"]["labels"].items()
     (container,) = template["spec"]["containers"]
@@ -162,9 +180,48 @@ def test_broker_pods_have_the_labels_settings_and_files_of_the_plan() -> None:
     assert name.replace("$(MY_POD_NAME)", node.name) == node.facts["node_name"]
 
 
+def _broker_container(cluster: Object) -> Object:
+    (stateful_set,) = _all("StatefulSet", rabbitmq_objects(cluster, "cookie", _LOGIN))
+    return dict(stateful_set["spec"]["template"]["spec"]["containers"][0])
+
+
+@pytest.mark.parametrize(
+    ("tag", "fails"), [("3.12-management", True), ("4.2.3", True), ("4.2.4", False), ("4.2", False), ("latest", False)]
+)
+def test_broker_before_4_2_4_gets_a_probe_that_it_cannot_pass_unless_annotated(tag: str, *, fails: bool) -> None:
+    """The rendered one is annotated. A cluster that has been ready goes on running."""
+    rendered = _changed(_all("RabbitmqCluster")[0], image=f"registry.example:5000/rabbitmq:{tag}")
+    plain = {**rendered, "metadata": {**rendered["metadata"], "annotations": {}}}
+    assert (STARTUP_PATH in str(_broker_container(plain).get("startupProbe"))) is fails
+    assert "startupProbe" not in _broker_container(rendered)
+    assert "startupProbe" not in _broker_container({**plain, "status": {GROWN: 3}})
+
+
+def test_operator_logs_in_as_a_user_of_the_imported_definitions() -> None:
+    stored, login = _synced(_one("ExternalSecret", "rabbitmq-cluster-default-user"))
+    assert (login["username"], login["password"]) == ("operator", stored[_ADMINISTRATOR])
+    assert login["default_user.conf"] == f"default_user = operator\ndefault_pass = {login['password']}\n"
+    made = _all("Secret", rabbitmq_objects(_all("RabbitmqCluster")[0], "cookie", _LOGIN))
+    assert [each["metadata"]["name"] for each in made] == ["rabbitmq-cluster-erlang-cookie"]
+
+
+def test_broker_as_people_write_it_has_a_default_user_the_operators_disk_limit_and_listed_peers() -> None:
+    written = (
+        "cluster_formation.peer_discovery_backend = rabbit_peer_discovery_k8s\n"
+        "cluster_formation.k8s.host = kubernetes.default\ndisk_free_limit.relative = 2.0\ndefault_user = shop\n"
+    )
+    cluster = _changed(_all("RabbitmqCluster")[0], secretBackend={}, rabbitmq={"additionalConfig": written})
+    objects = rabbitmq_objects(cluster, "cookie", _LOGIN)
+    login = secret_values(_one("Secret", "rabbitmq-cluster-default-user", objects))
+    assert (login["username"], login["password"]) == ("shop", "generated")
+    configuration = _all("ConfigMap", objects)[0]["data"]["rabbitmq.conf"]
+    assert "disk_free_limit.absolute = 2GB" in configuration
+    assert "k8s" not in configuration
+
+
 def test_broker_of_one_node_without_storage_lists_itself_and_has_no_claim() -> None:
     cluster = _changed(_all("RabbitmqCluster")[0], replicas=1, rabbitmq={}, persistence={"storage": "0Gi"})
-    objects = rabbitmq_objects(cluster, "cookie")
+    objects = rabbitmq_objects(cluster, "cookie", _LOGIN)
     assert _all("ConfigMap", objects)[0]["data"]["rabbitmq.conf"].count("classic_config.nodes.") == 1
     spec = _all("StatefulSet", objects)[0]["spec"]
     assert "volumeClaimTemplates" not in spec

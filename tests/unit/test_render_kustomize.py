@@ -15,10 +15,12 @@ from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli.render import render
 from sim.errors import BadInput
 from sim.manifests.render.documented import documented_images
+from sim.manifests.render.kustomize.backups import schedule
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.render.kustomize.tree import kustomize_tree
 from sim.manifests.render.owned_files import write_owned
 from sim.servers.planning.pods import build_plan
+from sim.servers.vault.entries import vault_places
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
 from sim.topology.policy.kustomize import build_all
@@ -128,12 +130,20 @@ def _policies(cluster: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("environment", ENVIRONMENTS)
-def test_overlay_network_policies_are_the_enforced_ones_plus_minio_setup(
+def test_overlay_network_policies_are_the_enforced_ones_plus_those_of_jobs_and_operators(
     built: Mapping[str, Path], environment: str
 ) -> None:
     deployed = _policies(load_manifests(built[environment]).cluster)
     enforced = _policies(cluster_of(_plan(environment)))
     added = {f"e-commerce-messaging/allow-minio-setup-{way}" for way in ("ingress", "egress")}
+    main = _plan(environment).namespace
+    added |= {
+        "e-commerce-messaging/allow-rabbitmq-cluster-operator-ingress",
+        f"{main}/allow-acme-http01-solver-ingress",
+    }
+    if environment == "production":
+        added |= {f"{main}/allow-mysql-backup-{way}" for way in ("ingress", "egress")}
+        added.add("e-commerce-messaging/allow-mysql-backup-store-ingress")
     assert deployed.keys() - enforced.keys() == added
     assert {name: policy for name, policy in deployed.items() if name not in added} == enforced
 
@@ -186,21 +196,68 @@ def test_topology_without_redis_and_with_other_environments_is_rendered(tmp_path
 
 
 def test_secrets_template_names_every_secret_and_has_no_values(tree: Path) -> None:
-    names = yaml.safe_load((tree / "k8s/base/secrets/secrets-template.yaml").read_text())["stringData"]
+    """In the layout that ``secrets/own-only`` tries."""
+    entries = {
+        each["metadata"]["annotations"]["sim.local/vault-path"]: each["stringData"]
+        for each in _objects(tree / "k8s/base/secrets/secrets-template.yaml")
+    }
     others = {"RABBITMQ_ERLANG_COOKIE", "TRAEFIK_CERTIFICATE"}  # from RabbitMQ's operator and from cert-manager
-    assert set(_plan("production").secret_names) - others <= set(names)
-    assert set(names.values()) == {""}
+    places = vault_places(read_topology_file(None).topology, set(_plan("production").secret_names) - others)
+    assert all(place.name in entries[place.path] for place in places.values())
+    assert entries["database/orders-service-mysql"] == {"password": ""}
+    assert {value for properties in entries.values() for value in properties.values()} == {""}
     assert all("${" not in file.read_text() for file in tree.rglob("*.yaml"))
+
+
+def _pod(workload: dict[str, Any]) -> dict[str, Any]:
+    return dict(workload["spec"].get("jobTemplate", workload)["spec"]["template"]["spec"])
+
+
+def test_jobs_have_public_images_and_argo_cd_replaces_them(built: Mapping[str, Path]) -> None:
+    jobs = [each for each in _objects(built["production"]) if each["kind"] in {"Job", "CronJob"}]
+    containers = [one for job in jobs for key in ("initContainers", "containers") for one in _pod(job).get(key, ())]
+    assert {one["image"].partition(":")[0] for one in containers} == {"mysql", "quay.io/minio/mc"}
+    hooks = [job["metadata"]["annotations"]["argocd.argoproj.io/hook"] for job in jobs if job["kind"] == "Job"]
+    assert hooks == ["Sync", "Sync"]
+
+
+def test_production_alone_backs_up_every_database_with_a_password_of_its_own(built: Mapping[str, Path]) -> None:
+    assert [name for name, file in built.items() if "kind: CronJob" in file.read_text()] == ["production"]
+    objects = _objects(built["production"])
+    (cron_job,) = (each for each in objects if each["kind"] == "CronJob")
+    given = {
+        (each["metadata"]["name"], variable["valueFrom"]["secretKeyRef"]["key"])
+        for each in objects
+        if each["kind"] == "Deployment"
+        for variable in _pod(each)["containers"][0].get("env", ())
+        if variable["name"] == "MYSQL_BACKUP_PASSWORD"
+    }
+    servers = [server.name for server in _plan("production").of_kind("mysql")]
+    assert given == {(name, name) for name in servers}
+    for step in _pod(cron_job)["initContainers"]:
+        assert [one.partition(":")[0] for one in step["env"][0]["value"].split()] == servers
+    assert [schedule(s) for s in (7 * 86_400, 6 * 3600, 90)] == ["0 2 * * *", "0 */6 * * *", "*/1 * * * *"]
+
+
+def test_each_environments_application_has_a_file_of_its_own(tree: Path) -> None:
+    folder = tree / "k8s/manifests/argocd"
+    own = [one for name in ENVIRONMENTS for one in _objects(folder / name / "application.yaml")]
+    assert own == _objects(folder / "applications.yaml")
+
+
+def test_monitor_finds_kube_state_metrics_by_its_charts_port(built: Mapping[str, Path]) -> None:
+    (monitor,) = (o for o in _objects(built["production"]) if o["metadata"]["name"] == "kube-state-metrics")
+    assert {endpoint["port"] for endpoint in monitor["spec"]["endpoints"]} == {"http", "http-metrics"}
 
 
 def test_pods_meet_the_restricted_pod_security_standard(built: Mapping[str, Path]) -> None:
     for each in _objects(built["production"]):
-        if each["kind"] in {"Deployment", "Job"}:
-            pod = each["spec"]["template"]["spec"]
+        if each["kind"] in {"Deployment", "Job", "CronJob"}:
+            pod = _pod(each)
             assert pod["securityContext"]["runAsNonRoot"]
             assert pod["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}
             assert not pod["automountServiceAccountToken"]
-            for container in pod["containers"]:
+            for container in (*pod["containers"], *pod.get("initContainers", ())):
                 assert container["securityContext"]["capabilities"] == {"drop": ["ALL"]}
                 assert container["securityContext"]["allowPrivilegeEscalation"] is False
                 assert container["resources"]["limits"]

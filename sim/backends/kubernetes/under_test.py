@@ -76,8 +76,8 @@ class ClusterAccess:
         return copy.deepcopy(list(self.manifests(self.overlay(environment)).objects))
 
     def applications(self) -> list[Object]:
-        folder = self._tree / self._layout.manifests["argocd"]
-        return copy.deepcopy(list(self.manifests(folder).objects)) if folder.is_dir() else []
+        file = self._tree / self._layout.manifests["argocd"] / "applications.yaml"
+        return copy.deepcopy(list(self.manifests(file).objects)) if file.is_file() else []
 
     def manifests(self, folder: Path) -> Manifests:
         """Of a folder in the tree; built once."""

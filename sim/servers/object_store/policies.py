@@ -31,6 +31,14 @@ def own_bucket(bucket: str) -> dict[str, Any]:
     }
 
 
+def without_deletion(bucket: str) -> dict[str, Any]:
+    """As :func:`own_bucket`, for a writer of backups: only the life-cycle rule deletes them."""
+    policy = own_bucket(bucket)
+    for statement in policy["Statement"]:
+        statement["Action"] = [action for action in statement["Action"] if not action.startswith("s3:Delete")]
+    return policy
+
+
 def allowing(principals: Iterable[str], actions: Iterable[str], bucket: str) -> dict[str, Any]:
     """A bucket policy that allows ``principals`` (``*``: anyone) ``actions`` on the bucket and its objects."""
     return {

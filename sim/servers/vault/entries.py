@@ -16,6 +16,15 @@ from sim.topology.plan.access import broker_users, bucket_users, cache_users
 from sim.topology.plan.draft import secret_name
 from sim.topology.plan.model import PLACEHOLDER
 
+ADMINISTRATION = "servers/administration"
+
+
+class Property(NamedTuple):
+    """Where the store has one secret."""
+
+    path: str
+    name: str
+
 
 class Entry(NamedTuple):
     """``properties`` may hold ``${SECRET}``; ``readers`` are deployments."""
@@ -51,7 +60,18 @@ def all_entries(topology: Topology, secret_names: Iterable[str]) -> tuple[Entry,
     """:func:`entries`, and one that no service may read with the stack's other secrets: the servers' own accounts."""
     elsewhere = {*secrets_in(topology), *store_keys(topology)}
     others = {name.lower(): f"${{{name}}}" for name in secret_names if name not in elsewhere}
-    return (*entries(topology), *([Entry("servers/administration", others)] if others else []))
+    return (*entries(topology), *([Entry(ADMINISTRATION, others)] if others else []))
+
+
+def vault_places(topology: Topology, secret_names: Iterable[str]) -> Mapping[str, Property]:
+    """Secret's name → its place in :func:`all_entries`."""
+    known = {
+        found[1]: Property(entry.path, name)
+        for entry in entries(topology)
+        for name, text in entry.properties.items()
+        if (found := PLACEHOLDER.fullmatch(text))
+    }
+    return {name: known.get(name, Property(ADMINISTRATION, name.lower())) for name in secret_names}
 
 
 def store_keys(topology: Topology) -> frozenset[str]:

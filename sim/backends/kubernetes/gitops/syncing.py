@@ -29,6 +29,7 @@ from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of, names
 from sim.errors import BadInput, Refused, RigError, SimError
 
 _MANAGER = "argocd-controller"
+_HOOK = "argocd.argoproj.io/hook"
 _HISTORY = 10
 _SHOWN_REFUSALS = 5
 
@@ -117,13 +118,14 @@ class Syncer:
     def _sync(self, settings: Settings, compared: Sequence[Compared], *, prune: bool) -> list[tuple[Object, str]]:
         """Returns what the server refused. Nothing is applied after a refused dry run, nor pruned after any refusal."""
         options, namespace = settings.sync_policy.sync_options, settings.destination.namespace
-        refusals = [(each.wanted, each.refusal) for each in compared if each.refusal]
+        refusals = [(each.wanted, each.refusal) for each in compared if each.refusal and not _is_replaced(each)]
         if refusals:
             return refusals
         ignored = settings.ignore_differences if RESPECT_IGNORED in options else ()
         wanted = [keeping_ignored(each, ignored) for each in compared if not (each.synced or each.to_prune)]
         if CREATE_NAMESPACE in options and self._api.get(NAMESPACES, "", namespace) is None:
             wanted.insert(0, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}})
+        refusals += self._delete([each for each in compared if _is_replaced(each)])
         for each in wanted:
             try:
                 self._applier.apply(each)
@@ -150,6 +152,11 @@ class Syncer:
 
     def _patch(self, application: Object, change: Object) -> None:
         self._api.patch(APPLICATIONS, namespace_of(application), name_of(application), change)
+
+
+def _is_replaced(compared: Compared) -> bool:
+    """A hook that cannot be changed in place, such as a Job with another image, is deleted and created again."""
+    return _HOOK in compared.wanted["metadata"].get("annotations", {}) and "immutable" in compared.refusal
 
 
 def automatic_sync(settings: Settings, commit: str, compared: Sequence[Compared], before: Object) -> Object | None:

@@ -95,6 +95,7 @@ CUSTOM_KINDS: Mapping[Resource, CustomKind] = {
             affinity=_ANY,
             rabbitmq=_object(additionalConfig=_TEXT, additionalPlugins=_list(_TEXT)),
             override=_ANY,
+            secretBackend=_object(externalSecret=_NAMED),
             terminationGracePeriodSeconds={"type": "integer", "minimum": 0},
         ),
     ),

@@ -18,7 +18,10 @@ from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import (
     CONTAINER,
     COOKIE,
+    GROWN,
     cookie_name,
+    default_user_name,
+    fails_startup_probe,
     node_name,
     pod_names,
     rabbitmq_objects,
@@ -36,10 +39,12 @@ from sim.backends.kubernetes.resources import (
     namespace_of,
 )
 from sim.errors import Refused
+from sim.manifests.render.kustomize.messaging import LEGACY_PROBE
 from sim.servers.rabbitmq.plan import HUNG_IMPORT
 
-_GROWN = "queuesGrownToReplicas"
-"""A field of the status."""
+_NEVER_READY = (
+    f", and none will be: the operator's startup probe needs RabbitMQ 4.2.4, or the annotation {LEGACY_PROBE}"
+)
 _HUNG_AFTER = timedelta(seconds=30)
 _RESYNC_S = 10.0
 
@@ -65,26 +70,31 @@ class _Operator:
 
     def outcome_of(self, cluster: Object) -> Outcome:
         replicas, store = cluster["spec"]["replicas"], self._context.cache.store(PODS)
-        objects = rabbitmq_objects(cluster, self._cookie(cluster))
+        (cookie,) = self._generated(cluster, cookie_name(cluster), COOKIE)
+        user, password = self._generated(cluster, default_user_name(cluster), "username", "password")
+        objects = rabbitmq_objects(cluster, cookie, (user, password))
         pods = [pod for name in pod_names(cluster) if (pod := store.get(namespace_of(cluster), name))]
         waiting = [pod for pod in pods if not has_condition(pod, "Ready")]
         key = cluster["metadata"]["uid"], replicas
-        grown = key in self._grown or cluster.get("status", {}).get(_GROWN) == replicas
+        grown = key in self._grown or cluster.get("status", {}).get(GROWN) == replicas
         message = f"{len(pods) - len(waiting)} of {replicas} nodes are ready"
         if waiting or len(pods) < replicas:
             if not grown:
                 self._replace_hung(waiting)
+                message += _NEVER_READY if fails_startup_probe(cluster) else ""
             return Outcome(objects, ready=False, message=message)
         if not grown and replicas > 1:
             self._grow(cluster, pods)
             self._grown.add(key)
-        return Outcome(objects, ready=True, message=message, status={_GROWN: replicas})
+        return Outcome(objects, ready=True, message=message, status={GROWN: replicas})
 
-    def _cookie(self, cluster: Object) -> str:
-        key = namespace_of(cluster), cookie_name(cluster)
+    def _generated(self, cluster: Object, secret: str, *names: str) -> list[str]:
+        """These values of one of the cluster's Secrets, or new ones."""
+        key = namespace_of(cluster), secret
         # The cache may not have the Secret yet that was written a moment ago.
         present = self._context.cache.store(SECRETS).get(*key) or self._context.api.get(SECRETS, *key)
-        return secret_values(present).get(COOKIE) or generate([COOKIE])[COOKIE]
+        values = {**generate(names), **secret_values(present)}
+        return [values[name] for name in names]
 
     def _grow(self, cluster: Object, pods: Sequence[Object]) -> None:
         """A queue that was declared before all nodes had joined has no replica on the later ones."""

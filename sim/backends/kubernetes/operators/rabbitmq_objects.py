@@ -1,23 +1,37 @@
 """The objects for a RabbitmqCluster, with the names, labels, paths and probe that the RabbitMQ Cluster Operator gives.
 
-Nodes find each other by a list instead of asking the Kubernetes API, which pods do not reach here. There is no default
-user: users come from definitions or from ``additionalConfig``. There is no preStop hook, with which the real operator
-keeps a node running for as long as a queue would lose its majority without it.
+Nodes find each other by a list instead of asking the Kubernetes API, which pods do not reach here. There is no preStop
+hook, with which the real operator keeps a node running for as long as a queue would lose its majority without it.
 """
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
 from typing import Any
 
 from sim.backends.kubernetes.operators.objects import CHECKSUM, checksum, data_claim, documented_image, secret
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.manifests.read.values import amount
+from sim.manifests.render.kustomize.messaging import (
+    ABSOLUTE_DISK_LIMIT,
+    HTTP_PROBE_SINCE,
+    LEGACY_PROBE,
+    TOTAL_MEMORY,
+    node_memory_bytes,
+)
 from sim.manifests.render.kustomize.objects import PART_OF, container_security, kubernetes_object, pod_security
 from sim.servers.rabbitmq.plan import ERLANG_FLAGS, OPERATOR_GRACE_S
 from sim.topology.plan.pod_labels import BROKER, NAME, operator_labels
 
 CONTAINER = "rabbitmq"
 COOKIE = ".erlang.cookie"
+GROWN = "queuesGrownToReplicas"
+"""A field of the status, set when all nodes were ready for the first time."""
+STARTUP_PATH = "/api/health/checks/reached-target-cluster-size"
+_USER_FILE = "default_user.conf"
+_CONF_D = "/etc/rabbitmq/conf.d"
+_DISCOVERY = re.compile(r"cluster_formation\.(?:k8s\.|peer_discovery_backend\s*=\s*(?:rabbit_peer_discovery_)?k8s)")
 _USER = 999
 _HOME = "/var/lib/rabbitmq"
 _PLUGINS = ("rabbitmq_peer_discovery_k8s", "rabbitmq_prometheus", "rabbitmq_management")
@@ -38,6 +52,20 @@ def cookie_name(cluster: Object) -> str:
     return f"{name_of(cluster)}-erlang-cookie"
 
 
+def default_user_name(cluster: Object) -> str:
+    return f"{name_of(cluster)}-default-user"
+
+
+def fails_startup_probe(cluster: Object) -> bool:
+    """Whether the real operator, from 2.22 on, probes a path that the image's version does not have."""
+    image = cluster["spec"].get("image", "").partition("@")[0]
+    tag = re.search(r":(\d+(?:\.\d+)*)[^:/]*$", image)
+    version = tuple(map(int, tag[1].split("."))) if tag else HTTP_PROBE_SINCE
+    # A tag such as 4.2 names the last release of its series.
+    is_older = version < HTTP_PROBE_SINCE[: len(version)]
+    return is_older and LEGACY_PROBE not in (cluster["metadata"].get("annotations") or {})
+
+
 def pod_names(cluster: Object) -> list[str]:
     return [f"{stateful_set_name(cluster)}-{number}" for number in range(cluster["spec"]["replicas"])]
 
@@ -46,7 +74,8 @@ def node_name(cluster: Object, pod: str) -> str:
     return f"rabbit@{pod}.{name_of(cluster)}-nodes.{namespace_of(cluster)}"
 
 
-def rabbitmq_objects(cluster: Object, cookie: str) -> list[Object]:
+def rabbitmq_objects(cluster: Object, cookie: str, login: tuple[str, str]) -> list[Object]:
+    """``login``: the default user and its password, unless the cluster's configuration or a Secret names them."""
     name, settings = name_of(cluster), _settings(cluster)
     labels = {**operator_labels(name, BROKER), PART_OF: "rabbitmq"}
     plugins = dict.fromkeys([*_PLUGINS, *cluster["spec"].get("rabbitmq", {}).get("additionalPlugins", ())])
@@ -63,6 +92,7 @@ def rabbitmq_objects(cluster: Object, cookie: str) -> list[Object]:
 
     return [
         secret(cookie_name(cluster), {COOKIE: cookie}),
+        *([] if _own_user_secret(cluster) else [_default_user(cluster, settings, login, ports["amqp"])]),
         kubernetes_object("ConfigMap", "v1", f"{name}-server-conf", labels=labels, data=files),
         service(name, ports),
         service(f"{name}-nodes", _NODE_PORTS, clusterIP="None", publishNotReadyAddresses=True),
@@ -72,6 +102,26 @@ def rabbitmq_objects(cluster: Object, cookie: str) -> list[Object]:
     ]
 
 
+def _own_user_secret(cluster: Object) -> str:
+    return str(cluster["spec"].get("secretBackend", {}).get("externalSecret", {}).get("name", ""))
+
+
+def _default_user(cluster: Object, settings: Mapping[str, str], login: tuple[str, str], port: int) -> Object:
+    user, password = settings.get("default_user", login[0]), settings.get("default_pass", login[1])
+    host = f"{name_of(cluster)}.{namespace_of(cluster)}.svc"
+    values = {
+        "username": user,
+        "password": password,
+        _USER_FILE: f"default_user = {user}\ndefault_pass = {password}\n",
+        "provider": "rabbitmq",
+        "type": "rabbitmq",
+        "host": host,
+        "port": str(port),
+        "connection_string": f"amqp://{user}:{password}@{host}:{port}/",
+    }
+    return secret(default_user_name(cluster), values)
+
+
 def _settings(cluster: Object) -> dict[str, str]:
     spec = cluster["spec"]
     members = {
@@ -79,7 +129,8 @@ def _settings(cluster: Object) -> dict[str, str]:
         for number, pod in enumerate(pod_names(cluster), 1)
     }
     limit_bytes = amount(spec.get("resources", {}).get("limits", {}).get("memory"))
-    lines = (line.partition("=") for line in spec.get("rabbitmq", {}).get("additionalConfig", "").splitlines())
+    written = spec.get("rabbitmq", {}).get("additionalConfig", "").splitlines()
+    lines = (line.partition("=") for line in written if not _DISCOVERY.match(line.strip()))
     return {
         "cluster_name": name_of(cluster),
         "cluster_partition_handling": "pause_minority",
@@ -87,7 +138,8 @@ def _settings(cluster: Object) -> dict[str, str]:
         **members,
         "log.console": "true",
         "log.file": "false",
-        **({"total_memory_available_override_value": str(int(limit_bytes))} if limit_bytes else {}),
+        ABSOLUTE_DISK_LIMIT: "2GB",  # it wins over a relative limit
+        **({TOTAL_MEMORY: str(node_memory_bytes(int(limit_bytes)))} if limit_bytes else {}),
         **{key.strip(): value.strip() for key, equals, value in lines if equals and not key.lstrip().startswith("#")},
     }
 
@@ -104,6 +156,7 @@ def _stateful_set(cluster: Object, labels: dict[str, str], files: dict[str, str]
     volumes = [
         {"name": "rabbitmq-erlang-cookie", "emptyDir": {}},
         {"name": "rabbitmq-confd", "configMap": {"name": f"{name}-server-conf"}},
+        {"name": "default-user", "secret": {"secretName": _own_user_secret(cluster) or default_user_name(cluster)}},
         *([] if claims else [{"name": "persistence", "emptyDir": {}}]),
     ]
     pod = {
@@ -142,6 +195,7 @@ def _container(cluster: Object, files: list[str], ports: dict[str, int]) -> Obje
         "env": [
             {"name": "MY_POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
             {"name": "RABBITMQ_NODENAME", "value": node_name(cluster, "$(MY_POD_NAME)")},
+            {"name": "RABBITMQ_CONFIG_FILES", "value": _CONF_D},
             {"name": "RABBITMQ_USE_LONGNAME", "value": "true"},
             {"name": "RABBITMQ_ERLANG_COOKIE", "valueFrom": cookie},
             {"name": "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "value": ERLANG_FLAGS},
@@ -149,14 +203,27 @@ def _container(cluster: Object, files: list[str], ports: dict[str, int]) -> Obje
         ],
         "ports": [{"name": port, "containerPort": number} for port, number in (ports | _NODE_PORTS).items()],
         "resources": spec.get("resources", {}),
+        **_startup_probe(cluster),
         "readinessProbe": {"tcpSocket": {"port": "amqp"}, "initialDelaySeconds": 10, "periodSeconds": 10},
         "securityContext": container_security(read_only_root=False),
         "volumeMounts": [
             {"name": "rabbitmq-erlang-cookie", "mountPath": _HOME},
             {"name": "persistence", "mountPath": f"{_HOME}/mnesia"},
             *({"name": "rabbitmq-confd", "mountPath": f"/etc/rabbitmq/{file}", "subPath": file} for file in files),
+            {"name": "default-user", "mountPath": f"{_CONF_D}/11-{_USER_FILE}", "subPath": _USER_FILE},
         ],
     }
+
+
+def _startup_probe(cluster: Object) -> Object:
+    """The real operator's, where it decides something: the image that runs here may be older than its tag says.
+
+    A cluster that has been ready, such as one that an earlier release of sim started, goes on running.
+    """
+    if not fails_startup_probe(cluster) or GROWN in cluster.get("status", {}):
+        return {}
+    timing = {"initialDelaySeconds": 10, "periodSeconds": 10, "timeoutSeconds": 5, "failureThreshold": 30}
+    return {"startupProbe": {"httpGet": {"path": STARTUP_PATH, "port": "management"}, **timing}}
 
 
 def _merged(base: Any, override: Any) -> Any:

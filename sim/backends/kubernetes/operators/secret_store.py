@@ -6,7 +6,7 @@ A property is generated when it is first asked for. Whoever writes one before, o
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from sim.backends.containers.secrets import generate
 from sim.backends.kubernetes.api import KubernetesApi
@@ -14,6 +14,8 @@ from sim.backends.kubernetes.operators.kinds import STAND_IN
 from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object
 from sim.errors import BadInput
+from sim.servers.vault.entries import vault_places
+from sim.topology.model import Topology
 from sim.topology.plan.model import LOOPBACK
 
 NAMESPACE = "secret-store"
@@ -37,21 +39,40 @@ def entry_name(key: str) -> str:
 
 def generated_values(properties: Iterable[str]) -> dict[str, str]:
     return {
-        name: next((form for ending, form in _FORMS.items() if name.endswith(ending)), "{}").format(value)
+        name: next((form for ending, form in _FORMS.items() if name.upper().endswith(ending)), "{}").format(value)
         for name, value in generate(properties).items()
     }
 
 
-def stored_secrets(api: KubernetesApi, key: str, properties: Iterable[str] = ()) -> dict[str, str]:
-    """All properties of an entry, after generating those of ``properties`` that it lacks.
+def platform_secrets(api: KubernetesApi, topology: Topology, names: Iterable[str]) -> dict[str, str]:
+    """The plan's secrets by name, from the entries that the rendered tree reads.
 
-    The rendered tree's entry is called like the topology, and its properties like the plan's secrets. Raises Refused
-    when somebody else wrote the entry at the same moment.
+    An earlier release kept all in one entry, called like the platform. Its values carry over: volumes depend on them.
+    """
+    earlier = secret_values(api.get(SECRETS, NAMESPACE, entry_name(topology.name)))
+    by_entry: dict[str, dict[str, str]] = {}
+    for name, place in vault_places(topology, names).items():
+        by_entry.setdefault(place.path, {})[place.name] = name
+    found = {}
+    for path, wanted in by_entry.items():
+        known = {property_: earlier[name] for property_, name in wanted.items() if name in earlier}
+        values = stored_secrets(api, path, wanted, known)
+        found |= {name: values[property_] for property_, name in wanted.items()}
+    return found
+
+
+def stored_secrets(
+    api: KubernetesApi, key: str, properties: Iterable[str] = (), initial: Mapping[str, str] | None = None
+) -> dict[str, str]:
+    """All properties of an entry, after adding those of ``properties`` that it lacks: from ``initial``, or generated.
+
+    Raises Refused when somebody else wrote the entry at the same moment.
     """
     name = entry_name(key)
     entry = api.get(SECRETS, NAMESPACE, name)
     values = secret_values(entry)
     missing = generated_values(set(properties) - set(values))
+    missing |= {each: value for each, value in (initial or {}).items() if each in missing}
     if missing and entry is None:
         create_entry(api, secret(name, missing))
     elif missing and entry is not None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Sequence
 
 from sim.backends.kubernetes.resources import Object
+from sim.manifests.render.kustomize import backups, entry, messaging
 from sim.manifests.render.kustomize.credentials import files_secret
 from sim.manifests.render.kustomize.objects import kubernetes_object, resources
 from sim.manifests.render.kustomize.stores import file_mounts
@@ -15,19 +17,31 @@ from sim.topology.plan.pod_labels import NAME
 
 OUTSIDE_THE_OVERLAY = tuple(name for name, kind in KINDS.items() if kind.on_kubernetes == "beside")
 """Kinds of servers."""
+_UNPLANNED = {backups.NAME, f"{backups.NAME}-setup", messaging.OPERATOR, entry.SOLVER}
+"""Scenarios hold the platform against its plan, which has none of these; ``kubernetes/backups`` tries the backups."""
 _OF_TRAEFIK = ("traefik.io/", "cert-manager.io/")
 
 
 def planned_objects(overlay: Sequence[Object], plan: Plan, complete: Plan) -> list[Object]:
     """Without the objects of the servers that ``plan`` leaves out of ``complete``. Policies and credentials stay."""
     absent = {server.app for server in complete.servers} - {server.app for server in plan.servers}
-    absent |= {f"{app}-setup" for app in absent}
+    absent |= {f"{app}-setup" for app in absent} | _UNPLANNED
     unserved = () if plan.of_kind("traefik") else _OF_TRAEFIK
     return [
-        found
+        _without_backup_account(found)
         for found in overlay
         if found["metadata"].get("labels", {}).get(NAME) not in absent and not found["apiVersion"].startswith(unserved)
     ]
+
+
+def _without_backup_account(found: Object) -> Object:
+    if found["kind"] != "Deployment":
+        return found
+    changed = copy.deepcopy(found)
+    for container in changed["spec"]["template"]["spec"]["containers"]:
+        if "env" in container:
+            container["env"] = [each for each in container["env"] if each["name"] != backups.PASSWORD_VARIABLE]
+    return changed
 
 
 def beside_the_overlay(plan: Plan, topology: Topology) -> list[Object]:

@@ -16,7 +16,7 @@ from sim.backends.kubernetes.manifests import Manifests
 from sim.backends.kubernetes.operators import certificates
 from sim.backends.kubernetes.operators.kinds import CERTIFICATES
 from sim.backends.kubernetes.operators.objects import secret_values
-from sim.backends.kubernetes.operators.secret_store import stored_secrets
+from sim.backends.kubernetes.operators.secret_store import platform_secrets
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_servers
@@ -47,7 +47,7 @@ def raise_platform(
     """``images``: deployment → the user's own. Raises BadInput for refused manifests, NotReady for a server."""
     access, cluster = _access(running, images), running.cluster
     began = datetime.now(UTC).isoformat(timespec="seconds")
-    secrets = stored_secrets(running.api, plan.platform, plan.secret_names)
+    secrets = platform_secrets(running.api, access.document.topology, plan.secret_names)
     saved = StackState(cluster.id, began, running.keep, False, "", cluster.topology, plan, secrets)  # noqa: FBT003
     manifests = access.manifests(access.overlay(plan.environment))
     objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
@@ -121,7 +121,8 @@ def _apply(running: RunningCluster, manifests: Manifests, objects: Sequence[Obje
 def _secrets(running: RunningCluster, plan: Plan) -> dict[str, str]:
     """The store's, but for those that operators make: the broker's cookie and the ingress' certificate."""
     api = running.api
-    found = stored_secrets(api, plan.platform)
+    topology = parse_topology(running.cluster.topology, "the cluster's topology")
+    found = platform_secrets(api, topology, plan.secret_names)
     for node in plan.of_kind("rabbitmq")[:1]:
         for cookie in secret_values(api.get(SECRETS, node.namespace, f"{node.app}-erlang-cookie")).values():
             found[COOKIE_SECRET] = cookie

@@ -1,7 +1,6 @@
 """ExternalSecrets (section 10): names of credentials, never their values.
 
-The vault has one entry per platform, with a property for each secret of the plan; ``.env`` of a Compose project has the
-same names.
+The vault has the layout of :mod:`sim.servers.vault.entries`: an entry for each login, and one for the servers' own.
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ from collections.abc import Iterable, Mapping
 
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object
 from sim.servers.alertmanager.plan import format_hours
+from sim.servers.vault.entries import vault_places
 from sim.topology.model import Topology
 from sim.topology.plan.model import PLACEHOLDER, FileSpec
 
@@ -26,11 +26,12 @@ def external_secret(
     template: Mapping[str, str] | None = None,
     merged: bool = False,
 ) -> Object:
-    """A Secret of that name. ``keys`` maps its keys to the vault's properties.
+    """A Secret of that name. ``keys`` maps its keys to the names of the plan's secrets.
 
     ``template`` is rendered from them, and replaces them unless ``merged``.
     """
     documented = topology.security.external_secrets
+    places = vault_places(topology, keys.values())
     target: Object = {"name": name, "creationPolicy": "Owner"}
     if template:
         target["template"] = {"mergePolicy": "Merge" if merged else "Replace", "data": dict(template)}
@@ -44,8 +45,8 @@ def external_secret(
             "secretStoreRef": {"name": documented.store if documented else _STORE, "kind": "SecretStore"},
             "target": target,
             "data": [
-                {"secretKey": key, "remoteRef": {"key": topology.name, "property": property_}}
-                for key, property_ in keys.items()
+                {"secretKey": key, "remoteRef": {"key": places[secret].path, "property": places[secret].name}}
+                for key, secret in keys.items()
             ],
         },
     )

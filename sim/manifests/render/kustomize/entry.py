@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from sim.manifests.render.kustomize.allowing import allow, peer, tcp
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object, recommended_labels
 from sim.servers.traefik.routing import SECURE, TLS_OPTIONS, entrances, middlewares, routing_rule
 from sim.topology.model import Environment, Topology
 
+SOLVER = "acme-http01-solver"
+_SOLVER_LABELS = {"acme.cert-manager.io/http01-solver": "true"}
+_SOLVER_PORT = 8089
 _TRAEFIK = "traefik.io/v1alpha1"
 
 
@@ -46,6 +50,15 @@ def certificate(topology: Topology, environment: Environment) -> list[Object]:
     }
     labels = recommended_labels(topology.name, topology.gateway.name, "ingress")
     return [kubernetes_object("Certificate", "cert-manager.io/v1", topology.gateway.name, labels=labels, spec=spec)]
+
+
+def solver_policy(topology: Topology) -> list[Object]:
+    """For an HTTP-01 challenge cert-manager starts a pod beside the Certificate, which deny-all would cut off."""
+    if topology.ingress is None or not topology.ingress.tls_termination:
+        return []
+    rule = {"from": [peer({}, topology.ingress.namespace)], "ports": tcp(_SOLVER_PORT)}
+    reason = "the certificate authority reaches cert-manager's solver through the ingress controller"
+    return [allow(SOLVER, _SOLVER_LABELS, rule, reason=reason, part_of=SOLVER)]
 
 
 def _tls_secret(topology: Topology) -> str:

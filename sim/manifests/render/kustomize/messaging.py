@@ -1,30 +1,32 @@
-"""The RabbitMQ cluster for its operator, and the job that creates the buckets of the object store."""
+"""The RabbitMQ cluster for its operator."""
 
 from __future__ import annotations
 
-from sim.manifests.render.compose_setup import setup_services
-from sim.manifests.render.kustomize.credentials import files_secret
-from sim.manifests.render.kustomize.objects import (
-    Object,
-    container_security,
-    kubernetes_object,
-    pod_security,
-    recommended_labels,
-    resources,
-)
+from sim.manifests.render.kustomize.allowing import allow, is_isolated, peer, tcp
+from sim.manifests.render.kustomize.credentials import external_secret, files_secret
+from sim.manifests.render.kustomize.objects import Object, kubernetes_object, recommended_labels, resources
 from sim.manifests.render.kustomize.stores import file_mounts
-from sim.manifests.render.policies import ADDED
 from sim.topology.model import Topology
-from sim.topology.plan.model import FileSpec, Plan
-from sim.topology.plan.pod_labels import APP, COMPONENT
-from sim.topology.plan.policies import DNS_LABELS, DNS_NAMESPACE
-from sim.topology.policy.objects import NAMESPACE_NAME_LABEL, Direction
+from sim.topology.plan.model import Plan, ServerSpec
+from sim.topology.plan.pod_labels import NAME, PART
 from sim.topology.quantities import format_memory
 
+LEGACY_PROBE = "rabbitmq.com/legacy-startup-probe"
+"""Without this annotation the operator, from 2.22 on, probes an HTTP path that older servers lack."""
+HTTP_PROBE_SINCE = (4, 2, 4)
+OPERATOR = "rabbitmq-cluster-operator"
+TOTAL_MEMORY = "total_memory_available_override_value"
+ABSOLUTE_DISK_LIMIT = "disk_free_limit.absolute"
+
+_RELATIVE_DISK_LIMIT = "disk_free_limit.relative"
+_OPERATOR_NAMESPACE = "rabbitmq-system"
+_MOST_HEADROOM_BYTES = 2 * 2**30
 _CONFIGURATION = "rabbitmq.conf"
 _DEFINITIONS = "definitions.json"
 _ALWAYS_ENABLED = frozenset({"rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_peer_discovery_k8s"})
-_SETUP_USER = 65534
+_LISTED_PEERS = (
+    "# The nodes are listed, so they need no access to the Kubernetes API. The list does not follow replicas."
+)
 
 
 def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
@@ -36,14 +38,16 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
         "containers": [{"name": "rabbitmq", "volumeMounts": file_mounts([files[_DEFINITIONS]], "definitions")}],
         "volumes": [{"name": "definitions", "secret": {"secretName": f"{broker.name}-definitions"}}],
     }
+    user = _default_user(topology, node)
     spec: Object = {
         "replicas": broker.replicas,
         "image": node.image.reference,
         "persistence": {"storage": format_memory(broker.storage_bytes)},
         "resources": resources(node.requests, node.limits),
+        "secretBackend": {"externalSecret": {"name": user["metadata"]["name"]}},
         "rabbitmq": {
             "additionalPlugins": [plugin for plugin in broker.plugins if plugin not in _ALWAYS_ENABLED],
-            "additionalConfig": files[_CONFIGURATION].content,
+            "additionalConfig": _additional_config(files[_CONFIGURATION].content, node.limits.memory_bytes),
         },
         "override": {"statefulSet": {"spec": {"template": {"spec": mounted}}}},
     }
@@ -57,7 +61,42 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
     cluster = kubernetes_object(
         "RabbitmqCluster", "rabbitmq.com/v1beta1", broker.name, namespace=broker.namespace, labels=labels, spec=spec
     )
-    return [secret, cluster]
+    if node.image.version_tuple < HTTP_PROBE_SINCE:
+        cluster["metadata"]["annotations"] = {LEGACY_PROBE: "true"}
+    return [secret, user, cluster, *_operator_policy(plan, node)]
+
+
+def node_memory_bytes(limit_bytes: int) -> int:
+    """What the operator tells a node that it has: the limit less a fifth, or 2 GiB, for the Erlang runtime."""
+    return limit_bytes - min(limit_bytes // 5, _MOST_HEADROOM_BYTES)
+
+
+def _additional_config(planned: str, limit_bytes: int | None) -> str:
+    """The operator sets the node's memory itself, and an absolute disk limit that would win over a relative one."""
+    settings = {key: value for key, _, value in (line.partition(" = ") for line in planned.splitlines())}
+    settings.pop(TOTAL_MEMORY, None)
+    if _RELATIVE_DISK_LIMIT in settings and limit_bytes:
+        share = float(settings.pop(_RELATIVE_DISK_LIMIT))
+        settings.setdefault(ABSOLUTE_DISK_LIMIT, str(round(share * node_memory_bytes(limit_bytes))))
+    return "".join((f"{_LISTED_PEERS}\n", *(f"{key} = {value}\n" for key, value in settings.items())))
+
+
+def _default_user(topology: Topology, node: ServerSpec) -> Object:
+    """The operator logs in with the Secret of this name. A node that imports definitions creates no other user."""
+    user = node.facts["admin_user"]
+    template = {"username": user, "default_user.conf": f"default_user = {user}\ndefault_pass = {{{{ .password }}}}\n"}
+    keys = {"password": node.facts["admin_password_secret"]}
+    name = f"{node.app}-default-user"
+    return external_secret(topology, name, keys, namespace=node.namespace, template=template, merged=True)
+
+
+def _operator_policy(plan: Plan, node: ServerSpec) -> list[Object]:
+    if not is_isolated(plan, node):
+        return []
+    operator = peer({PART: "rabbitmq-operator"}, _OPERATOR_NAMESPACE)
+    rule = {"from": [operator], "ports": tcp(node.port("management").number)}
+    reason = "the operator reads the quorum status and the version from the management API"
+    return [allow(OPERATOR, {NAME: node.app}, rule, reason=reason, namespace=node.namespace, part_of=OPERATOR)]
 
 
 def broker_alias(plan: Plan, topology: Topology) -> Object:
@@ -68,77 +107,3 @@ def broker_alias(plan: Plan, topology: Topology) -> Object:
     return kubernetes_object(
         "Service", "v1", broker.name, labels=labels, spec={"type": "ExternalName", "externalName": host}
     )
-
-
-def bucket_setup_objects(plan: Plan, topology: Topology) -> list[Object]:
-    """The same program that sets up a Compose project's buckets, with the vault's credentials (C3, C8)."""
-    store = plan.of_kind("object-store")[0]
-    setup = next(setup for setup in setup_services(plan, topology) if store.name in setup.after)
-    files = [FileSpec(path, content) for path, content in setup.files.items()]
-    labels = {APP: setup.name, COMPONENT: "setup", **recommended_labels(topology.name, setup.name, "setup")}
-    container = {
-        "name": "setup",
-        "image": setup.image,
-        "command": list(setup.entrypoint),
-        "resources": {"requests": {"memory": "64Mi", "cpu": "50m"}, "limits": {"memory": "128Mi", "cpu": "200m"}},
-        "securityContext": container_security(read_only_root=True),
-        "volumeMounts": file_mounts(files),
-    }
-    pod = {
-        "restartPolicy": "OnFailure",
-        "automountServiceAccountToken": False,
-        "securityContext": pod_security(_SETUP_USER),
-        "containers": [container],
-        "volumes": [{"name": "config", "secret": {"secretName": f"{setup.name}-config"}}],
-    }
-    job = kubernetes_object(
-        "Job",
-        "batch/v1",
-        setup.name,
-        namespace=store.namespace,
-        labels=labels,
-        spec={"backoffLimit": 20, "template": {"metadata": {"labels": labels}, "spec": pod}},
-    )
-    secret = files_secret(topology, f"{setup.name}-config", files, store.namespace)
-    return [secret, job, *_setup_policies(plan, setup.name)]
-
-
-def _setup_policies(plan: Plan, name: str) -> list[Object]:
-    """Lets the Job reach only the store. None where the store is not isolated, since a policy would isolate it."""
-    store = plan.of_kind("object-store")[0]
-    closed = any(
-        policy.namespace == store.namespace
-        and Direction.INGRESS in policy.policy_types
-        and policy.pod_selector.matches(store.labels)
-        for policy in plan.policies
-    )
-    if not closed:
-        return []
-    job, target = {"matchLabels": {APP: name}}, {"matchLabels": {APP: store.app}}
-    ports = [{"protocol": "TCP", "port": store.ports[0].number}]
-    dns = {
-        "namespaceSelector": {"matchLabels": {NAMESPACE_NAME_LABEL: DNS_NAMESPACE}},
-        "podSelector": {"matchLabels": dict(DNS_LABELS)},
-    }
-    dns_ports = [{"protocol": protocol, "port": 53} for protocol in ("UDP", "TCP")]
-    specs = {
-        "ingress": {
-            "podSelector": target,
-            "policyTypes": ["Ingress"],
-            "ingress": [{"from": [{"podSelector": job}], "ports": ports}],
-        },
-        "egress": {
-            "podSelector": job,
-            "policyTypes": ["Egress"],
-            "egress": [{"to": [{"podSelector": target}], "ports": ports}, {"to": [dns], "ports": dns_ports}],
-        },
-    }
-    policies = [
-        kubernetes_object(
-            "NetworkPolicy", "networking.k8s.io/v1", f"allow-{name}-{way}", namespace=store.namespace, spec=spec
-        )
-        for way, spec in specs.items()
-    ]
-    for policy in policies:
-        policy["metadata"]["annotations"] = {ADDED: "the rig creates the buckets from outside; here a job does"}
-    return policies

@@ -35,6 +35,8 @@ _KUBELET = {
     "tlsConfig": {"insecureSkipVerify": True},
 }
 """The operator maintains one Service for all kubelets. Most of them have self-signed certificates."""
+_PORTS: dict[str, tuple[Object, ...]] = {"kube-state-metrics": ({"port": "http"}, {"port": "http-metrics"})}
+"""Its chart and its own manifests name the port differently."""
 
 
 def monitoring_objects(plan: Plan, topology: Topology) -> list[Object]:
@@ -263,13 +265,13 @@ def _monitors(topology: Topology, job: ScrapeJob) -> list[Object]:
         case "kube-state-metrics" | "kubelet":
             is_kubelet = job.target == "kubelet"
             selector, namespaces = {NAME: job.target}, ["kube-system"] if is_kubelet else namespaces
-            endpoint |= {"honorLabels": True, **(_KUBELET if is_kubelet else {"port": "http-metrics"})}
+            endpoint |= {"honorLabels": True, **(_KUBELET if is_kubelet else {})}
         case "databases" | "certificates":
             return []
     spec = {
         "namespaceSelector": {"matchNames": namespaces},
         "selector": {"matchLabels": selector},
-        "endpoints": [endpoint | _job_label(job)],
+        "endpoints": [endpoint | port | _job_label(job) for port in _PORTS.get(job.target, ({},))],
     }
     return [_object(topology, "ServiceMonitor", name, spec)]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.manifests.render.kustomize import admission
+from sim.manifests.render.kustomize import admission, backups
 from sim.manifests.render.kustomize.availability import autoscalers, disruption_budgets
 from sim.manifests.render.kustomize.entry import certificate
 from sim.manifests.render.kustomize.layout import Layout
@@ -26,6 +26,7 @@ _SERVICES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({GATEWAY},
 _STORES = {"kind": "Deployment", "labelSelector": f"{COMPONENT} in ({CACHE},{DATABASE},{OBJECT_STORE})"}
 _ANY = "any"  # kustomize ignores a patch's metadata.name where the patch has a target
 _POD_SECURITY = "pod-security.kubernetes.io"
+_LOG_EXPIRY = "--binlog-expire-logs-seconds"
 _RULED_KINDS = ("rabbitmq", "object-store")
 _CLUSTER_WIDE = {
     "apiVersion": "builtin",
@@ -56,9 +57,14 @@ def overlay_files(
         "autoscalers.yaml": autoscalers(topology, environment),
         "disruption-budgets.yaml": disruption_budgets(topology, environment),
         "database-probes.yaml": database_probes(plan, topology),
+        "backups.yaml": backups.backup_objects(plan, topology),
     }
     files: dict[str, Sequence[Any]] = {file: objects for file, objects in own.items() if objects}
-    patches = {**_patches(topology, environment, base_namespace), **_binary_log(plan, topology)}
+    patches = {
+        **_patches(topology, environment, base_namespace),
+        **_binary_log(plan, topology),
+        **_backup_accounts(plan, topology),
+    }
     kustomization: Object = {
         "apiVersion": "kustomize.config.k8s.io/v1beta1",
         "kind": "Kustomization",
@@ -78,7 +84,7 @@ def overlay_files(
         "kustomization.yaml": [kustomization],
         "namespace.yaml": [transformer, _CLUSTER_WIDE] if rules else [transformer],
         **files,
-        **{path: [patch] for path, (patch, _) in patches.items()},
+        **{path: patch if isinstance(patch, tuple) else [patch] for path, (patch, _) in patches.items()},
     }
 
 
@@ -138,9 +144,24 @@ def _binary_log(plan: Plan, topology: Topology) -> Mapping[str, tuple[Any, Mappi
     if not databases or kept == topology.database_server.args:
         return {}
     path = "/spec/template/spec/containers/0/args"
-    patch = [{"op": "replace", "path": path, "value": database_arguments(databases[0], kept)}]
+    arguments = database_arguments(databases[0], kept)
+    if topology.backups and not any(word.replace("_", "-").startswith(_LOG_EXPIRY) for word in arguments):
+        arguments.append(f"{_LOG_EXPIRY}={round(backups.LOGS_KEPT_INTERVALS * topology.backups.interval_s)}")
+    patch = [{"op": "replace", "path": path, "value": arguments}]
     target = {"kind": "Deployment", "labelSelector": f"{COMPONENT}={DATABASE}"}
     return {"patches/binary-log.yaml": (patch, {"target": target})}
+
+
+def _backup_accounts(plan: Plan, topology: Topology) -> Mapping[str, tuple[Any, Mapping[str, Any]]]:
+    """One file with a patch for each database."""
+    if backups.backups_of(plan, topology) is None:
+        return {}
+    containers = {s.app: {"name": s.kind, "env": [backups.password_variable(s)]} for s in plan.of_kind("mysql")}
+    patches = tuple(
+        kubernetes_object("Deployment", "apps/v1", app, spec={"template": {"spec": {"containers": [container]}}})
+        for app, container in containers.items()
+    )
+    return {"patches/backup-accounts.yaml": (patches, {})}
 
 
 def _empty_dir_patches() -> Mapping[str, tuple[Any, Mapping[str, Any]]]:

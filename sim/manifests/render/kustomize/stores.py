@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from sim.manifests.render.kustomize.backups import ACCOUNT_SCRIPT
 from sim.manifests.render.kustomize.credentials import external_secret, file_key, files_secret, has_secret
 from sim.manifests.render.kustomize.objects import (
     PROBE_TIMEOUT_S,
@@ -36,7 +37,8 @@ def init_config_map(topology: Topology) -> Object:
         f"GRANT PROCESS, REPLICATION CLIENT ON *.* TO '{EXPORTER_USER}'@'%';\n"
         "SQL\n"
     )
-    return kubernetes_object("ConfigMap", "v1", _init_name(topology), data={"exporter.sh": script})
+    scripts = {"exporter.sh": script, **({"backup.sh": ACCOUNT_SCRIPT} if topology.backups else {})}
+    return kubernetes_object("ConfigMap", "v1", _init_name(topology), data=scripts)
 
 
 def _init_name(topology: Topology) -> str:

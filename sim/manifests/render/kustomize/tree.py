@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.manifests.render.kustomize.entry import ingress_objects
+from sim.manifests.render.kustomize.buckets import bucket_setup_objects
+from sim.manifests.render.kustomize.entry import ingress_objects, solver_policy
 from sim.manifests.render.kustomize.gitops import applications
 from sim.manifests.render.kustomize.layout import Layout
-from sim.manifests.render.kustomize.messaging import broker_alias, broker_objects, bucket_setup_objects
+from sim.manifests.render.kustomize.messaging import broker_alias, broker_objects
 from sim.manifests.render.kustomize.monitoring import board_objects, monitoring_objects
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object
 from sim.manifests.render.kustomize.overlay import overlay_files
@@ -37,6 +38,7 @@ from sim.topology.policy.objects import NetworkPolicy
 
 Files = dict[str, Sequence[Any]]
 _KUSTOMIZATION = "kustomization.yaml"
+_VAULT_PATH = "sim.local/vault-path"
 _CREDENTIALS = "secrets/secrets-template.yaml"
 
 
@@ -56,19 +58,31 @@ def kustomize_tree(plans: Sequence[Plan], topology: Topology, repository: str) -
         own = [policy for policy in policies[each.environment] if policy not in common]
         tree[layout.overlays[each.environment]] = overlay_files(each, topology, layout, base_namespace, own)
     if found := applications(topology, repository, layout.overlays):
-        tree[layout.manifests["argocd"]] = {"applications.yaml": found}
-    tree[layout.base][_CREDENTIALS] = [_credentials(topology, tree)]
+        # Each environment needs a cluster of its own, and so a file for that cluster's Argo CD.
+        own_files = {
+            f"{sync.environment}/application.yaml": [one] for sync, one in zip(topology.gitops, found, strict=True)
+        }
+        tree[layout.manifests["argocd"]] = {"applications.yaml": found, **own_files}
+    tree[layout.base][_CREDENTIALS] = _credentials(tree)
     return {
         f"{folder}/{name}": yaml_documents(objects) for folder, files in tree.items() for name, objects in files.items()
     }
 
 
-def _credentials(topology: Topology, tree: Mapping[str, Files]) -> Object:
-    """A template of the vault's entry, without values: to be filled in outside of Git, and never applied."""
+def _credentials(tree: Mapping[str, Files]) -> list[Object]:
+    """A template of the vault's entries, without values: to be filled in outside of Git, and never applied."""
     objects = [each for files in tree.values() for found in files.values() for each in found if isinstance(each, dict)]
-    secrets = [each["spec"]["data"] for each in objects if each.get("kind") == "ExternalSecret"]
-    names = sorted({entry["remoteRef"]["property"] for data in secrets for entry in data})
-    return kubernetes_object("Secret", "v1", topology.name, stringData=dict.fromkeys(names, ""))
+    data = [entry for each in objects if each.get("kind") == "ExternalSecret" for entry in each["spec"]["data"]]
+    entries: dict[str, dict[str, str]] = {}
+    for path, name in sorted((entry["remoteRef"]["key"], entry["remoteRef"]["property"]) for entry in data):
+        entries.setdefault(path, {})[name] = ""
+    return [
+        {
+            **kubernetes_object("Secret", "v1", "", stringData=properties),
+            "metadata": {"name": path.replace("/", "-"), "annotations": {_VAULT_PATH: path}},
+        }
+        for path, properties in entries.items()
+    ]
 
 
 def _with_kustomization(files: Files) -> Files:
@@ -135,6 +149,6 @@ def _security(plan: Plan, topology: Topology, policies: Sequence[Object]) -> Fil
     own = access is None or access.service_account_per_service
     return {
         "external-secrets.yaml": secrets,
-        "network-policies.yaml": policies,
+        "network-policies.yaml": [*policies, *solver_policy(topology)],
         "rbac.yaml": [service_account(server, topology) for server in services] if own else [],
     }
