@@ -16,6 +16,7 @@ _VERSIONS = {
     "PodMonitor": "monitoring.coreos.com/v1",
     "Prometheus": "monitoring.coreos.com/v1",
     "ExternalSecret": "external-secrets.io/v1",
+    "RabbitmqCluster": "rabbitmq.com/v1beta1",
     "SecretStore": "external-secrets.io/v1",
     "Certificate": "cert-manager.io/v1",
     "ClusterIssuer": "cert-manager.io/v1",
@@ -163,6 +164,12 @@ MISTAKES = [
         workload("db", kind="StatefulSet", spec="replicas: 3, serviceName: peers"),
     ),
     ("backend-port-unknown", "error", "no port 8080, only 80 (web)", _SERVED + _ingress("a", "number: 8080")),
+    (
+        "broker-too-old-for-operator",
+        "error",
+        "rabbitmq:3.12 lacks the path",
+        manifest("RabbitmqCluster", "broker", "spec: {image: 'rabbitmq:3.12'}"),
+    ),
     ("probe-port-unknown", "error", "no port named htp", workload("web", "readinessProbe: {httpGet: {port: htp}}")),
     (
         "monitor-port-unknown",

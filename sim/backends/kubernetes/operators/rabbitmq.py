@@ -21,7 +21,6 @@ from sim.backends.kubernetes.operators.rabbitmq_objects import (
     GROWN,
     cookie_name,
     default_user_name,
-    fails_startup_probe,
     node_name,
     pod_names,
     rabbitmq_objects,
@@ -39,7 +38,7 @@ from sim.backends.kubernetes.resources import (
     namespace_of,
 )
 from sim.errors import Refused
-from sim.manifests.render.kustomize.messaging import LEGACY_PROBE
+from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
 from sim.servers.rabbitmq.plan import HUNG_IMPORT
 
 _NEVER_READY = (

@@ -13,14 +13,13 @@ from typing import Any
 from sim.backends.kubernetes.operators.objects import CHECKSUM, checksum, data_claim, documented_image, secret
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.manifests.read.values import amount
-from sim.manifests.render.kustomize.messaging import (
+from sim.manifests.render.kustomize.objects import PART_OF, container_security, kubernetes_object, pod_security
+from sim.servers.rabbitmq.cluster_operator import (
     ABSOLUTE_DISK_LIMIT,
-    HTTP_PROBE_SINCE,
-    LEGACY_PROBE,
     TOTAL_MEMORY,
+    fails_startup_probe,
     node_memory_bytes,
 )
-from sim.manifests.render.kustomize.objects import PART_OF, container_security, kubernetes_object, pod_security
 from sim.servers.rabbitmq.plan import ERLANG_FLAGS, OPERATOR_GRACE_S
 from sim.topology.plan.pod_labels import BROKER, NAME, operator_labels
 
@@ -54,16 +53,6 @@ def cookie_name(cluster: Object) -> str:
 
 def default_user_name(cluster: Object) -> str:
     return f"{name_of(cluster)}-default-user"
-
-
-def fails_startup_probe(cluster: Object) -> bool:
-    """Whether the real operator, from 2.22 on, probes a path that the image's version does not have."""
-    image = cluster["spec"].get("image", "").partition("@")[0]
-    tag = re.search(r":(\d+(?:\.\d+)*)[^:/]*$", image)
-    version = tuple(map(int, tag[1].split("."))) if tag else HTTP_PROBE_SINCE
-    # A tag such as 4.2 names the last release of its series.
-    is_older = version < HTTP_PROBE_SINCE[: len(version)]
-    return is_older and LEGACY_PROBE not in (cluster["metadata"].get("annotations") or {})
 
 
 def pod_names(cluster: Object) -> list[str]:
@@ -138,7 +127,7 @@ def _settings(cluster: Object) -> dict[str, str]:
         **members,
         "log.console": "true",
         "log.file": "false",
-        ABSOLUTE_DISK_LIMIT: "2GB",  # it wins over a relative limit
+        ABSOLUTE_DISK_LIMIT: "2GB",
         **({TOTAL_MEMORY: str(node_memory_bytes(int(limit_bytes)))} if limit_bytes else {}),
         **{key.strip(): value.strip() for key, equals, value in lines if equals and not key.lstrip().startswith("#")},
     }

@@ -53,7 +53,7 @@ def platform_secrets(api: KubernetesApi, topology: Topology, names: Iterable[str
     by_entry: dict[str, dict[str, str]] = {}
     for name, place in vault_places(topology, names).items():
         by_entry.setdefault(place.path, {})[place.name] = name
-    found = {}
+    found: dict[str, str] = {}
     for path, wanted in by_entry.items():
         known = {property_: earlier[name] for property_, name in wanted.items() if name in earlier}
         values = stored_secrets(api, path, wanted, known)

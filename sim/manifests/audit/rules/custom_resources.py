@@ -15,6 +15,7 @@ from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, labels, mapping, texts
+from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
 from sim.topology.marked_yaml import Plain
 
 # Kind → the keys that lead to a reference with a name, and the kind that it means unless it says another.
@@ -152,6 +153,14 @@ def _permits(patterns: list[str], text: str) -> bool:
     return any(each.startswith("!") or fnmatchcase(plain, each) for each in allowed)
 
 
+def _never_ready(audited: Audited) -> Iterator[Remark]:
+    for known, data in audited.of("RabbitmqCluster"):
+        if fails_startup_probe(data):
+            yield Remark(
+                known, f"{at(data, 'spec', 'image')} lacks the path that the operator probes", ("spec", "image")
+            )
+
+
 RULES = (
     Rule(
         "resource-missing",
@@ -171,6 +180,15 @@ RULES = (
         "whichever came last, or miss a key.",
         "Keep one source, or set creationPolicy: Merge.",
         _owned_twice,
+    ),
+    Rule(
+        "broker-too-old-for-operator",
+        Severity.ERROR,
+        "A RabbitmqCluster's image cannot pass its operator's startup probe",
+        "From 2.22 on the operator probes an HTTP path that RabbitMQ has only from 4.2.4 on. No node becomes ready, "
+        "and each is restarted after five minutes. An older operator works until it is upgraded.",
+        f'Annotate the RabbitmqCluster with `{LEGACY_PROBE}: "true"`.',
+        _never_ready,
     ),
     Rule(
         "application-not-permitted",

@@ -101,7 +101,7 @@ def backup_objects(plan: Plan, topology: Topology) -> list[Object]:
     ]
     keys = {server.app: secret_name(server.app, "backup-password") for server in databases}
     return [
-        external_secret(topology, NAME, keys | {"SECRET_KEY": _KEY_SECRET}),
+        external_secret(topology, NAME, keys | {"SECRET_KEY": _KEY_SECRET}, template={"ACCESS_KEY": NAME}, merged=True),
         *setup_job(topology, store, f"{NAME}-setup", commands, [_KEY_SECRET]),
         _cron_job(plan, topology, documented, store, databases),
         *_policies(plan, store, databases[0]),
@@ -134,8 +134,10 @@ def _cron_job(
     upload = client_container("upload", _UPLOAD, store_url(store))
     upload["env"] += [
         {"name": "BUCKET", "value": documented.bucket},
-        {"name": "ACCESS_KEY", "value": NAME},
-        {"name": "SECRET_KEY", "valueFrom": {"secretKeyRef": {"name": NAME, "key": "SECRET_KEY"}}},
+        *(
+            {"name": key, "valueFrom": {"secretKeyRef": {"name": NAME, "key": key}}}
+            for key in ("ACCESS_KEY", "SECRET_KEY")
+        ),
     ]
     upload["volumeMounts"].append({"name": "backup", "mountPath": "/backup"})
     pod = {

@@ -24,7 +24,7 @@ from sim.topology.plan.pod_labels import APP, COMPONENT
 CLIENT_IMAGE = "quay.io/minio/mc:RELEASE.2025-08-13T08-35-41Z"
 """Docker Hub no longer has MinIO's images (C7)."""
 JOB_USER = 65534
-LOG_IN = """printf '%s\\n' "$ACCESS_KEY" "$SECRET_KEY" | mc alias set store "$STORE_URL" >/dev/null"""
+LOG_IN = """printf '%s\\n' "$ACCESS_KEY" "$SECRET_KEY" | mc --quiet alias set store "$STORE_URL" >/dev/null"""
 """Keys go to the client's input, so that no process list shows them."""
 
 _WAIT_FOR_THE_STORE = f"""\

@@ -6,21 +6,22 @@ from sim.manifests.render.kustomize.allowing import allow, is_isolated, peer, tc
 from sim.manifests.render.kustomize.credentials import external_secret, files_secret
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object, recommended_labels, resources
 from sim.manifests.render.kustomize.stores import file_mounts
+from sim.servers.rabbitmq.cluster_operator import (
+    ABSOLUTE_DISK_LIMIT,
+    HTTP_PROBE_SINCE,
+    LEGACY_PROBE,
+    TOTAL_MEMORY,
+    node_memory_bytes,
+)
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.plan.pod_labels import NAME, PART
 from sim.topology.quantities import format_memory
 
-LEGACY_PROBE = "rabbitmq.com/legacy-startup-probe"
-"""Without this annotation the operator, from 2.22 on, probes an HTTP path that older servers lack."""
-HTTP_PROBE_SINCE = (4, 2, 4)
 OPERATOR = "rabbitmq-cluster-operator"
-TOTAL_MEMORY = "total_memory_available_override_value"
-ABSOLUTE_DISK_LIMIT = "disk_free_limit.absolute"
 
 _RELATIVE_DISK_LIMIT = "disk_free_limit.relative"
 _OPERATOR_NAMESPACE = "rabbitmq-system"
-_MOST_HEADROOM_BYTES = 2 * 2**30
 _CONFIGURATION = "rabbitmq.conf"
 _DEFINITIONS = "definitions.json"
 _ALWAYS_ENABLED = frozenset({"rabbitmq_management", "rabbitmq_prometheus", "rabbitmq_peer_discovery_k8s"})
@@ -64,11 +65,6 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
     if node.image.version_tuple < HTTP_PROBE_SINCE:
         cluster["metadata"]["annotations"] = {LEGACY_PROBE: "true"}
     return [secret, user, cluster, *_operator_policy(plan, node)]
-
-
-def node_memory_bytes(limit_bytes: int) -> int:
-    """What the operator tells a node that it has: the limit less a fifth, or 2 GiB, for the Erlang runtime."""
-    return limit_bytes - min(limit_bytes // 5, _MOST_HEADROOM_BYTES)
 
 
 def _additional_config(planned: str, limit_bytes: int | None) -> str:

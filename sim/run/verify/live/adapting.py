@@ -17,6 +17,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Container, Workload
 from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
 from sim.manifests.read.objects import ObjectId
+from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
 from sim.verdict import Fidelity
 
 _NOT_APPLIED = {
@@ -88,6 +89,11 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
         for claim in claims:
             _on_default_class(adapted, known, _below(claim, "spec"))
+        if known.kind == RABBITMQ_CLUSTER and fails_startup_probe(found):
+            found["metadata"]["annotations"] = {**_below(found, "metadata", "annotations"), LEGACY_PROBE: "true"}
+            adapted.note(
+                known, "the operator's startup probe", LEGACY_PROBE, "no node would become ready, as step 1 says"
+            )
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
