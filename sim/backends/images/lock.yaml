@@ -28,7 +28,8 @@ components:
     mirrors: [public.ecr.aws/docker/library/mysql:8.0, mirror.gcr.io/library/mysql:8.0]
     version: [mysqld, --version]
     build:
-      - recipe: mysql-conda
+      - &mysql-conda
+        recipe: mysql-conda
         software: mysql
         series: [8, 0]
         fidelity: same-software
@@ -79,6 +80,7 @@ components:
     version: [mysqld, --version]
     optional: true
     build:
+      - *mysql-conda
       - {recipe: mysql, software: mysql, fidelity: same-software, from: Debian unstable packages}
 
   rabbitmq:
