@@ -1,47 +1,30 @@
-"""Shows how far ``sim backup`` or ``sim restore`` is: one line that changes on a terminal, else a line now and then."""
+"""Shows how far ``sim backup`` or ``sim restore`` is, as the text of a spinner."""
 
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from sim.actions.backup.progress import Progress, Step
-from sim.cli.spinner import is_animated, say, spinner
+from sim.cli.spinner import spinner
 
 _MIB = 2**20
-_LINE_EVERY_S = 5.0
 
 
 @contextmanager
 def shown_progress(first: str) -> Iterator[Progress]:
     """Inside the block, print with ``say`` only."""
     steps: dict[str, Step] = {}
-    lock, stopped = threading.Lock(), threading.Event()
-
-    def line() -> str:
-        with lock:
-            return describe([step for step in steps.values() if step.activity]) or first
-
-    def print_lines() -> None:
-        began_s = time.monotonic()
-        while not stopped.wait(_LINE_EVERY_S):
-            say(f"{time.monotonic() - began_s:4.0f} s  {line()}")
-
+    lock = threading.Lock()
     with spinner(first) as shown:
 
         def report(step: Step) -> None:
             with lock:
                 steps[step.server] = step
-            shown.show(line())
+                shown.show(describe([one for one in steps.values() if one.activity]) or first)
 
-        if not is_animated():
-            threading.Thread(target=print_lines, name="progress", daemon=True).start()
-        try:
-            yield report
-        finally:
-            stopped.set()
+        yield report
 
 
 def describe(steps: list[Step]) -> str:

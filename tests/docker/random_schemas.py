@@ -93,7 +93,9 @@ class RandomDatabase:
 
     def __init__(self, seed: int) -> None:
         self._rng = rng = Random(seed)
-        self.name = backticked(f"{rng.choice(_NAMES[:-1])} {seed}")
+        # mysqldump 8.0.33 cannot read a database with a quote or a backslash in its name.
+        plain = [name for name in _NAMES if set(name).isdisjoint("'`\\")]
+        self.name = backticked(f"{rng.choice(plain)} {seed}")
         types = rng.sample(list(TYPES), len(TYPES))
         names = rng.sample(_NAMES, 4)
         self._tables = {
