@@ -19,7 +19,7 @@ from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
 from sim.backends.kubernetes.operators.reconciling import Outcome, owned, status_of
 from sim.backends.kubernetes.operators.scrape_configuration import Monitored
-from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values
+from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values, platform_secrets
 from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
 from sim.backends.kubernetes.resources import Object
 from sim.backends.preparing import StackOptions, planner, read_topology_file
@@ -144,6 +144,32 @@ def test_key_of_the_store_becomes_the_name_of_a_secret() -> None:
     assert entry_name("/prod/Database") == "prod-database"
     with pytest.raises(BadInput, match="no letter or digit"):
         entry_name("///")
+
+
+class _Store:
+    """The API server's Secrets of the store, by name."""
+
+    def __init__(self, *found: Object) -> None:
+        self.entries = {each["metadata"]["name"]: each for each in found}
+
+    def get(self, _resource: object, _namespace: str, name: str) -> Object | None:
+        return self.entries.get(name)
+
+    def apply(self, _resource: object, _namespace: Object) -> None:
+        """The namespace exists."""
+
+    def create(self, _resource: object, entry: Object) -> None:
+        self.entries[entry["metadata"]["name"]] = entry
+
+
+def test_passwords_in_the_one_entry_of_an_earlier_release_carry_over() -> None:
+    """The volumes of a kept cluster were initialised with them."""
+    store: Any = _Store(secret("ecommerce", {"AUTH_SERVICE_MYSQL_PASSWORD": "kept"}))
+    plan, topology = _rendered()[0], read_topology_file(None).topology
+    found = platform_secrets(store, topology, plan.secret_names)
+    assert (found.keys(), found["AUTH_SERVICE_MYSQL_PASSWORD"]) == (set(plan.secret_names), "kept")
+    assert secret_values(store.entries["database-auth-service-mysql"]) == {"password": "kept"}
+    assert platform_secrets(store, topology, plan.secret_names) == found
 
 
 def test_certificate_is_for_its_names_and_signed_by_the_authority_beside_it() -> None:
