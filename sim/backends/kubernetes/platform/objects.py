@@ -35,7 +35,7 @@ def planned_objects(overlay: Sequence[Object], plan: Plan, complete: Plan) -> li
 
 
 def _without_backup_account(found: Object) -> Object:
-    if found["kind"] != "Deployment":
+    if found.get("kind") != "Deployment":
         return found
     changed = copy.deepcopy(found)
     for container in changed["spec"]["template"]["spec"]["containers"]:

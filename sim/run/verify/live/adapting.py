@@ -91,9 +91,7 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
             _on_default_class(adapted, known, _below(claim, "spec"))
         if known.kind == RABBITMQ_CLUSTER and fails_startup_probe(found):
             found["metadata"]["annotations"] = {**_below(found, "metadata", "annotations"), LEGACY_PROBE: "true"}
-            adapted.note(
-                known, "the operator's startup probe", LEGACY_PROBE, "no node would become ready, as step 1 says"
-            )
+            adapted.note(known, f"{LEGACY_PROBE} added: without it no node would become ready")
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
