@@ -26,7 +26,7 @@ CANARY = seen(ops.CANARY, "canary", before="connected", after="dropped")
 
 
 def probe(source: Object | str, target: Object, reach: str, **detail: Any) -> Observation:
-    said = {"port": 3306, "allowed": reach != "dropped", **detail}
+    said: Object = {"port": 3306, "allowed": reach != "dropped", **detail}
     return seen(ops.PROBE, target, source=source if isinstance(source, str) else subject(source), reach=reach, **said)
 
 
@@ -72,7 +72,7 @@ def test_a_probe_that_contradicts_the_policies_is_the_clusters_fault(reach: str)
 
 
 def host_name(workload: Object, resolved: str, reach: str, **detail: Any) -> Observation:
-    usual = {"number": 0, "variable": "DB_HOST", "target_runs": True, "target_is_stand_in": False}
+    usual: Object = {"number": 0, "variable": "DB_HOST", "target_runs": True, "target_is_stand_in": False}
     return seen(ops.HOST_NAME, workload, ok=reach == "connected", resolved=resolved, reach=reach, **(usual | detail))
 
 

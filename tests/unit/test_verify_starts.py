@@ -23,8 +23,21 @@ WEB = deployment("web", ports=[{"containerPort": 8000}])
 
 
 def start(target: Object, *, ok: bool = True, **detail: Any) -> Observation:
-    usual = {"wanted": 1, "after_s": 3.0, "restarts": 0, "fidelity": "documented", "stand_ins": [], "versions": {}}
-    cause = {"reason": "CrashLoopBackOff", "message": "exit code 1", "container": "main", "definite": True, "log": "no"}
+    usual: Object = {
+        "wanted": 1,
+        "after_s": 3.0,
+        "restarts": 0,
+        "fidelity": "documented",
+        "stand_ins": [],
+        "versions": {},
+    }
+    cause: Object = {
+        "reason": "CrashLoopBackOff",
+        "message": "exit code 1",
+        "container": "main",
+        "definite": True,
+        "log": "no",
+    }
     return seen(ops.START, target, ok=ok, **(usual | cause | detail))
 
 

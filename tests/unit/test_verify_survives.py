@@ -27,7 +27,7 @@ SHOP = inventory_of(DATABASE, WEB, service("web", 80))
 def drill(target: Object, *, gap_s: float, left: int = 0, name: str = ops.DRAIN, **cause: Any) -> list[Observation]:
     """Sampled for 20 s, and disrupted at 5 s. With a ``cause`` it does not come back."""
     wanted = target["spec"]["replicas"]
-    before = {"wanted": wanted, "fidelity": "documented", "service": "web", "real_server": target is DATABASE}
+    before: Object = {"wanted": wanted, "fidelity": "documented", "service": "web", "real_server": target is DATABASE}
     samples = [
         seen(ops.SAMPLE, target, ok=not 5 < n / 4 <= 5 + gap_s, at_s=n / 4, part=name, latency_s=0.001, left=left)
         for n in range(80)
@@ -68,7 +68,8 @@ def test_lost_rows_are_critical_and_point_at_the_volume() -> None:
     lost, _, single = judge_survives(history, SHOP)
     assert lost.message == "21 of 40 acknowledged rows were lost when a drain deleted its pod."
     assert (lost.severity, lost.place.file) == ("critical", "db/spec/template/spec/volumes/0")
-    assert (single.rule.name, single.numbers["outage_s"]) == ("single-point-of-failure", pytest.approx(10, abs=0.3))
+    assert single.rule.name == "single-point-of-failure"
+    assert single.numbers["outage_s"] == pytest.approx(10, abs=0.3)
     assert lost_with_its_pod(history, SHOP) == {subject(DATABASE)}
 
 
@@ -103,7 +104,7 @@ def test_several_pods_must_keep_answering(gap_s: float, left: int, outcome: str,
 
 @pytest.mark.parametrize(("definite", "outcome"), [(True, "error"), (False, "UNKNOWN")])
 def test_on_a_busy_machine_only_a_definite_cause_fails(definite: bool, outcome: str) -> None:
-    cause = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "load_per_core": 9}
+    cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "load_per_core": 9}
     history = drill(WEB, gap_s=0, left=2, name=ops.ROLLOUT, **cause)
     assert outcomes(judge_survives(history, SHOP), "does-not-recover") == [(outcome, "web")]
 
@@ -131,13 +132,20 @@ def test_a_budget_that_allows_no_eviction_fails() -> None:
     ],
 )
 def test_rates(detail: Object, outcome: str) -> None:
-    usual = {"connections": 4, "duration_s": 3, "acknowledged": 900, "failed": 0, "p99_s": 0.02, "restarts": 0}
+    usual: Object = {"connections": 4, "duration_s": 3, "acknowledged": 900, "failed": 0, "p99_s": 0.02, "restarts": 0}
     rate = seen(ops.RATE, DATABASE, message="", fidelity="documented", **(usual | detail))
     assert outcomes(judge_fast([rate], SHOP, None), "server-too-slow") == [(outcome, "db")]
 
 
 def test_a_service_fails_on_errors_and_a_stand_in_gets_no_verdict() -> None:
-    measured = {"how": "GET", "duration_s": 10, "acknowledged": 0, "failed": 400, "p99_s": 0.0, "message": "status 500"}
+    measured: Object = {
+        "how": "GET",
+        "duration_s": 10,
+        "acknowledged": 0,
+        "failed": 400,
+        "p99_s": 0.0,
+        "message": "status 500",
+    }
     history = [seen(ops.HTTP_LOAD, "web", **measured), seen(ops.HTTP_LOAD, "web", ok=False, stand_in=True)]
     assert outcomes(judge_fast(history, SHOP, None), "service-too-slow") == [("error", "web"), ("UNKNOWN", "web")]
 
