@@ -150,5 +150,7 @@ def test_minio_needs_no_program_name_and_has_its_client() -> None:
 
 
 def test_busybox_can_wait_for_a_port() -> None:
-    script = "nc -z 127.0.0.1 80 && exit 9; httpd; until nc -z -w1 127.0.0.1 80; do sleep 0.1; done; echo open"
+    script = (
+        "nc -z 127.0.0.1 80 && exit 9; httpd; until nc -z -w1 127.0.0.1 80 2>/dev/null; do sleep 1; done; echo open"
+    )
     assert _ended("busybox:1.36", command=["sh", "-c", script]) == (0, "open\n")
