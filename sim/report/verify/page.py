@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from functools import cache
 from pathlib import Path
 
@@ -31,7 +32,7 @@ def _template() -> Template:
         lstrip_blocks=True,
         finalize=lambda value: printable(value) if type(value) is str else value,
     )
-    environment.filters |= {"line": one_line, "duration": duration_text, "some": some}
+    environment.filters |= {"line": one_line, "duration": duration_text, "some": some, "coded": _coded}
     environment.globals |= {"labels": LABELS, "symbols": SYMBOLS, "what_differs": what_differs, "entry": _entry}
     return environment.get_template("verify.html.j2")
 
@@ -54,6 +55,12 @@ def render_page(report: Report) -> str:
         accepted_file=FILE,
         version=__version__,
     )
+
+
+def _coded(text: str) -> Markup:
+    """What stands between backticks is set as code."""
+    parts = re.split(r"`([^`]+)`", printable(text))
+    return Markup().join(Markup("<code>{}</code>").format(part) if at % 2 else part for at, part in enumerate(parts))
 
 
 def _entry(group: Group) -> str:
