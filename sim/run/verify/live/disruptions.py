@@ -194,6 +194,6 @@ class _Eviction:
         return not is_replaced or len(tried) >= view.wanted(self.workload)
 
     def hit(self) -> Hit:
-        evidence = f"{len(self.evicted)} of its pods were evicted from {self.node}"
+        evidence = f"evicted from {self.node}: {len(self.evicted)} of its pods"
         is_over = _are_gone(self.platform, self.workload, self.evicted)
         return Hit(self.began_s, evidence, is_over, self.refusal, by_budget=self.is_blocked)
