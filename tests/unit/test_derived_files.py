@@ -6,6 +6,8 @@ from pathlib import Path
 
 from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.cli.app import cli
+from sim.cli.reference import command_reference
 from sim.manifests.audit.reference import render_audit_rules
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
@@ -56,3 +58,7 @@ def test_committed_scenario_table_is_up_to_date() -> None:
 
 def test_committed_audit_rules_are_up_to_date() -> None:
     assert (ROOT / "docs/reference/audit-rules.md").read_text() == render_audit_rules()
+
+
+def test_committed_command_reference_is_up_to_date() -> None:
+    assert (ROOT / "docs/reference/commands.md").read_text() == command_reference(cli)
