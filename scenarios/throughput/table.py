@@ -26,7 +26,7 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
     for scenario in (
         *needing((BROKER, BROKER_DELIVERY, MYSQL, OBJECT_STORE, REDIS), Capability.FAULTS),  # their controls pause them
         REQUESTS,
-        GATEWAY,
+        *needing((GATEWAY,), Capability.FAULTS),
         knee(),
         capacity_model(),
         *needing((AUTOSCALING_LIVE,), Capability.POD_CHANGES, Capability.FAULTS),
