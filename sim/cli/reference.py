@@ -12,7 +12,9 @@ _WIDTH = 100
 
 
 def command_reference(program: click.Group) -> str:
-    root = click.Context(program, info_name="sim", terminal_width=_WIDTH, max_content_width=_WIDTH)
+    root = click.Context(
+        program, info_name="sim", terminal_width=_WIDTH, max_content_width=_WIDTH, help_option_names=[]
+    )
     lines = ["# Commands", "", "Generated from `sim COMMAND --help` by `nox -s docs`.", ""]
     for title, group in GROUPS.items():
         lines += [f"| {title} | |", "| --- | --- |"]

@@ -38,6 +38,7 @@ def _pause_without_effect(platform: FakePlatform) -> None:
     platform.control.pause = lambda _: None  # type: ignore[method-assign]
 
 
+@pytest.mark.usefixtures("unnoticed_deaths")
 @pytest.mark.parametrize(
     ("sabotage", "status", "reason"),
     [
