@@ -18,20 +18,20 @@ from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import ConsumerMode
 from sim.servers.planning.pods import build_plan
-from tests.unit.contexts import make_context as bare_context
+from tests.unit.contexts import make_context
 from tests.unit.drill_histories import topology
 
 _PUBLISH_SPEC = PublishSpec("publish", "sim.q", "m", rate_per_s=100.0, body_bytes=64)
 
 
 @pytest.fixture
-def make_context() -> ScenarioContext:
+def context() -> ScenarioContext:
     """A scenario context on an in-memory platform, whose broker has one quorum queue, ``sim.q``."""
     clock = SteppedClock()
     plan = build_plan(topology(), "development", fake_images(topology()), "192.0.2.0/24")
     platform = FakePlatform(topology(), plan, clock, 1)
     platform.servers.broker().declare_queue("sim.q", {})
-    return replace(bare_context(clock=clock), plan=plan, servers=platform.servers, control=platform.control)
+    return replace(make_context(clock=clock), plan=plan, servers=platform.servers, control=platform.control)
 
 
 def _publish(context: ScenarioContext, seconds: float, spec: PublishSpec = _PUBLISH_SPEC) -> None:

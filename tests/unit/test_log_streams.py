@@ -16,6 +16,8 @@ _LOGS = {
 class _FakeEngine:
     """Returns each log in pieces of three bytes, because an engine may split lines anywhere."""
 
+    stack_id = "no-such-stack"
+
     def log_stream(self, server: str, **_: Any) -> Iterator[bytes]:
         log = _LOGS[server]
         yield from (log[n : n + 3] for n in range(0, len(log), 3))
