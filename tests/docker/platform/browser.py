@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import socket
 import subprocess
 import time
 from collections.abc import Iterator
@@ -68,7 +69,10 @@ def headless_chromium() -> Iterator[Browser]:
         pytest.skip("needs chromium and chromedriver in PATH (Debian: chromium, chromium-driver)")
     flags = (*_FLAGS, *(("--no-sandbox",) if os.geteuid() == 0 else ()))  # it refuses to start as root otherwise
     wanted = {"goog:chromeOptions": {"binary": chromium, "args": flags}, "goog:loggingPrefs": {"browser": "ALL"}}
-    with subprocess.Popen([driver, "--port=0"], stdout=subprocess.PIPE, text=True) as process:
+    # With port 0 it would take one that is free for IPv6, and fail if a stack has published that for IPv4.
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        chosen = free.getsockname()[1]
+    with subprocess.Popen([driver, f"--port={chosen}"], stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
             port = next(
