@@ -73,29 +73,27 @@ def test_replicas_and_term_come_from_the_management_api_if_it_has_them(monkeypat
     assert (cluster.term("orders"), ran) == (3, [])
 
 
-def test_replicas_and_term_come_from_rabbitmq_queues_in_version_3_12(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_replicas_come_from_rabbitmq_queues_in_version_3_12(monkeypatch: pytest.MonkeyPatch) -> None:
     """A replica whose node is down has no entry."""
     known = {"/api/queues/shop/orders": (200, {"type": "quorum"}), "/api/queues/shop/old": (200, {"type": "classic"})}
     cluster, ran = _cluster(monkeypatch, known, (0, STATUS_3_12))
     assert cluster.replicas("orders") == {"mq-0": 12}
-    assert cluster.term("orders") == 3
     assert ran[0][:3] == ("rabbitmq-queues", "quorum_status", "orders")
     ran.clear()
     for other in ("old", "absent"):
         with pytest.raises(Refused):
-            cluster.term(other)
+            cluster.replicas(other)
     assert ran == []
 
 
-def test_replicas_and_term_that_no_node_reports_are_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
-    """They must not look like an empty cluster or like term 0."""
+def test_replicas_that_no_node_reports_are_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
+    """They must not look like an empty cluster."""
     cluster, ran = _cluster(
         monkeypatch, {"/api/queues/shop/orders": (200, {"type": "quorum"})}, (69, "Error:\nnot_found")
     )
-    for ask in (cluster.replicas, cluster.term):
-        with pytest.raises(Unreachable):
-            ask("orders")
-    assert len(ran) == 2 * len(NODES)
+    with pytest.raises(Unreachable):
+        cluster.replicas("orders")
+    assert len(ran) == len(NODES)
     with pytest.raises(Unreachable):
         read_quorum_status("")
 
