@@ -85,6 +85,7 @@ def checklist(
     for them, with a way to find out. The environment is production, unless --env says otherwise.
     Exit code 1: an item is not met. 3: evidence is missing.
     """
+    max_age = _max_age(within)
     document = read_topology_file(topology_path)
     topology, now = document.topology, datetime.now(UTC)
     if not environment and _GOING_LIVE in topology.environments:
@@ -116,7 +117,7 @@ def checklist(
 
     audits = [audit_manifests(each, Path.cwd()) for each in manifests] or audit_rendered(topology_path, environment)
     runs = tuple(_runs(reports, topology))
-    evidence = Evidence(runs, scenarios, audits, now, _max_age(within), run_options, rendered=not manifests)
+    evidence = Evidence(runs, scenarios, audits, now, max_age, run_options, rendered=not manifests)
     ticked = [tick(box, evidence) for box in BOXES if phase in (None, box.phase)]
     if html is not None:
         write_output(html, render_checklist_html(ticked, topology.name, f"{now:%Y-%m-%d}"))

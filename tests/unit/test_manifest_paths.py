@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 import pytest
@@ -44,7 +43,6 @@ _CHART = {
     "templates/web.yaml": "{{- if true }}\n" + _WEB.replace("web:1", "web:{{ .Values.tag }}") + "{{- end }}\n",
 }
 _CONTAINERS = ("spec", "template", "spec", "containers")
-needs_helm = pytest.mark.skipif(shutil.which("helm") is None, reason="helm is not in PATH")
 
 
 def _settings(name: str, rest: str = "") -> str:
@@ -141,7 +139,6 @@ def test_kustomization_that_does_not_build_hides_no_other(tmp_path: Path, files:
     assert (_names(found), unread.cause, _line(unread.location)) == (["web"], Cause.NOT_BUILT, line)
 
 
-@needs_helm
 def test_chart_is_rendered_with_values_and_located_in_its_template(tmp_path: Path) -> None:
     _write(tmp_path, {"a,b.yaml": "tag: '7'\n"})
     options = ChartOptions([tmp_path / "a,b.yaml"])
@@ -150,13 +147,11 @@ def test_chart_is_rendered_with_values_and_located_in_its_template(tmp_path: Pat
     assert _line(web.locate(*_CONTAINERS, 1, "image")) == "web.yaml: image: web:{{ .Values.tag }}"
 
 
-@needs_helm
 def test_chart_that_does_not_render_is_located_in_its_template(tmp_path: Path) -> None:
     (unread,) = read_paths([_write(tmp_path, _CHART | {"templates/bad.yaml": "\n{{ .Values.no.such }}\n"})]).unread
     assert _line(unread.location) == "bad.yaml: {{ .Values.no.such }}"
 
 
-@needs_helm
 def test_values_that_no_template_reads_are_listed(tmp_path: Path) -> None:
     own = "tag: '1'\nexample: {enabled: false, a.ingress: b}\ningress: {enabled: true}\n"
     _write(tmp_path, {"given.yaml": "tag: '2'\ntga: '3'\ntag: '4'\n"})

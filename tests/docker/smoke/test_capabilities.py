@@ -66,7 +66,8 @@ def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: L
     headers = {"traceparent": f"00-{trace}-b7ad6b7169203331-01"}
     assert requests.get(f"{url}/api/products", headers=headers, timeout=DEADLINE_S).json()["items"]
     assert poll(lambda: "products-service" in sim("logs", "--trace", trace), stack.clock, deadline_s=DEADLINE_S)
-    assert "browse" in sim("load", "--rate", 5, "--duration", "3s", "--mix", "browse=1", "--seed", 1, "--json")
+    load = json.loads(sim("load", "--rate", 5, "--duration", "3s", "--mix", "browse=1", "--seed", 1, "--json"))
+    assert (load["good"] > 0, load["errors"]) == (True, {}), load
 
 
 def test_the_dashboard_shows_the_servers(stack: LiveStack) -> None:
