@@ -67,7 +67,8 @@ def init_sql(root_secret: str, schemas: Sequence[str]) -> str:
         "SET SESSION sql_log_bin = 0;",
         f"ALTER USER 'root'@'localhost' IDENTIFIED BY '${{{root_secret}}}';",
         *schemas,
-        f"CREATE USER IF NOT EXISTS '{ACCOUNT}'@'%' IDENTIFIED BY '${{{ACCOUNT_SECRET}}}';",
+        # MySQL Router 9 cannot log in by mysql_native_password, which the document makes the default of MySQL 8.0.
+        f"CREATE USER IF NOT EXISTS '{ACCOUNT}'@'%' IDENTIFIED WITH caching_sha2_password BY '${{{ACCOUNT_SECRET}}}';",
         f"GRANT REPLICATION SLAVE, CONNECTION_ADMIN ON *.* TO '{ACCOUNT}'@'%';",
         f"GRANT SELECT ON performance_schema.* TO '{ACCOUNT}'@'%';",
         f"GRANT SELECT, INSERT, UPDATE ON {METADATA_SCHEMA}.* TO '{ACCOUNT}'@'%';",
