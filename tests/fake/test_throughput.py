@@ -88,10 +88,10 @@ def test_first_half_of_a_history_does_not_pass(name: str, runs: _Runs) -> None:
 
 @_every_scenario
 def test_history_without_one_kind_of_observation_does_not_pass(name: str, runs: _Runs) -> None:
-    """``kind`` and ``scraped`` observations only inform the reader, and ``machine-load`` only excuses a miss."""
+    """``kind``, ``scraped`` and ``repeat`` only inform the reader, and ``machine-load`` only excuses a miss."""
     run = runs.of(name)
     seen = run.observations
-    for op in {o.op for o in seen} - {"kind", "scraped", "machine-load"}:
+    for op in {o.op for o in seen} - {"kind", "scraped", "repeat", "machine-load"}:
         assert run.judged(tuple(o for o in seen if o.op != op)).verdict is not Status.PASS, op
 
 
