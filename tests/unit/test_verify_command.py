@@ -13,6 +13,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner, Result
 
+from sim.checks.verify.live.durability import WRITES_LOST
 from sim.checks.verify.result import Rule, Severity, Step
 from sim.cli.verify import verify_manifests
 from sim.errors import BadInput, RigError
@@ -218,3 +219,16 @@ def test_a_step_that_ends_early_keeps_the_others_and_leaves_nothing(
     document = _document()
     assert (document["verdict"], left, _junit_counts()) == ("UNKNOWN", ["removed"], ("0", "1"))
     assert document["steps"][0]["outcome"] == "warning"
+
+
+def test_an_interrupted_step_keeps_what_it_had_found(step_five: Callable[[Any], None]) -> None:
+    def interrupted(_context: Verification) -> Any:
+        yield WRITES_LOST.failed("Deployment shop/db", "3 of 9 acknowledged rows were lost.")
+        raise KeyboardInterrupt
+
+    step_five(interrupted)
+    _verify(SHOP, only="5")
+    assert {each["message"] for each in _document()["results"]} == {
+        "3 of 9 acknowledged rows were lost.",
+        "Interrupted.",
+    }

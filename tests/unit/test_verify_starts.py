@@ -51,7 +51,7 @@ def test_a_ready_stand_in_proves_nothing_of_the_program() -> None:
 
 
 def test_a_failure_has_its_log_and_the_field_to_change() -> None:
-    (result,) = judge_starts([start(WEB, ok=False, reason="OOMKilled", load_per_core=9)], inventory_of(WEB))
+    (result,) = judge_starts([start(WEB, ok=False, reason="OOMKilled", outside_share=0.9)], inventory_of(WEB))
     assert result.status is Status.FAIL
     assert result.place.file.endswith("containers/0/resources/limits/memory")
     assert "log: no" in result.evidence
@@ -60,7 +60,7 @@ def test_a_failure_has_its_log_and_the_field_to_change() -> None:
 @pytest.mark.parametrize(
     ("workload", "detail", "doubt"),
     [
-        (WEB, {"reason": "Unhealthy", "load_per_core": 9}, "busy"),
+        (WEB, {"reason": "Unhealthy", "outside_share": 0.9}, "busy"),
         (deployment("web", env=env(DB_HOST="db.example.com")), {}, "outside the cluster"),
         (deployment("web", env=env(DB_HOST="db")), {}, "leads to a stand-in"),
         (WEB, {"log": "connect to db:5432: bad greeting"}, "its log names db"),

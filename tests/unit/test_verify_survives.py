@@ -104,7 +104,7 @@ def test_several_pods_must_keep_answering(gap_s: float, left: int, outcome: str,
 
 @pytest.mark.parametrize(("definite", "outcome"), [(True, "error"), (False, "UNKNOWN")])
 def test_on_a_busy_machine_only_a_definite_cause_fails(definite: bool, outcome: str) -> None:
-    cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "load_per_core": 9}
+    cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "outside_share": 0.9}
     history = drill(WEB, gap_s=0, left=2, name=ops.ROLLOUT, **cause)
     assert outcomes(judge_survives(history, SHOP), "does-not-recover") == [(outcome, "web")]
 
@@ -126,7 +126,8 @@ def test_a_budget_that_allows_no_eviction_fails() -> None:
         ({}, "PASS"),
         ({"p99_s": 1.5}, "warning"),
         ({"failed": 30}, "warning"),
-        ({"p99_s": 1.5, "load_per_core": 9}, "UNKNOWN"),
+        ({"p99_s": 1.5, "outside_share": 0.9}, "UNKNOWN"),
+        ({"p99_s": 1.5, "outside_share": 0.3}, "warning"),
         ({"acknowledged": 0}, "UNKNOWN"),
         ({"restarts": 1}, "error"),
     ],

@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Protocol
 
+from sim.backends.control import HostLoad
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object
 from sim.backends.probing.model import Answer, Question
@@ -61,6 +62,14 @@ class DrilledCluster(Protocol):
 
     def prober(self, pods: Sequence[Object]) -> AbstractContextManager[PodProber]:
         """For these running pods, once the policies that the API server has are in force. Raises RigError."""
+        ...
+
+    def host(self) -> HostLoad | None:
+        """The CPU time of the machine under the nodes; None if it cannot be read."""
+        ...
+
+    def cpu_s(self, pod: Object) -> float:
+        """The CPU time of the pod's running containers."""
         ...
 
     def load_per_core(self) -> float:

@@ -12,10 +12,12 @@ from typing import TYPE_CHECKING
 from docker.errors import APIError, DockerException
 from requests.exceptions import RequestException
 
+from sim.backends.containers import host
 from sim.backends.containers.engine import connect, engine_message, no_answer
 from sim.backends.containers.network_namespaces import NetworkNamespaces
 from sim.backends.containers.pod_network import EnginePodNetwork
 from sim.backends.containers.policy_enforcement import PolicyEnforcer
+from sim.backends.control import HostLoad
 from sim.backends.kubernetes import naming
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.documented_images import resolve_documented
@@ -24,6 +26,8 @@ from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_clust
 from sim.backends.kubernetes.network.in_force import policies_in_force
 from sim.backends.kubernetes.network.policies import pod_of
 from sim.backends.kubernetes.network.resolver import DNS_SERVICE_ADDRESS
+from sim.backends.kubernetes.node.endpoint.targets import container_statuses, engine_id
+from sim.backends.kubernetes.node.endpoint.usage import container_usage
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.probing.model import Answer, Question
@@ -99,6 +103,13 @@ class OwnCluster:
         enforcer = PolicyEnforcer(namespaces, Cluster(pods=placed), pauses)
         with closing(EnginePodNetwork(namespaces, enforcer, pauses)) as network:
             yield _Prober(network)
+
+    def host(self) -> HostLoad | None:
+        return host.load(self._client)
+
+    def cpu_s(self, pod: Object) -> float:
+        running = (engine_id(each) for each in container_statuses(pod) if "running" in each.get("state", {}))
+        return sum(usage.cpu_s for each in running if (usage := container_usage(self._client, each)))
 
     def load_per_core(self) -> float:
         return os.getloadavg()[0] / len(os.sched_getaffinity(0))

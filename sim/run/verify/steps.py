@@ -37,13 +37,21 @@ STEPS: Mapping[Step, StepFunction] = {
 
 
 def run_steps(context: Verification) -> Iterator[StepRun]:
-    """Runs the selected steps in their order, and then removes what they have started."""
+    """Runs the selected steps in their order, and then removes what they have started.
+
+    A step that is interrupted gives the results that it has.
+    """
     try:
         for step in context.steps:
             context.say(f"{step.number} {step.question}")
-            began_s = time.monotonic()
-            results = tuple(_results(step, context))
-            yield StepRun(step, results, time.monotonic() - began_s)
+            began_s, results = time.monotonic(), list[Result]()
+            try:
+                results.extend(_results(step, context))
+            except KeyboardInterrupt:
+                results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
+                raise
+            finally:
+                yield StepRun(step, tuple(results), time.monotonic() - began_s)
     finally:
         try:
             context.resources.close()

@@ -30,7 +30,7 @@ class Baseline:
 def verify(
     context: Verification, heading: Report, acceptances: Sequence[Acceptance], baseline: Baseline | None
 ) -> Report:
-    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has the steps that were finished."""
+    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then."""
     old = _old_context(context, baseline.given) if baseline and isinstance(baseline.given, Sources) else None
     runs: list[StepRun] = []
     before: Sequence[StepRun] = ()

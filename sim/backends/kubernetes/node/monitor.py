@@ -19,6 +19,9 @@ from sim.errors import SimError
 _HOOK_TIMEOUT_S = 3600.0
 _LEAST_GRACE_S = 2.0
 _EAGER_PERIOD_S, _EAGER_FOR_S = 1.0, 120.0
+_EAGER_PAUSE = 5.0
+"""After an extra attempt, a pause of so many times its duration: ``rabbitmq-diagnostics`` every second would take the
+CPU limit from the server that it waits for."""
 _log = logging.getLogger(__name__)
 
 
@@ -133,6 +136,7 @@ class Monitor:
             while not self.target.ended.wait(max(next_s - time.time(), 0)):
                 is_due = next_s >= due_s
                 due_s = max(due_s + period_s, time.time()) if is_due else due_s
+                began_s = time.time()
                 try:
                     failure = perform(probe, self.target, shell.run, probe.get("timeoutSeconds", 1))
                 except SimError as error:
@@ -142,7 +146,8 @@ class Monitor:
                     continue
                 passed = failure is None
                 eager_until_s = 0.0 if passed else eager_until_s
-                next_s = min(due_s, time.time() + _EAGER_PERIOD_S) if time.time() < eager_until_s else due_s
+                pause_s = max(_EAGER_PERIOD_S, _EAGER_PAUSE * (time.time() - began_s))
+                next_s = min(due_s, time.time() + pause_s) if time.time() < eager_until_s else due_s
                 if self.target.ended.is_set() or not (passed or is_due):
                     continue
                 if not passed:

@@ -11,15 +11,10 @@ import logging
 import socket
 import ssl
 import threading
-from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 
-import docker
-
-from sim.backends.containers import cgroups, container_limits
 from sim.backends.containers.engine import find_engine
-from sim.backends.control import Usage
 from sim.backends.kubernetes import naming
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.cluster import Cluster
@@ -30,7 +25,7 @@ from sim.backends.kubernetes.node.endpoint.engine_streams import EngineStreams
 from sim.backends.kubernetes.node.endpoint.exchange import Exchange, HttpError, read_request
 from sim.backends.kubernetes.node.endpoint.logs import send_log
 from sim.backends.kubernetes.node.endpoint.port_forward import PortForward
-from sim.backends.kubernetes.node.endpoint.usage import UsageMeter
+from sim.backends.kubernetes.node.endpoint.usage import UsageMeter, container_usage
 from sim.backends.kubernetes.power import is_off
 from sim.backends.kubernetes.resources import NODES, PODS, Object
 from sim.clock import SystemClock
@@ -46,7 +41,7 @@ def start_node_server(context: AgentContext) -> int:
     engine_socket = find_engine()[1].socket
     if engine_socket is None:
         raise RigError("A cluster needs an engine with a socket on this machine.", next_step="sim doctor")
-    meter, pods = UsageMeter(partial(_usage, context.engine), SystemClock()), context.cache.store(PODS)
+    meter, pods = UsageMeter(partial(container_usage, context.engine), SystemClock()), context.cache.store(PODS)
     Controller("metrics", lambda: meter.measure(pods.objects()), (), resync_s=METRICS_WINDOW_S).start(context.stopping)
     routes = _Routes(context, EngineStreams(engine_socket, context.engine.api.api_version), meter)
     listener = socket.create_server((LOOPBACK, 0))
@@ -63,13 +58,6 @@ def server_tls(cluster: Cluster) -> ssl.SSLContext:
     tls.load_verify_locations(cluster.pki / "agent-ca.crt")
     tls.verify_mode = ssl.CERT_REQUIRED
     return tls
-
-
-def _usage(engine: docker.DockerClient, container: str) -> Usage | None:
-    with suppress(RigError):
-        found = cgroups.read_usage(container) or container_limits.usage(engine, container, container)
-        return found if found.memory_bytes else None
-    return None
 
 
 async def _serve(listener: socket.socket, tls: ssl.SSLContext, routes: _Routes) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, is_busy
+from sim.checks.verify.live.subjects import Subjects, busy_note
 from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
@@ -110,7 +110,7 @@ def _judged(
     evidence = [*evidence, *filter(None, [detail["message"]])]
     if p99_s > most_s or failed > most_share * (good + failed):
         evidence.append(f"objectives: 99 % within {lasted(most_s * 1000)}, at most {most_share:.0%} failed")
-        if is_busy(detail) and good:
+        if busy_note(detail) and good:
             return rule.unknown(subject, message, *evidence, busy_note(detail), **details)
         return rule.failed(subject, message, *evidence, **details)
     if good < _FEWEST_ANSWERS:

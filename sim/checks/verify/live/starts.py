@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, is_busy, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, log_lines
 from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
@@ -127,7 +127,7 @@ def _doubts(seen: Observation, workload: Workload, subjects: Subjects, stand_ins
 
 def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]) -> Iterator[str]:
     detail = seen.detail
-    if is_busy(detail) and not (detail["definite"] and detail["reason"] != "Unhealthy"):
+    if busy_note(detail) and (not detail["definite"] or detail["reason"] == "Unhealthy"):
         yield busy_note(detail)
     if any(at(each.spec, "securityContext", "privileged") for each in workload.containers):
         yield "it ran without the privileges that it asks for"

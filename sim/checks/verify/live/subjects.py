@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from sim.checks.findings import is_busy
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import NOWHERE, Container, Place, Workload
 
-BUSY_LOAD_PER_CORE = 2.5
-"""Above this load average, a time-out or a slow answer may be the machine's doing."""
 _MOST_NAMES = 4
 
 
@@ -45,12 +44,10 @@ def container_named(workload: Workload, name: str) -> Container | None:
     return next((each for each in workload.containers if each.name == name), None)
 
 
-def is_busy(detail: Mapping[str, Any]) -> bool:
-    return float(detail.get("load_per_core", 0.0)) > BUSY_LOAD_PER_CORE
-
-
 def busy_note(detail: Mapping[str, Any]) -> str:
-    return f"this machine was busy ({detail['load_per_core']:g} processes for each core), which may be the cause"
+    """Why the machine may be to blame for a time-out; empty if it may not."""
+    share = detail.get("outside_share")
+    return f"other processes kept {share:.0%} of this machine's cores busy" if is_busy(share) else ""
 
 
 def log_lines(detail: Mapping[str, Any]) -> list[str]:

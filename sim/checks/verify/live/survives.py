@@ -9,7 +9,7 @@ from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import judge_ledger
-from sim.checks.verify.live.subjects import Subjects, busy_note, is_busy, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, log_lines
 from sim.checks.verify.result import Details, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -66,9 +66,8 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
             details: Details = {"aspect": "others disrupted", "place": subjects.place(subject)}
             yield _not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
         if before is None or before.outcome is not Outcome.OK or not drills:
-            yield NO_RETURN.unknown(
-                subject, "It was not disrupted, since it was not running.", place=subjects.place(subject)
-            )
+            why = "no drill of it was finished" if before and before.outcome is Outcome.OK else "it was not running"
+            yield NO_RETURN.unknown(subject, f"It was not disrupted: {why}.", place=subjects.place(subject))
             continue
         if subject in subjects.servers:
             yield from judge_ledger(before, seen, drills, subjects)
@@ -113,7 +112,7 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
 def _not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
-    if is_busy(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
+    if busy_note(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
         return NO_RETURN.unknown(subject, message, *evidence, busy_note(cause), **details)
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
         details |= {"severity": Severity.WARNING, "mend": "Keep a node to spare, or set maxUnavailable to 1."}

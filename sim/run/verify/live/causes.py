@@ -32,6 +32,10 @@ class Cause:
     container: str = ""
     previous: bool = False
 
+    @property
+    def may_be_a_time_out(self) -> bool:
+        return not self.seen_at_s or self.reason == "Unhealthy"
+
 
 def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> Cause:
     """The most definite cause. ``controller`` may be empty; ``warnings`` are events, the latest first."""

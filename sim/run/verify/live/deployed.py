@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS
@@ -19,7 +20,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.causes import Cause, cause_of
 from sim.run.verify.live.recording import Recorder
-from sim.run.verify.live.view import Backend, View
+from sim.run.verify.live.view import Backend, View, uid_of
 from sim.verdict import Fidelity, furthest
 
 _POLL_S = 0.25
@@ -85,8 +86,22 @@ class Deployed:
             "container": cause.container,
             "definite": cause.seen_at_s > 0,
             "log": self.log(workload.namespace, cause.pod, cause.container, previous=cause.previous),
-            "load_per_core": round(self.cluster.load_per_core(), 1),
+            "outside_share": self._outside_load_now(workload) if cause.may_be_a_time_out else None,
         }
+
+    def measure_outside_load(self, workloads: Collection[Workload]) -> OutsideShare:
+        """Start measuring what neither these nor sim use. All pods share this machine, which yours would not."""
+
+        def inside_s() -> dict[str, float]:
+            pods = (pod for workload in workloads for pod in self.view.pods(workload))
+            return {"sim": time.process_time()} | {uid_of(pod): self.cluster.cpu_s(pod) for pod in pods}
+
+        return measure_load_outside(self.recorder.clock, self.cluster.host, inside_s)
+
+    def _outside_load_now(self, workload: Workload) -> float | None:
+        outside_share = self.measure_outside_load([workload])
+        self.recorder.clock.sleep_s(SAMPLE_S)
+        return outside_share()
 
     def log(self, namespace: str, pod: str, container: str, *, previous: bool = False) -> str:
         """The last lines of that run of the container, or else of the other."""

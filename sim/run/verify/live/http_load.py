@@ -85,6 +85,7 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions) -
         return
     platform.say(f"sending requests to {target.service.id.name}")
     endpoints = [platform.cluster.endpoint(each.address, each.port) for each in backends]
+    outside_share = platform.measure_outside_load(platform.workloads)  # a request may pass through any of them
     try:
         if options.locustfile:
             detail = _locust(options.locustfile, f"http://{endpoints[0]}{target.path.rstrip('/')}")
@@ -93,8 +94,7 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions) -
     except RigError as error:
         recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, message=f"{error.what} {error.evidence}")
         return
-    load = round(platform.cluster.load_per_core(), 1)
-    recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, load_per_core=load, **detail)
+    recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, outside_share=outside_share(), **detail)
 
 
 def _fixed_rate(recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int) -> dict[str, Any]:

@@ -66,6 +66,7 @@ def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
             return False
         aside, restarts = replace(recorder, history=History()), _restarts(platform, server)
         entries = Entries(ledger_ops.WRITE, subject, _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
+        outside_share = platform.measure_outside_load([server.workload])
         with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER)) as progress:
             clock.sleep_s(_WARM_UP_S + _MEASURED_S)
         from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
@@ -85,7 +86,7 @@ def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
             restarts=_restarts(platform, server) - restarts,
             message=next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
             fidelity=platform.fidelity(server.workload).value,
-            load_per_core=round(platform.cluster.load_per_core(), 1),
+            outside_share=outside_share(),
         )
         with suppress(SimError):
             store.clear()

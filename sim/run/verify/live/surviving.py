@@ -45,9 +45,9 @@ def survives(context: Verification) -> Iterator[Result]:
     drills = _Drills(platform)
     try:
         drills.run()
-    finally:
+    finally:  # also after Ctrl-C or a fault of the rig: the drills that were finished count
         platform.recorder.history.flush()
-    yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), context.inventory)
+        yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), context.inventory)
 
 
 @dataclass(slots=True)
@@ -172,7 +172,10 @@ class _Recovery:
         if not self.platform.view.is_complete(workload):
             return _stays_gone(self.platform, workload)
         since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
-        return all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id])
+        if not all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id]):
+            return False
+        _stop_all({workload.id: self.answers[workload.id]})  # the others need the cores
+        return True
 
     def record(self, recorder: Recorder, workload: Workload, cause: Cause | None) -> None:
         """In the form of every fault's history: its injection, and its healing."""

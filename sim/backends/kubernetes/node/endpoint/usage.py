@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from typing import TYPE_CHECKING
 
+from sim.backends.containers import cgroups, container_limits
 from sim.backends.control import Usage
 from sim.backends.kubernetes.node.endpoint.targets import container_statuses, engine_id
 from sim.backends.kubernetes.resources import Object
 from sim.clock import Clock
+from sim.errors import RigError
+
+if TYPE_CHECKING:
+    import docker
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +38,14 @@ class Round:
     ended_at: datetime
     window_s: float
     pods: Mapping[str, PodUsage]
+
+
+def container_usage(engine: docker.DockerClient, container: str) -> Usage | None:
+    """None for a container that has ended."""
+    with suppress(RigError):
+        found = cgroups.read_usage(container) or container_limits.usage(engine, container, container)
+        return found if found.memory_bytes else None
+    return None
 
 
 class UsageMeter:
