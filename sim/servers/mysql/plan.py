@@ -138,6 +138,8 @@ def schema_sql(database: Database) -> tuple[str, ...]:
     """Repeatable statements that create a service's schema and its account."""
     schema, user, user_secret = database.schema_name, database.user, secret_name(database.deployment, "password")
     return (
+        # An init file begins with the character set that the server was compiled with, whatever it is started with.
+        "SET SESSION collation_server = @@GLOBAL.collation_server;",
         f"CREATE DATABASE IF NOT EXISTS `{schema}`;",
         f"CREATE USER IF NOT EXISTS '{user}'@'%' IDENTIFIED BY '${{{user_secret}}}';",
         f"GRANT ALL PRIVILEGES ON `{schema}`.* TO '{user}'@'%';",

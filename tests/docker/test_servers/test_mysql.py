@@ -16,7 +16,7 @@ from tests.docker.test_servers.conftest import Running, container, server_spec
 
 _INIT = """\
 ALTER USER 'root'@'localhost' IDENTIFIED BY 'root-pw';
-CREATE DATABASE IF NOT EXISTS auth_db;
+CREATE DATABASE IF NOT EXISTS auth_db CHARACTER SET utf8mb4;
 CREATE USER IF NOT EXISTS 'auth_user'@'%' IDENTIFIED BY 'auth-pw';
 GRANT ALL PRIVILEGES ON `auth_db`.* TO 'auth_user'@'%';
 """
