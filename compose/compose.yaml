@@ -996,6 +996,7 @@ services:
     entrypoint:
     - node_exporter
     - --web.listen-address=:9100
+    - --no-collector.systemd
     networks:
       pods:
         aliases:
@@ -2529,6 +2530,7 @@ configs:
       loopback_users.guest = true
       log.console = true
       log.console.level = info
+      log.console.use_colors = off
       log.file = false
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-0-1:
@@ -2881,6 +2883,7 @@ configs:
       loopback_users.guest = true
       log.console = true
       log.console.level = info
+      log.console.use_colors = off
       log.file = false
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-1-1:
@@ -3233,6 +3236,7 @@ configs:
       loopback_users.guest = true
       log.console = true
       log.console.level = info
+      log.console.use_colors = off
       log.file = false
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-2-1:
@@ -3567,6 +3571,7 @@ configs:
   addresses-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${ADDRESSES_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `addresses_db`;
       CREATE USER IF NOT EXISTS 'addresses_user'@'%' IDENTIFIED BY '${ADDRESSES_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `addresses_db`.* TO 'addresses_user'@'%';
@@ -3575,6 +3580,7 @@ configs:
   auth-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${AUTH_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `auth_db`;
       CREATE USER IF NOT EXISTS 'auth_user'@'%' IDENTIFIED BY '${AUTH_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `auth_db`.* TO 'auth_user'@'%';
@@ -3583,6 +3589,7 @@ configs:
   baskets-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${BASKETS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `baskets_db`;
       CREATE USER IF NOT EXISTS 'baskets_user'@'%' IDENTIFIED BY '${BASKETS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `baskets_db`.* TO 'baskets_user'@'%';
@@ -3591,6 +3598,7 @@ configs:
   contacts-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${CONTACTS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `contacts_db`;
       CREATE USER IF NOT EXISTS 'contacts_user'@'%' IDENTIFIED BY '${CONTACTS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `contacts_db`.* TO 'contacts_user'@'%';
@@ -3599,6 +3607,7 @@ configs:
   deliveries-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${DELIVERIES_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `deliveries_db`;
       CREATE USER IF NOT EXISTS 'deliveries_user'@'%' IDENTIFIED BY '${DELIVERIES_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `deliveries_db`.* TO 'deliveries_user'@'%';
@@ -3607,6 +3616,7 @@ configs:
   newsletters-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${NEWSLETTERS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `newsletters_db`;
       CREATE USER IF NOT EXISTS 'newsletters_user'@'%' IDENTIFIED BY '${NEWSLETTERS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `newsletters_db`.* TO 'newsletters_user'@'%';
@@ -3615,6 +3625,7 @@ configs:
   orders-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${ORDERS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `orders_db`;
       CREATE USER IF NOT EXISTS 'orders_user'@'%' IDENTIFIED BY '${ORDERS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `orders_db`.* TO 'orders_user'@'%';
@@ -3623,6 +3634,7 @@ configs:
   products-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${PRODUCTS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `products_db`;
       CREATE USER IF NOT EXISTS 'products_user'@'%' IDENTIFIED BY '${PRODUCTS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `products_db`.* TO 'products_user'@'%';
@@ -3631,6 +3643,7 @@ configs:
   questions-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${QUESTIONS_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `questions_db`;
       CREATE USER IF NOT EXISTS 'questions_user'@'%' IDENTIFIED BY '${QUESTIONS_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `questions_db`.* TO 'questions_user'@'%';
@@ -3639,6 +3652,7 @@ configs:
   sav-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${SAV_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `sav_db`;
       CREATE USER IF NOT EXISTS 'sav_user'@'%' IDENTIFIED BY '${SAV_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `sav_db`.* TO 'sav_user'@'%';
@@ -3647,6 +3661,7 @@ configs:
   websites-service-mysql-0:
     content: |
       ALTER USER 'root'@'localhost' IDENTIFIED BY '${WEBSITES_SERVICE_MYSQL_ROOT_PASSWORD:?run sim render compose}';
+      SET SESSION collation_server = @@GLOBAL.collation_server;
       CREATE DATABASE IF NOT EXISTS `websites_db`;
       CREATE USER IF NOT EXISTS 'websites_user'@'%' IDENTIFIED BY '${WEBSITES_SERVICE_MYSQL_PASSWORD:?run sim render compose}';
       GRANT ALL PRIVILEGES ON `websites_db`.* TO 'websites_user'@'%';
@@ -4279,6 +4294,8 @@ configs:
             aliasHeadersStrategy: delete
         traefik:
           address: :8080
+          http:
+            aliasHeadersStrategy: delete
       ping: {}
       metrics:
         prometheus: {}

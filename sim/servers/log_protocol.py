@@ -27,12 +27,25 @@ LEVEL_PATTERNS: Final = (
     r"^(?P<level>[IWEF])\d{4} ",  # SeaweedFS
     r"^\[[^]]+\] \w+\.(?P<level>[A-Z]+): ",  # Laravel
 )
+START_NOTICES: Final = (
+    # MySQL: a new identity, its own certificate authority, the documented flag for old clients.
+    r"\[MY-0100(?:75|68)\]|\[MY-010918\] \[Server\] .default_authentication_plugin"
+    # RabbitMQ: the cookie's source, an empty store, and the first node of a new cluster, which has none to join.
+    r"|Overriding Erlang cookie|: rebuilding indices from scratch"
+    r"|Could not auto-cluster with node \S+ \{error,\s*$|\btables_not_present\}"
+    # Redis before 7.2 marks its banner as a warning; the memory setting is the machine's.
+    r"| # (?:oO0OoO0OoO0Oo|Redis version=|Configuration loaded|Server initialized|WARNING Memory overcommit)"
+    r"|Traefik can reject some encoded characters"
+    r"|disabling udev device properties"  # node-exporter
+)
+"""What healthy servers write as a warning or an error when they start. It counts as ``info``."""
 TRACE_PATTERNS: Final = (
     r'"trace_id": ?"(?P<trace>[0-9a-f]{32})"',
     r"\b00-(?P<trace>[0-9a-f]{32})-[0-9a-f]{16}-",  # a traceparent, as in Traefik's access log
 )
 
 _LEVEL: Final = tuple(map(re.compile, LEVEL_PATTERNS))
+_START_NOTICE: Final = re.compile(START_NOTICES)
 _TRACE: Final = tuple(map(re.compile, TRACE_PATTERNS))
 
 
@@ -90,6 +103,8 @@ def in_order(entries: Iterable[LogEntry]) -> tuple[LogEntry, ...]:
 
 def level_of(text: str) -> str:
     """The level that a line names, as a key of :data:`LEVELS`; empty for a line that names none."""
+    if _START_NOTICE.search(text):
+        return "info"
     found = next((match["level"].lower() for one in _LEVEL if (match := one.search(text))), "")
     return next((level for level, words in LEVELS.items() if re.fullmatch(words, found)), "")
 

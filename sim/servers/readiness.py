@@ -1,8 +1,8 @@
 """Readiness probes: each server is probed by its own protocol, cheaply enough for many probes per second.
 
 Each probe has two stages. First it opens a plain socket and waits for the server's greeting (MySQL's handshake packet,
-AMQP's ``connection.start``, a RESP or HTTP answer), because a published port accepts connections before anything
-listens behind it. After that it acts as an application would: a login or a signed call.
+a RESP or HTTP answer), because a published port accepts connections before anything listens behind it. After that it
+acts as an application would: a login or a signed call.
 """
 
 from __future__ import annotations

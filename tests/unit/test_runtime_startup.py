@@ -43,12 +43,16 @@ class FakeBackend:
     on_create: Callable[[ServerSpec], None] = lambda _: None
     exits: dict[str, ServerState] = field(default_factory=dict)
     created: dict[str, float] = field(default_factory=dict)
+    prepared: list[str] = field(default_factory=list)
     finished: list[str] = field(default_factory=list)
     progress: list[tuple[str, Phase]] = field(default_factory=list)
     last_lines: Mapping[str, str] = field(default_factory=dict)
     killed: list[str] = field(default_factory=list)
     ready_at_kill: tuple[str, ...] = ()
     ready_after_restart_s: float = float("inf")
+
+    def prepare(self, server: ServerSpec) -> None:
+        self.prepared.append(server.name)
 
     def create(self, server: ServerSpec) -> None:
         self.on_create(server)
@@ -134,8 +138,9 @@ _CRASHED_IMPORT = "[error] <0.566.0>    {worker_pool_worker,start_link,[definiti
 _BROKER = replace(server("node"), kind="rabbitmq")
 
 
-def test_broker_node_whose_import_of_definitions_crashed_is_restarted_once_its_peers_are_ready() -> None:
-    backend = FakeBackend(VirtualClock(), {"peer": 30.0}, last_lines={"node": _CRASHED_IMPORT})
+@pytest.mark.parametrize("line", [_CRASHED_IMPORT, "[error] <0.9.0> refused for user 'a': vhost 'shop' is down\n"])
+def test_broker_node_whose_import_of_definitions_failed_is_restarted_once_its_peers_are_ready(line: str) -> None:
+    backend = FakeBackend(VirtualClock(), {"peer": 30.0}, last_lines={"node": line})
     backend.ready_after_restart_s = 30.0
     backend.starter().start_all(_plan_of(_BROKER, replace(_BROKER, name="peer")))
     assert (backend.killed, backend.ready_at_kill, backend.finished) == (["node"], ("peer",), ["peer", "node"])
@@ -162,6 +167,14 @@ def test_server_is_created_after_its_dependencies_are_ready() -> None:
     by_name = {s.server: s for s in spans}
     assert by_name["alerts"].create_s >= by_name["sink"].ready_s
     assert by_name["alerts"].ready_s >= 6.0
+
+
+def test_server_waits_in_its_pod_for_those_of_not_before_that_the_stack_has() -> None:
+    backend = _backend(queues=5.0, reader=1.0)
+    reader = replace(server("reader"), not_before=("queues", "absent"))
+    queues_span, reader_span = backend.starter().start_all(_plan_of(server("queues"), reader))
+    assert reader_span.create_s >= queues_span.ready_s
+    assert backend.prepared == ["reader"]
 
 
 def test_number_of_servers_created_at_once_is_limited() -> None:

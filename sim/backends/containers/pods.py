@@ -6,8 +6,8 @@ killed and started again keeps its address, its network namespace and the firewa
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from threading import Event, Lock
@@ -63,22 +63,17 @@ class PodEngine(StackContainers):
         name = labels.network_name(self.stack_id)
         create_pod_network(self._client, name, self._plan.subnet, self._containers.stack_labels())
 
+    def prepare(self, server: ServerSpec) -> None:
+        """Give the server's pod its address and its policies. Raises as :meth:`create` does."""
+        with _creating(server):
+            self._start_pod(self._plan.server(server.pod))
+
     def create(self, server: ServerSpec) -> None:
         """Create and start one pod. Raises RigError with the engine's error message."""
-        try:
-            self._start_pod(self._plan.server(server.pod))
+        self.prepare(server)
+        with _creating(server):
             migrate(self._containers, server, self._cancelled)
             self._containers.server(server).start()
-        except ImageNotFound as error:
-            raise RigError(
-                f"{server.name}: the image {server.image.reference} is gone.",
-                evidence=engine_message(error),
-                next_step="sim images ensure",
-            ) from error
-        except DockerException as error:
-            raise RigError(
-                f"{server.name} could not be created.", evidence=engine_message(error), next_step="sim doctor"
-            ) from error
 
     def cancel(self) -> None:
         """End the migrations that other threads wait for."""
@@ -227,3 +222,19 @@ class PodEngine(StackContainers):
 
     def release(self) -> None:
         self.networking.release()
+
+
+@contextmanager
+def _creating(server: ServerSpec) -> Iterator[None]:
+    try:
+        yield
+    except ImageNotFound as error:
+        raise RigError(
+            f"{server.name}: the image {server.image.reference} is gone.",
+            evidence=engine_message(error),
+            next_step="sim images ensure",
+        ) from error
+    except DockerException as error:
+        raise RigError(
+            f"{server.name} could not be created.", evidence=engine_message(error), next_step="sim doctor"
+        ) from error

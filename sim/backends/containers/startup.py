@@ -1,7 +1,8 @@
 """Starts a plan's servers in dependency order and waits until they are ready; the first failure stops it.
 
 Creation is limited to a few threads because the engine serializes much of it. One thread polls all servers that run but
-are not ready, so that eleven databases need eleven cheap probes and no thread each.
+are not ready, so that eleven databases need eleven cheap probes and no thread each. A server that must wait for others
+gets its pod meanwhile.
 
 A server fails when it stops making progress, not at a fixed time: see :mod:`sim.support.stalls`.
 """
@@ -41,6 +42,7 @@ Phase = Literal["planned", "creating", "starting", "hung", "ready", "failed"]
 class ContainerBackend(Protocol):
     """The engine operations that starting a stack needs."""
 
+    def prepare(self, server: ServerSpec) -> None: ...
     def create(self, server: ServerSpec) -> None: ...
     def kill(self, server: str) -> None: ...
     def start(self, server: str) -> None: ...
@@ -82,6 +84,7 @@ class Starter:
     progress: Progress
     cancel: Callable[[], None] = lambda: None
     _waiting: dict[str, _StartingServer] = field(default_factory=dict)
+    _prepared: dict[str, Future[None]] = field(default_factory=dict)
     _created: queue.SimpleQueue[tuple[_StartingServer, Future[None]]] = field(default_factory=queue.SimpleQueue)
 
     def start_all(self, plan: Plan) -> tuple[Span, ...]:
@@ -96,9 +99,12 @@ class Starter:
         with ThreadPoolExecutor(CREATORS, thread_name_prefix="create") as pool:
             try:
                 while len(ready) < len(plan.servers):
-                    for server in [s for s in pending if ready.keys() >= set(s.after)]:
+                    unready = {server.name for server in plan.servers} - ready.keys()
+                    for server in [s for s in pending if unready.isdisjoint((*s.after, *s.not_before))]:
                         pending.remove(server)
                         self._create(pool, server, began_s)
+                    for server in (s for s in pending if s.name not in self._prepared):
+                        self._prepared[server.name] = pool.submit(self.backend.prepare, server)
                     self._collect(began_s)
                     self._ask_all(ready, began_s)
                     now_s = self.clock.now_s()
@@ -118,6 +124,8 @@ class Starter:
         starting = _StartingServer(server)
 
         def work() -> None:
+            if server.name in self._prepared:
+                self._prepared[server.name].result()
             starting.create_s = self.clock.now_s() - began_s
             self.progress.server(server.name, "creating", starting.create_s)
             self.backend.create(server)

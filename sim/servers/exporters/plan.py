@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.topology.model import Exporter
 from sim.topology.plan.draft import Draft
@@ -10,13 +12,10 @@ from sim.topology.plan.monitored import http_check, monitoring_server
 
 
 def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
-    return _exporter(
-        draft,
-        draft.topology.monitoring.node_exporter,
-        "node-exporter",
-        ("node_exporter", f"--web.listen-address=:{draft.topology.monitoring.node_exporter.port}"),
-        (),
-    )
+    exporter = draft.topology.monitoring.node_exporter
+    # Debian's build asks systemd, which a container does not have, and logs an error at each scrape.
+    command = ("node_exporter", f"--web.listen-address=:{exporter.port}", "--no-collector.systemd")
+    return (_exporter(draft, exporter, "node-exporter", command, ()),)
 
 
 def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
@@ -24,7 +23,7 @@ def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
     exporter = draft.topology.monitoring.mysql_exporter
     path = "/etc/mysqld-exporter/my.cnf"
     credentials = f"[client]\nuser={EXPORTER_USER}\npassword=${{{EXPORTER_SECRET}}}\nhost=127.0.0.1\n"
-    return _exporter(
+    server = _exporter(
         draft,
         exporter,
         "mysql-exporter",
@@ -36,6 +35,7 @@ def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
         ),
         (FileSpec(path, credentials),),
     )
+    return (replace(server, not_before=tuple(each.deployment for each in draft.topology.databases.values())),)
 
 
 def _exporter(
@@ -44,8 +44,8 @@ def _exporter(
     kind: ServerKind,
     command: tuple[str, ...],
     files: tuple[FileSpec, ...],
-) -> tuple[ServerSpec, ...]:
-    server = monitoring_server(
+) -> ServerSpec:
+    return monitoring_server(
         draft,
         exporter.name,
         exporter.name,
@@ -59,4 +59,3 @@ def _exporter(
         healthcheck=http_check(exporter.port, "/"),
         start_cost_cpu_s=0.2,
     )
-    return (server,)

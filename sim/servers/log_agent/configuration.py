@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.servers.log_protocol import LEVEL_PATTERNS, LEVELS, TRACE_PATTERNS
+from sim.servers.log_protocol import LEVEL_PATTERNS, LEVELS, START_NOTICES, TRACE_PATTERNS
 from sim.topology.model import Cache
 from sim.topology.plan.draft import Draft
 
@@ -76,6 +76,7 @@ rewrite severity {{
   set('$(lowercase ${{level}})', value('level'));
 {levels}
   subst('^(?!(?:{"|".join(LEVELS)})$).*', '', value('level'));
+  set('info', value('level') condition(message('{START_NOTICES}')));
 }};
 parser traces {{ regexp-parser(patterns({_quoted(TRACE_PATTERNS)})); }};
 destination streams {{

@@ -31,9 +31,11 @@ It is a week, so that a node can wait until no queue would lose its quorum by th
 # default, +stbt db, would bind all three schedulers to one core).
 ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
 
-HUNG_IMPORT = re.compile(r"\[error\].*\[definition_import_pool\]")
-"""A joining node restarts its Mnesia. That can crash a worker of the node that imports the definitions at this moment,
-which then waits for that worker for ever. Seen with RabbitMQ 4.0.5 when the nodes start together.
+HUNG_IMPORT = re.compile(r"\[error\].*(?:\[definition_import_pool\]|vhost '[^']*' is down)")
+"""What a node logs when it needs a restart, because another node joined while the definitions were imported.
+
+With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then waits for it for ever. With 3.12 the
+joining node can miss the new virtual host, and never start it.
 """
 
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
@@ -181,6 +183,7 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
         "loopback_users.guest": "true",
         "log.console": "true",
         "log.console.level": "info",
+        "log.console.use_colors": "off",
         "log.file": "false",
     }
     version = draft.images["rabbitmq"].version_tuple

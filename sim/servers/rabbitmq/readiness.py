@@ -11,28 +11,25 @@ from sim.servers.messaging_protocol import BrokerCluster
 from sim.servers.rabbitmq.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.plan import imported_queues
-from sim.servers.readiness import PortLookup, Probe, greeting, reason_of, staged
+from sim.servers.readiness import HTTP_HELLO, PortLookup, Probe, greeting, is_http, reason_of, staged
 from sim.support.stalls import wait_while_advancing
 from sim.topology.plan.model import ServerSpec
 
 _TIMEOUT_S = 2.0
 _PATIENCE_S = 90.0
-_HELLO = b"AMQP\x00\x00\x09\x01"
 
 
 def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:
-    """Logs in to the application's vhost, which exists only after the definitions were imported."""
+    """Logs in to the application's vhost, which exists only after the definitions were imported.
+
+    The management port opens a moment earlier, and is asked first: a node warns of each AMQP greeting without a login.
+    """
     facts = server.facts
     login = AmqpLogin(facts["user"], secrets[facts["password_secret"]], facts["vhost"])
     return staged(
-        lambda: greeting(endpoint("amqp"), _HELLO, _is_amqp),
+        lambda: greeting(endpoint("management"), HTTP_HELLO, is_http),
         lambda: dial(server.name, endpoint("amqp"), login, _TIMEOUT_S).close(),
     )
-
-
-def _is_amqp(answer: bytes) -> bool:
-    """A method frame on channel 0: ``connection.start``."""
-    return answer[:3] == b"\x01\x00\x00"
 
 
 def wait_for_cluster(broker: RabbitCluster, nodes: Sequence[ServerSpec], clock: Clock) -> None:

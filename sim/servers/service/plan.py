@@ -123,8 +123,15 @@ def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]
         contract=environment,
         facts=facts,
         after=(*_broker_nodes(draft, service), *chain.from_iterable(used.values()), *_called(draft, key, service)),
+        not_before=_coordinator_pods(draft) if service.keeps_contract and key != COORDINATOR else (),
         start_cost_cpu_s=_COORDINATOR_START_COST_CPU_S if key == COORDINATOR else _START_COST_CPU_S,
     )
+
+
+def _coordinator_pods(draft: Draft) -> tuple[str, ...]:
+    """The first pod of the service that declares everybody's queues."""
+    coordinator = programs.contract_services(draft.topology).get(COORDINATOR)
+    return pod_names(coordinator.name, draft.environment.replicas)[:1] if coordinator else ()
 
 
 def _called(draft: Draft, key: str, service: Service) -> tuple[str, ...]:
@@ -157,6 +164,7 @@ def _pods(
     contract: Mapping[str, str],
     facts: Mapping[str, str],
     after: tuple[str, ...],
+    not_before: tuple[str, ...] = (),
     start_cost_cpu_s: float = _START_COST_CPU_S,
 ) -> tuple[ServerSpec, ...]:
     """The pods of one Deployment, one per replica. Only stand-ins get a restricted security context."""
@@ -194,6 +202,7 @@ def _pods(
             start_cost_cpu_s=start_cost_cpu_s,
             # Two migrations at once would fail; that of a later replica finds nothing left to do.
             after=(*after, names[0]) if number and programs.migration(owner) else after,
+            not_before=not_before,
             facts=facts,
             labels=own_labels(deployment, GATEWAY if kind == "gateway" else MICROSERVICE),
             program=own,

@@ -112,7 +112,7 @@ def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> st
             "entryPoints": {
                 PLAIN: entry_point(HTTP_PORT),
                 SECURE: entry_point(https_port),
-                "traefik": {"address": f":{metrics_port(draft)}"},
+                "traefik": {"address": f":{metrics_port(draft)}", "http": {"aliasHeadersStrategy": "delete"}},
             },
             "ping": {},
             "metrics": {"prometheus": {}},

@@ -62,7 +62,7 @@ class BrokerMessaging:
         # exist.
         self._queues = sorted(service_queues(deployments), key=lambda queue: queue.name == queue.owner)
         self._kept: set[str] = set()
-        self.declared = False
+        self.declared = asyncio.Event()
 
     async def set_up(self, _channel: Channel) -> None:
         """Callback for :meth:`Link.keep_channel`: declares the topology again after each reconnection."""
@@ -92,9 +92,9 @@ class BrokerMessaging:
         for spec in self._queues:
             bindings = [(self._broker.exchange(b.exchange), b.routing_key, dict(b.arguments)) for b in spec.bindings]
             await self._ensure_queue(spec.name, spec.arguments(self._broker.dead_letter), bindings)
-        if not self.declared:
+        if not self.declared.is_set():
             self._logs.log("info", "messaging topology declared", queues=len(self._queues))
-        self.declared = True
+        self.declared.set()
 
     async def _ensure_exchange(self, name: str, kind: str, arguments: Mapping[str, Any]) -> None:
         """Declare an exchange only if it does not exist; an existing one keeps its arguments."""

@@ -171,6 +171,9 @@ class Process:
             if self._schema is not None:
                 await self._schema.bring_up_to_date(self._background)
             await self._prepare()
+            if self._messaging is not None:
+                holding_back.cancel()  # its own queue does not exist until it has declared it
+                await self._messaging.declared.wait()
         except MigrationRefused as error:
             self._logs.log("error", "the schema cannot be brought up to date", reason=str(error))
             self.exit_code = 1
@@ -218,7 +221,7 @@ class Process:
         if self._schema is not None:
             steps["schema"] = self._schema.state
         if self._messaging is not None:
-            steps["topology"] = "done" if self._messaging.declared else "not declared yet"
+            steps["topology"] = "done" if self._messaging.declared.is_set() else "not declared yet"
         if steps["requests"] == "done" and not self._requests.is_consuming:
             steps["requests"] = f"the queue {self._settings.service} is not consumed"
         return steps

@@ -135,6 +135,8 @@ class ServerSpec:
     stop_grace_s: float = POD_GRACE_S
     start_cost_cpu_s: float = 0.5
     after: tuple[str, ...] = ()
+    not_before: tuple[str, ...] = ()
+    """Servers that it waits for if the stack has them: until then it would only log errors."""
     facts: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
     program: ProgramSpec | None = None

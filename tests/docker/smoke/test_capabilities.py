@@ -31,6 +31,11 @@ def test_every_server_is_ready(sim: Sim, stack: LiveStack) -> None:
     assert {one["name"]: one["state"] for one in servers} == {one.name: "ready" for one in stack.plan.servers}
 
 
+def test_a_fresh_stack_has_logged_no_warning(sim: Sim) -> None:
+    assert "Server startup complete" in sim("logs", "--collected", "--level", "info", "--grep", "startup")
+    assert sim("logs", "--collected", "--level", "warning") == ""
+
+
 @pytest.mark.parametrize(
     "patterns",
     [
@@ -73,6 +78,10 @@ def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: L
 def test_the_dashboard_shows_the_servers(stack: LiveStack) -> None:
     with _page(stack) as url:
         _until(f"{url}parts/servers", lambda text: _DATABASE in text)
+
+
+def test_a_new_table_takes_all_of_unicode(sim: Sim) -> None:
+    assert _sql(sim, "SELECT @@character_set_database;") == ["utf8mb4"]
 
 
 def test_a_backup_brings_a_row_back_and_a_reset_removes_it(sim: Sim, tmp_path: Path) -> None:
