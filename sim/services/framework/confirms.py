@@ -27,6 +27,7 @@ class ConfirmedPublisher:
         self._link = link
         self._channel: Channel | None = None
         self._tag = 0
+        self._was_refused = False
         self._awaited: deque[tuple[int, str, asyncio.Future[None]]] = deque()
         self._returned: set[str] = set()
         link.keep_channel(name, self._set_up, self._lost)
@@ -57,7 +58,7 @@ class ConfirmedPublisher:
     async def _set_up(self, channel: Channel) -> None:
         channel.on_returned(lambda properties, _body: self._returned.add(str(properties.message_id)))
         await channel.confirm(self._settle)
-        self._tag = 0
+        self._tag, self._was_refused = 0, False
         self._channel = channel
 
     def _settle(self, delivery_tag: int, multiple: bool, acknowledged: bool) -> None:
@@ -79,6 +80,10 @@ class ConfirmedPublisher:
             else:
                 settled.set_exception(NotConfirmed("the broker refused it", unsure=False))
         self._awaited.extendleft(reversed(remaining))
+        self._was_refused |= not acknowledged
+        if self._was_refused and not self._awaited and self._channel is not None:
+            # RabbitMQ 3.12 goes on refusing a channel's messages when a full queue's limit is lifted.
+            self._channel.close()
 
     def _lost(self, reason: str) -> None:
         self._channel = None
