@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
+import pytest
+
+from sim.backends.containers.local_output import copied_to, output_file
 from sim.backends.containers.log_streams import LogLine, follow_logs, merge_logs
 
 _LOGS = {
@@ -37,3 +42,18 @@ def test_following_logs_ends_when_every_log_has_ended() -> None:
     found = set(follow_logs(_FakeEngine(), ("gateway", "orders"), since_s=0.0))  # type: ignore[arg-type]
     assert LogLine("2026-01-01T00:00:01.5Z", "gateway", "asked") in found
     assert len(found) == 4
+
+
+def test_following_goes_on_with_the_program_that_runs_in_a_servers_place(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    file = output_file(_FakeEngine.stack_id, "gateway")
+    file.parent.mkdir(parents=True)
+    texts = (line.text for line in follow_logs(_FakeEngine(), ("gateway",), since_s=0.0))  # type: ignore[arg-type]
+    with open(os.devnull, "wb") as terminal, copied_to(file, terminal.fileno()) as stdout:  # noqa: PTH123
+        assert [next(texts), next(texts)] == ["asked", "answered 200"]
+        for line in ("listening", "first request"):
+            os.write(stdout, f"{line}\n".encode())
+            assert next(texts) == line
+    assert list(texts) == ["asked", "answered 200"], "the stand-in is back"

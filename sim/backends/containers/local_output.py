@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import threading
+import time
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -16,6 +18,7 @@ _CHUNK_BYTES = 1 << 16
 _MOST_BYTES = 10 * 2**20
 """A longer log begins anew, as the engine's logs of containers do."""
 _DRAINED_S = 1.0
+_POLL_S = 0.2
 
 
 def output_file(stack_id: str, server: str) -> Path:
@@ -29,6 +32,28 @@ def kept_output(file: Path, tail: int | None) -> bytes:
     return b""
 
 
+def is_written(file: Path) -> bool:
+    """Whether a program runs whose output goes there."""
+    try:
+        with file.open("rb") as log:
+            fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
+def follow_output(file: Path) -> Iterator[bytes]:
+    """What is in the file and what is added to it, until the program has ended."""
+    with suppress(FileNotFoundError), file.open("rb", buffering=0) as log:
+        running = True
+        while running:
+            running = is_written(file)
+            if os.fstat(log.fileno()).st_size < log.tell():
+                log.seek(0)
+            yield log.read()
+            time.sleep(_POLL_S * running)
+
+
 @contextmanager
 def copied_to(file: Path, shown_on: int) -> Iterator[int]:
     """A descriptor for a child process: what it writes goes to the descriptor ``shown_on`` and to ``file``.
@@ -37,12 +62,14 @@ def copied_to(file: Path, shown_on: int) -> Iterator[int]:
     """
     source, given = os.openpty() if os.isatty(shown_on) else os.pipe()
     copier = threading.Thread(target=_copy, args=(source, shown_on, file), name="program's output", daemon=True)
-    copier.start()
-    try:
-        yield given
-    finally:
-        os.close(given)
-        copier.join(_DRAINED_S)  # a process that the program left behind may hold it open for ever
+    with file.open("ab") as log:
+        fcntl.flock(log, fcntl.LOCK_SH)
+        copier.start()
+        try:
+            yield given
+        finally:
+            os.close(given)
+            copier.join(_DRAINED_S)  # a process that the program left behind may hold it open for ever
 
 
 def _copy(source: int, shown_on: int, file: Path) -> None:

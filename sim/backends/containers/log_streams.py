@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 
-from sim.backends.containers.local_output import kept_output, output_file
+from sim.backends.containers.local_output import follow_output, is_written, kept_output, output_file
 from sim.backends.containers.pods import PodEngine
 
 _END = object()
@@ -30,7 +30,7 @@ def merge_logs(
     engine: PodEngine, servers: Sequence[str], *, since_s: float | None, until_s: float, tail: int | None
 ) -> Iterator[LogLine]:
     """Every line between two Unix times, oldest first; with ``tail``, only the last lines of each server."""
-    since, until = (f"{datetime.fromtimestamp(at_s, UTC):%Y-%m-%dT%H:%M:%S.%f}" for at_s in (since_s or 0, until_s))
+    since, until = _stamp(since_s or 0), _stamp(until_s)
 
     def of_container(server: str) -> Iterator[LogLine]:
         return _lines(server, engine.log_stream(server, since_s=since_s, until_s=until_s, tail=tail, follow=False))
@@ -44,12 +44,15 @@ def merge_logs(
 
 
 def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) -> Iterator[LogLine]:
-    """New lines as they are written, until every server's log has ended. Uses one thread per server."""
+    """New lines as they are written, until every server's log has ended. Uses one thread per server.
+
+    While ``sim dev`` runs a program in a server's place, that program's output is its log.
+    """
     arrived: queue.SimpleQueue[LogLine | object] = queue.SimpleQueue()
 
     def follow(server: str) -> None:
         try:
-            for line in _lines(server, engine.log_stream(server, since_s=since_s, follow=True)):
+            for line in _followed(engine, server, since_s):
                 arrived.put(line)
         finally:
             arrived.put(_END)
@@ -63,6 +66,20 @@ def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) ->
             yield item
         else:
             ended += 1
+
+
+def _followed(engine: PodEngine, server: str, since_s: float) -> Iterator[LogLine]:
+    file = output_file(engine.stack_id, server)
+    while True:
+        yield from _lines(server, engine.log_stream(server, since_s=since_s, follow=True))
+        if not is_written(file):
+            return
+        since, since_s = _stamp(since_s), now_s()
+        yield from (line for line in _lines(server, follow_output(file)) if line.stamp >= since)
+
+
+def _stamp(at_s: float) -> str:
+    return f"{datetime.fromtimestamp(at_s, UTC):%Y-%m-%dT%H:%M:%S.%f}"
 
 
 def now_s() -> float:
