@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -107,6 +107,7 @@ def drill(
             reuse=stack is not None,
             stack=stack,
             watched=True,
+            to_repeat=_to_repeat(stack, only, topology_path),
         )
         record = run_scenarios(request, output)
     directory = reports / record.run_id
@@ -114,6 +115,14 @@ def drill(
     print_record(Console(), record, directory / PAGE_FILE)
     click.echo(f"Runbook: {directory / MARKDOWN_FILE}")
     context.exit(exit_code(record.verdict))
+
+
+def _to_repeat(stack: str | None, only: Sequence[str], topology_path: Path | None) -> tuple[str, ...]:
+    """The options with which ``sim run`` tries the drill in the same place."""
+    if stack:
+        return "--reuse", "--stack", stack
+    topology = ("--topology", str(topology_path)) if topology_path and options.names_topology() else ()
+    return *topology, *(("--only", ",".join(only)) if only else ())
 
 
 def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:

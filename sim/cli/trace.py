@@ -89,7 +89,7 @@ def _print_trace(found: Trace, *, as_json: bool) -> None:
     click.echo(f"{duration_text(entry.duration_s)}, {len(found.spans)} spans, {len(found.services)} services")
     for line, failed in waterfall(found):
         click.echo(click.style(line, fg="red") if failed else line)
-    click.echo(options.hint(f"Log lines: sim logs --trace {found.trace_id}"))
+    click.echo(options.hint(f"Log lines:\n  sim logs --trace {found.trace_id}"))
 
 
 def _print_signals(stack: LiveStack, failed: Trace) -> None:

@@ -43,7 +43,7 @@ def test_the_shop_works_by_hand(platform: LiveStack, tmp_path: Path) -> None:
     shown = done.stdout.partition("total_cents\n")[2]
     assert re.search(r"^[0-9a-f-]{36}\t\w+\t\d+$", shown, re.MULTILINE), done.stdout
     # Only up to the end of the trace: the search for warnings further down finds any service's, on a busy machine.
-    of_request = shown.partition("Log lines: sim logs --trace")[0]
+    of_request = shown.partition("Log lines:")[0]
     logged = set(re.findall(r"^(\S+) +\{.*\"trace_id\"", of_request, re.MULTILINE))
     assert logged == {"api-gateway", "orders-service"}, done.stdout
     assert "orders_user@%\nPONG\n" in shown, done.stdout

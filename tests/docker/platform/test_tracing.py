@@ -64,6 +64,6 @@ def test_a_trace_is_shown_by_its_id(platform: LiveStack, gateway_url: str) -> No
     assert poll(services, platform.clock, deadline_s=DEADLINE_S, satisfied=whole.__eq__) == whole
     found = shown(trace)
     assert "products-service" in found.stdout
-    assert f"sim logs --trace {trace}" in found.stdout
+    assert f"sim logs --stack {platform.id} --trace {trace}" in found.stdout
     assert max(map(len, found.stdout.splitlines())) <= 80
     assert trace in shown().stdout
