@@ -80,7 +80,7 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     }
     assert ("does-not-start", "web", "") in named("UNKNOWN")
     assert "cannot log in with" in done.stdout
-    written = [done.stdout, done.stderr, *(path.read_text() for path in tmp_path.rglob("*") if path.is_file())]
+    written = [done.stdout, done.stderr, *(path.read_text("latin-1") for path in tmp_path.rglob("*") if path.is_file())]
     assert not any(_PASSWORD in text for text in written)
     assert _own_clusters() <= before
 

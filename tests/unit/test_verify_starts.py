@@ -50,6 +50,14 @@ def test_a_ready_stand_in_proves_nothing_of_the_program() -> None:
     assert (real.status, stand_in.status, stand_in.beyond_fidelity) == (Status.PASS, Status.UNKNOWN, True)
 
 
+def test_a_server_that_came_up_after_a_crash_is_named_with_its_log() -> None:
+    database = deployment("db", "mysql:8.0")
+    crashed = start(database, restarts=1, exit_code=1, log="init.sh\nERROR 1410 (42000) at line 4")
+    _, warning = judge_starts([crashed], inventory_of(database))
+    assert (warning.rule.name, warning.status) == ("server-crashed-at-start", Status.FAIL)
+    assert "log: ERROR 1410 (42000) at line 4" in warning.evidence
+
+
 def test_a_failure_has_its_log_and_the_field_to_change() -> None:
     (result,) = judge_starts([start(WEB, ok=False, reason="OOMKilled", outside_share=0.9)], inventory_of(WEB))
     assert result.status is Status.FAIL

@@ -23,6 +23,13 @@ NOT_STARTED = Rule(
     "Mend what its event or its log names.",
     "Workloads start",
 )
+CRASHED_FIRST = Rule(
+    "server-crashed-at-start",
+    Step.STARTS,
+    Severity.WARNING,
+    "A server starts only at the second try",
+    "Mend what its log names. After a failed init script, the rest of the set-up is never done.",
+)
 NOT_APPLIED = Rule(
     "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Mend what the API server names."
 )
@@ -65,6 +72,8 @@ def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> I
     stand_ins = {each.target for each in started if each.detail["stand_ins"]}
     for start in started:
         yield _started(start, subjects) if start.outcome is Outcome.OK else _not_started(start, subjects, stand_ins)
+        if "exit_code" in start.detail:
+            yield _crashed_first(start, subjects)
     for port in only(observations, ops.SERVICE_PORT):
         yield _service_port(port, subjects)
     if not started:
@@ -95,6 +104,15 @@ def _started(seen: Observation, subjects: Subjects) -> Result:
     message = f"{what} after {detail['after_s']:.0f} s{restarts}."
     details["numbers"] = {"ready_s": detail["after_s"]}
     return NOT_STARTED.passed(seen.target, message, **details)
+
+
+def _crashed_first(seen: Observation, subjects: Subjects) -> Result:
+    message = f"It ended with exit code {seen.detail['exit_code']} before it became Ready."
+    place = subjects.place(seen.target, *subjects.servers[seen.target].container.path)
+    evidence = log_lines(seen.detail)[-2:]
+    return CRASHED_FIRST.failed(
+        seen.target, message, *evidence, place=place, fidelity=Fidelity(seen.detail["fidelity"])
+    )
 
 
 def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str]) -> Result:

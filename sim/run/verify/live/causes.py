@@ -15,6 +15,8 @@ _WAITING_FOR_GOOD = frozenset(
 )
 _OF_VOLUMES = frozenset({"FailedMount", "FailedAttachVolume"})
 _CRASHES = 2
+ENDED_BY_PROBE = frozenset({0, 137, 143})
+"""The exit codes of a container that its node has stopped."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +84,7 @@ def _of_container(pod: str, container: Object, probe: str, *, has_failed: bool) 
         yield Cause(waiting["reason"], waiting.get("message", ""), math.inf, pod, name)
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
     if ended and not (state.get("terminated") and ended["exitCode"] == 0 and not container["restartCount"]):
-        by_probe = probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in {0, 137, 143}
+        by_probe = probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in ENDED_BY_PROBE
         reason = "OOMKilled" if ended.get("reason") == "OOMKilled" else "Unhealthy" if by_probe else "CrashLoopBackOff"
         how = f"container {name} ended with exit code {ended['exitCode']}, restarts: {container['restartCount']}"
         message = "; ".join(filter(None, (how, ended.get("message"), probe if by_probe else "")))

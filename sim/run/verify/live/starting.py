@@ -25,7 +25,7 @@ from sim.manifests.read.objects import ObjectId
 from sim.run.verify.cluster import empty_cluster
 from sim.run.verify.context import Verification
 from sim.run.verify.live.adapting import Supply, adapt, wanted_image
-from sim.run.verify.live.causes import Cause
+from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.view import Backend, View
@@ -177,7 +177,7 @@ class _Start:
         elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
             detail = {"log": platform.log(workload.namespace, name_of(pods[-1]), workload.containers[0].name)}
         else:
-            detail = {}
+            detail = self._crash(workload, pods)
         platform.recorder.record(
             ops.START,
             str(workload.id),
@@ -191,6 +191,17 @@ class _Start:
             versions={name: each.version for name, each in provided.items() if each and each.version},
             **detail,
         )
+
+    def _crash(self, workload: Workload, pods: Iterable[Object]) -> Object:
+        """How a server's earlier run has failed. One that a probe ended may only have been slow on this machine."""
+        containers = {each.container.name for each in self.platform.real_servers() if each.workload.id == workload.id}
+        for pod in pods:
+            for state in (each for each in pod["status"].get("containerStatuses", ()) if each["name"] in containers):
+                code = state.get("lastState", {}).get("terminated", {}).get("exitCode", 0)
+                if code not in ENDED_BY_PROBE:
+                    log = self.platform.log(workload.namespace, name_of(pod), state["name"], previous=True)
+                    return {"exit_code": code, "log": log}
+        return {}
 
 
 def _try_services(platform: Deployed) -> None:

@@ -15,6 +15,12 @@ for name in RABBITMQ_DEFAULT_{USER,PASS}_FILE RABBITMQ_VM_MEMORY_HIGH_WATERMARK 
   fi
 done
 
+# The server would write it a moment later. With many servers on few cores, a probe that runs as root gets there first,
+# and leaves a file that the server cannot read.
+if [[ $1 == rabbitmq-server && ! -e ${HOME:-}/.erlang.cookie && -w ${HOME:-} ]]; then
+  (umask 277 && od -An -N16 -tx1 /dev/urandom | tr -d ' \n' >"$HOME/.erlang.cookie")
+fi
+
 if [[ -z ${RABBITMQ_USE_LONGNAME:-} && $(hostname) != "$(hostname -s)" ]]; then
   export RABBITMQ_USE_LONGNAME=true
 fi
