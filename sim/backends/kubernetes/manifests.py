@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
@@ -30,7 +30,8 @@ class Manifests:
     def refusal(self, found: Object, words: str) -> str:
         """The API server's ``words``, after the line of the field that they name, or else of the object."""
         known, (_, path) = identity(found), next(causes(words, found))
-        manifest = self._traced.manifests.get(known)
+        # An Application gives its own namespace to objects that name none.
+        manifest = self._traced.manifests.get(known) or self._traced.manifests.get(replace(known, namespace=""))
         location = manifest.locate(*path) if manifest else Location(self.tree.root)
         return f"{location.relative_to(self.base)}:{location.line}: {known}: {words}"
 
