@@ -101,6 +101,8 @@ def test_the_brokers_own_logs_tell_who_led_while_nobody_who_asked_was_answered(t
 def test_with_khepri_a_minority_declares_nothing(stack: LiveStack, tmp_path: Path) -> None:
     """The claim about RabbitMQ 4.3, shown on a cluster that was moved to that metadata store by its feature flag."""
     node = stack.servers.broker().nodes[0]
+    if stack.plan.server(node).image.version_tuple < (3, 13):
+        pytest.skip("Khepri came with RabbitMQ 3.13: SIM_SERVER_VERSIONS=newer")
     code, said = stack.engine.execute(node, ("rabbitmqctl", "enable_feature_flag", "--experimental", "khepri_db"))
     if code != 0:
         code, said = stack.engine.execute(node, ("rabbitmqctl", "enable_feature_flag", "khepri_db"))

@@ -311,7 +311,7 @@ def test_a_server_that_fails_is_told_and_all_is_removed(rig: Rig, tmp_path: Path
     assert told, up.stderr
     assert int(told[1]) < 100, "not at its deadline"
     assert "/nowhere/at/all" in up.stderr, "the log tail"
-    assert "Try: sim logs redis" in up.stderr
+    assert "Try: again with --keep-on-failure" in up.stderr, "its log is gone with the stack"
     assert "Traceback" not in up.stderr
     assert rig.left(stack) == []
 

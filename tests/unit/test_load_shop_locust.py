@@ -59,7 +59,8 @@ def test_invalid_upload_url_is_an_error_and_other_shoppers_continue() -> None:
     with tiny_gateway() as tiny, locust_shop(tiny.url, spec, SystemClock()) as shop:
         tiny.upload_url = "http://[no-address/\n"
         report = shop.play(Segment("misled", 40.0, 4.0))
-    assert set(report.errors) == {"upload the file: no answer: ValueError"}
+    (error,) = report.errors
+    assert error.rpartition(": ")[0] == "upload the file: no answer"  # the exception's name is the HTTP library's
     assert report.unsent == 0
     assert report.good > 60
 

@@ -26,6 +26,7 @@ from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History
 from sim.record import ScenarioResult
+from sim.run.needed_servers import NeededServers
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import parse_topology
@@ -109,8 +110,10 @@ def test_a_mighty_broker_user_breaks_the_contract(platform: LiveStack) -> None:
     assert any("may configure, write, read everything" in line for line in result.evidence)
 
 
-def test_a_service_that_hears_nothing_breaks_the_journey(platform: LiveStack) -> None:
+def test_a_service_that_hears_nothing_breaks_the_journey(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
     """With newsletters frozen an order's mail is never written: the journey fails at that step, by name."""
+    # A run would name the frozen container, and not try the journey.
+    monkeypatch.setattr(NeededServers, "record_down", lambda *_: False)
     platform.control.pause("newsletters-service")
     try:
         result = _played(platform, _SCENARIOS["platform/shopping-journey"])
