@@ -12,7 +12,7 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.fast import judge_fast
 from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
 from sim.errors import BadInput
-from sim.history import Observation
+from sim.history import Observation, Outcome
 from sim.run.verify.live.http_load import target_of
 from sim.verdict import Status
 
@@ -59,6 +59,11 @@ def with_ledger(*, loses: bool, control: bool = True) -> list[Observation]:
     ]
 
 
+def unread(**why: bool) -> list[Observation]:
+    failed = seen(ledger.INVENTORY, DATABASE, ok=False, part=ops.DRAIN, message="Table is corrupt", **why)
+    return [*with_ledger(loses=False)[:-1], failed]
+
+
 def test_no_history_is_unknown() -> None:
     assert [each.status for each in (*judge_survives((), SHOP), *judge_fast((), SHOP, None))] == [Status.UNKNOWN] * 2
 
@@ -80,12 +85,26 @@ def test_lost_rows_are_critical_and_point_at_the_volume() -> None:
         (with_ledger(loses=False, control=False), "UNKNOWN"),
         (with_ledger(loses=True)[:-1], "UNKNOWN"),
         (drill(DATABASE, gap_s=10), "UNKNOWN"),
+        (unread(rig_error=True), "UNKNOWN"),
+        (unread(rig_error=False), "critical"),
     ],
 )
 def test_writes_survive_only_with_a_ledger_its_control_and_its_inventory(
     history: list[Observation], outcome: str
 ) -> None:
     assert outcomes(judge_survives(history, SHOP), "writes-lost") == [(outcome, "db")]
+
+
+def test_a_rollout_that_does_not_finish_has_lost_nothing() -> None:
+    cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": True}
+    history = [
+        replace(each, outcome=Outcome.FAILED, detail={**each.detail, **cause})
+        if each.detail.get("phase") == "heal"
+        else each
+        for each in with_ledger(loses=False)
+    ]
+    results = list(judge_survives(history, SHOP))
+    assert (outcomes(results, "does-not-recover"), outcomes(results, "writes-lost")) == ([("error", "db")], [])
 
 
 def test_pods_that_do_not_share_their_writes_fail() -> None:

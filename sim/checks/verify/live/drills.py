@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from sim.checks import operations as ledger_ops
 from sim.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, check_durability
-from sim.checks.findings import Findings
+from sim.checks.findings import DataFault, Findings
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.recovery import GOOD_WITHIN_S, recovery
 from sim.checks.verify.live import operations as ops
@@ -39,6 +39,10 @@ class Drill:
         return self.injected.outcome is Outcome.OK
 
     @property
+    def was_read(self) -> bool:
+        return any(each.outcome is Outcome.OK for each in only(self.seen, ledger_ops.INVENTORY))
+
+    @property
     def fewest_left(self) -> int:
         """The fewest pods that had been ready and were not ending."""
         return min((each.detail["left"] for each in only(self.seen, ops.SAMPLE)), default=0)
@@ -61,9 +65,9 @@ class Drill:
         within_s = EVERYSEC_LOSS_S if kind is ServerKind.REDIS and self.name == ops.KILL else 0.0
         findings = Findings()
         check_durability(DurabilityPromise(ENTRIES[kind], "a ledger was emptied", within_s), self.seen, findings)
-        if not any(each.outcome is Outcome.OK for each in only(self.seen, ledger_ops.INVENTORY)):
-            # Nothing is known to be lost. That the server did not come back is a result of its own.
-            return Findings(inconclusive=[*findings.failures, *findings.inconclusive])
+        # That the server did not come back is a result of its own, and no loss.
+        findings.inconclusive[:0] = (each for each in findings.failures if not isinstance(each, DataFault))
+        findings.failures = [each for each in findings.failures if isinstance(each, DataFault)]
         return findings
 
 

@@ -75,6 +75,8 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
     if found.failures:
         lost = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
+        if not drill.was_read:
+            message, details["numbers"] = f"It refuses to read its {what} since {when}.", {}
         details["mend"], path = _mend(server, drill)
         details["place"] = subjects.place(subject, *path)
         if server.kind is ServerKind.REDIS:

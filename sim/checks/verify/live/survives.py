@@ -86,7 +86,8 @@ def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory)
         subject
         for subject, seen in by_workload(observations).items()
         for drill in (drills_in(seen) if subject in servers else ())
-        if drill.name != ops.KILL and (found := drill.durability(servers[subject].kind)) and found.numbers.get("lost")
+        if drill.name != ops.KILL and drill.was_read
+        if (found := drill.durability(servers[subject].kind)) and found.numbers.get("lost")
     }
 
 

@@ -7,7 +7,7 @@ from contextlib import closing, suppress
 from sim.actions.load.writing import Entries, put
 from sim.checks import operations as ledger_ops
 from sim.checks.verify.live import operations as ops
-from sim.errors import SimError, Unreachable
+from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.run.verify.live.deployed import Deployed
@@ -87,7 +87,8 @@ def take_inventory(recorder: Recorder, subject: str, store: LedgerStore, op: str
             poll_s=_RETRY_S,
         )
     except SimError as error:
-        recorder.record(op, subject, Outcome.FAILED, message=f"{error.what} {error.evidence}")
+        message = f"{error.what} {error.evidence}"
+        recorder.record(op, subject, Outcome.FAILED, message=message, rig_error=not isinstance(error, Refused))
         return
     whole, broken = ([entry for entry, is_whole in found.items() if is_whole is wanted] for wanted in (True, False))
     recorder.record(op, subject, Outcome.OK, whole=whole, broken=broken)
