@@ -71,7 +71,3 @@ class DrilledCluster(Protocol):
     def cpu_s(self, pod: Object) -> float:
         """The CPU time of the pod's running containers."""
         ...
-
-    def load_per_core(self) -> float:
-        """How many processes wanted each of the nodes' cores during the last minute."""
-        ...

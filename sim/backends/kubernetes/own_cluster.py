@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import secrets
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
@@ -110,9 +109,6 @@ class OwnCluster:
     def cpu_s(self, pod: Object) -> float:
         running = (engine_id(each) for each in container_statuses(pod) if "running" in each.get("state", {}))
         return sum(usage.cpu_s for each in running if (usage := container_usage(self._client, each)))
-
-    def load_per_core(self) -> float:
-        return os.getloadavg()[0] / len(os.sched_getaffinity(0))
 
 
 @dataclass(frozen=True, slots=True)

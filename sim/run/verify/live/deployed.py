@@ -122,26 +122,31 @@ class Deployed:
         A workload may fail only because it needs another, so a cause counts if it was seen after the last arrival.
         """
         clock, waiting = self.recorder.clock, list(workloads)
-        arrived_s = hopeful_s = clock.now_s()
+        waited_s = arrived_s = hopeful_s = 0.0
         arrived_at_s, said = time.time(), 0
         while True:
             before, waiting = len(waiting), [each for each in waiting if not has_arrived(each)]
             if not waiting:
                 return {}
             if len(waiting) < before:
-                arrived_s, hopeful_s, arrived_at_s = clock.now_s(), clock.now_s(), time.time()
+                arrived_s, hopeful_s, arrived_at_s = waited_s, waited_s, time.time()
             if len(waiting) != said:
                 said, more = len(waiting), f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
                 self.say(f"{doing}: waiting for {waiting[0].name}{more}")
             if any(self.cause(each).seen_at_s < arrived_at_s for each in waiting):
-                hopeful_s = clock.now_s()
+                hopeful_s = waited_s
             elif all(has_condition(self.view.controller(each), "Failed") for each in waiting):
                 hopeful_s = -math.inf  # Jobs that have given up
-            patience = min(max(1.0, self.cluster.load_per_core() / 2), _MOST_PATIENCE)
-            allowed_s = _QUIET_S * patience + max(map(_probes_allow_s, waiting))
-            if clock.now_s() - hopeful_s > _CONFIRMED_S * patience or clock.now_s() - arrived_s > allowed_s:
+            allowed_s = _QUIET_S + max(map(_probes_allow_s, waiting))
+            if waited_s - hopeful_s > _CONFIRMED_S or waited_s - arrived_s > allowed_s:
                 return {each.id: self.cause(each) for each in waiting}
             clock.sleep_s(_POLL_S)
+            waited_s += _POLL_S / self._patience()
+
+    def _patience(self) -> float:
+        """Time counts for less while more than two processes want each core."""
+        host = self.cluster.host()
+        return min(max(1.0, host.running / host.cpus / 2), _MOST_PATIENCE) if host else 1.0
 
 
 def _probes_allow_s(workload: Workload) -> float:

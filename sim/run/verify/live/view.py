@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache as cache_of
 
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.readiness import has_condition
@@ -62,6 +63,8 @@ def has_ended(pod: Object) -> bool:
 class View:
     def __init__(self, cache: Cache) -> None:
         self._cache = cache
+        self._by_owner = cache_of(self._group_pods)
+        cache.store(PODS).on_change(self._forget_pods)
 
     def wait_until_synced(self) -> None:
         for store in [self._cache.store(each) for each in (PODS, ENDPOINT_SLICES, EVENTS, *CONTROLLERS.values())]:
@@ -80,9 +83,17 @@ class View:
 
     def pods(self, workload: Workload) -> list[Object]:
         """By name, with those that are ending or have ended."""
-        owner, everywhere = controller_of(workload), self._cache.store(PODS).objects()
-        own = (pod for pod in everywhere if namespace_of(pod) == workload.namespace and _owner(pod) == owner)
-        return sorted(own, key=name_of)
+        return list(self._by_owner().get((workload.namespace, *controller_of(workload)), ()))
+
+    def _forget_pods(self) -> None:
+        # A new cache, not an emptied one: a thread may be about to store what it has read before the change.
+        self._by_owner = cache_of(self._group_pods)
+
+    def _group_pods(self) -> dict[tuple[str, str, str], list[Object]]:
+        grouped: dict[tuple[str, str, str], list[Object]] = {}
+        for pod in sorted(self._cache.store(PODS).objects(), key=name_of):
+            grouped.setdefault((namespace_of(pod), *_owner(pod)), []).append(pod)
+        return grouped
 
     def ready_pods(self, workload: Workload) -> list[Object]:
         return [pod for pod in self.pods(workload) if is_ready(pod)]
