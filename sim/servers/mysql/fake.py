@@ -143,7 +143,7 @@ def _execute(state: FakeMySqlState, statement: str, plugin: str) -> None:
         if (match[3], match[4]) not in state.accounts:
             raise RigError("ERROR 1410 (42000): You are not allowed to create a user with GRANT", evidence=statement)
         state.accounts[match[3], match[4]].grants.append((match[1], match[2].replace("`", "")))
-    elif statement != "FLUSH PRIVILEGES":
+    elif not statement.startswith(("FLUSH PRIVILEGES", "SET SESSION collation_server ")):
         raise RigError(
             f"The in-memory MySQL does not know this statement: {statement.split(' IDENTIFIED', maxsplit=1)[0]}"
         )
