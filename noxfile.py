@@ -11,6 +11,7 @@ import nox
 
 nox.needs_version = ">=2024.10.9"
 nox.options.sessions = ["tests"]
+nox.options.default_venv_backend = "uv|virtualenv"  # uv installs in a tenth of the time
 nox.options.reuse_existing_virtualenvs = True
 
 
@@ -70,7 +71,7 @@ def tests(session: nox.Session) -> None:
         session.run("pytest", *session.posargs)
         return
     _check_style(session)
-    session.run("mypy")
+    _check_types(session)
     session.run("lint-imports")
     session.run("pytest", *_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
     _provision(session)
@@ -126,7 +127,13 @@ def _check_style(session: nox.Session) -> None:
 def types(session: nox.Session) -> None:
     """Strict types."""
     _install(session)
-    session.run("mypy")
+    _check_types(session)
+
+
+def _check_types(session: nox.Session) -> None:
+    """The cache is kept outside the clone, so a fresh clone on a warm machine checks only what has changed."""
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim", "mypy")
+    session.run("mypy", f"--cache-dir={cache}")
 
 
 @nox.session

@@ -102,7 +102,9 @@ class FakePipeline:
             return
         with self._broker.processes.lock:
             self._broker.settle()
-            done = [m for m, sent in self._sent.items() if all(self._broker.serves(q, self.node) for q in sent.queues)]
+            queues = {queue.name: queue for sent in self._sent.values() for queue in sent.queues}
+            silent = {name for name, queue in queues.items() if not self._broker.serves(queue, self.node)}
+            done = [m for m, sent in self._sent.items() if not any(queue.name in silent for queue in sent.queues)]
         for message in done:
             del self._sent[message]
             self._known.append(OperationResult(message, Outcome.OK))
