@@ -121,6 +121,13 @@ def test_several_pods_must_keep_answering(gap_s: float, left: int, outcome: str,
     assert (outcomes(results, "service-interrupted"), mend in results[-1].mend) == ([(outcome, "web")], True)
 
 
+@pytest.mark.parametrize(("share", "left", "outcome"), [(0.9, 1, "UNKNOWN"), (0.3, 1, "warning"), (0.9, 0, "warning")])
+def test_a_busy_machine_excuses_only_a_gap_while_a_pod_was_left(share: float, left: int, outcome: str) -> None:
+    *history, healed = drill(WEB, gap_s=5, left=left)
+    healed = replace(healed, detail={**healed.detail, "outside_share": share})
+    assert outcomes(judge_survives([*history, healed], SHOP), "service-interrupted") == [(outcome, "web")]
+
+
 @pytest.mark.parametrize(("definite", "outcome"), [(True, "error"), (False, "UNKNOWN")])
 def test_on_a_busy_machine_only_a_definite_cause_fails(definite: bool, outcome: str) -> None:
     cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "outside_share": 0.9}

@@ -173,6 +173,9 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         return INTERRUPTED.failed(
             subject, f"{what}; all {before.detail['wanted']} pods went at once.", *evidence, **details
         )
+    if _NOTICED_S <= outage_s < math.inf and (busy := busy_note(drill.healed.detail)):
+        details["beyond_fidelity"] = True  # all pods restart on this one machine; a warning would not fail, either
+        return INTERRUPTED.unknown(subject, f"{what}, but {busy}.", *evidence, **details)
     if outage_s >= _NOTICED_S:
         details["mend"] = "Have its other pods take over." if subject in subjects.servers else _WITH_PODS_LEFT
         return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
+from sim.actions.machine_load import OutsideShare
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
@@ -129,8 +130,9 @@ class _Drills:
                 recorder.clock,
                 deadline_s=_BASELINE_S,
             )
+            others = {each.id: platform.measure_outside_load([each]) for each in workloads if each.replicas > 1}
             hits = disrupt(platform, workloads)
-            recovery = _Recovery(platform, hits, answers)
+            recovery = _Recovery(platform, hits, answers, others)
             causes = platform.wait_for(workloads, recovery.is_done, name)
         for workload in workloads:
             recovery.record(recorder, workload, causes.get(workload.id))
@@ -159,11 +161,13 @@ class _Drills:
 
 @dataclass(slots=True)
 class _Recovery:
-    """``whole_s``: when a workload had all its pods again."""
+    """``whole_s``: when a workload had all its pods again; ``outside_share``: how busy the machine was until then."""
 
     platform: Deployed
     hits: Hits
     answers: Mapping[ObjectId, Sequence[Progress]]
+    measuring: Mapping[ObjectId, OutsideShare]
+    outside_share: dict[ObjectId, float | None] = field(default_factory=dict)
     whole_s: dict[ObjectId, float] = field(default_factory=dict)
 
     def is_done(self, workload: Workload) -> bool:
@@ -171,6 +175,8 @@ class _Recovery:
             return False
         if not self.platform.view.is_complete(workload):
             return _stays_gone(self.platform, workload)
+        if workload.id in self.measuring and workload.id not in self.outside_share:
+            self.outside_share[workload.id] = self.measuring[workload.id]()
         since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
         if not all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id]):
             return False
@@ -194,7 +200,8 @@ class _Recovery:
         elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
             cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
         if cause is None:
-            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL)
+            share = self.outside_share.get(workload.id)
+            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, outside_share=share)
         else:
             detail = {"evidence": cause.message, **self.platform.described(workload, cause)}
             record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
