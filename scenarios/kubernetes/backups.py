@@ -107,6 +107,7 @@ def _start(place: Scratch, database: _Database) -> Object:
         each
         for each in place.objects
         if each["metadata"].get("labels", {}).get(NAME) in {database.name, name_of(store)}
+        and namespace_of(each) in namespaces
     ]
     setup, cron_job = (
         _moved(place, place.named("Job", f"{_BACKUP}-setup")),
