@@ -19,6 +19,7 @@ from sim.errors import Refused
 from sim.manifests.read.objects import ObjectId
 
 _BOOKKEEPING = ("managedFields", "resourceVersion", "generation")
+_ATTEMPTS = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,12 +105,16 @@ class Comparer:
         return found
 
     def _compared(self, wanted: Object, ignored: Sequence[Ignored]) -> Compared:
-        found = Compared(wanted, self._live(wanted))
-        try:
-            applied = self._applier.apply(keeping_ignored(found, ignored), dry_run=True)
-        except Refused as error:
-            # A namespace or a kind that is missing may come with the same sync.
-            return found if error.code == NOT_FOUND else replace(found, refusal=error.evidence)
+        """Asks again if the object changes between the two requests, as a new Deployment does by its controller."""
+        for _ in range(_ATTEMPTS):
+            found = Compared(wanted, self._live(wanted))
+            try:
+                applied = self._applier.apply(keeping_ignored(found, ignored), dry_run=True)
+            except Refused as error:
+                # A namespace or a kind that is missing may come with the same sync.
+                return found if error.code == NOT_FOUND else replace(found, refusal=error.evidence)
+            if found.live is None or _version(applied) == _version(found.live):
+                break
         return replace(found, synced=found.live is not None and _content(applied) == _content(found.live))
 
     def _last_seen(self, named: Object) -> Object | None:
