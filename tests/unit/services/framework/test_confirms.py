@@ -21,6 +21,10 @@ class FakeLink:
         self.sent: list[Any] = []
         self.settle: Any = None
         self.returned: Any = None
+        self.is_closed = False
+
+    def close(self) -> None:
+        self.is_closed = True
 
     def keep_channel(self, _name: str, set_up: Any, lost: Any) -> None:
         self.set_up, self.lost = set_up, lost
@@ -74,7 +78,9 @@ def test_confirms_and_nacks_may_arrive_in_any_order() -> None:
     async def steps(link: FakeLink, _tasks: Any) -> None:
         link.send_confirm(2)
         link.send_confirm(1, acknowledged=False)
+        assert not link.is_closed, "a message still waits for its confirm"
         link.send_confirm(3)
+        assert link.is_closed, "the next attempt needs a new channel"
 
     assert _run_steps(steps) == ["no", "yes", "yes"]
 
