@@ -81,7 +81,8 @@ def test_the_production_overlay_sells_survives_a_drain_scales_and_refuses_a_priv
         name: row for name, *row in re.findall(r"^\S+ +(\S+) +(\d+/\d+) +(\w+) .* (node-\d+) ", applied, re.MULTILINE)
     }
     running = {name for name, (ready, status, _) in pods.items() if (ready, status) == ("1/1", "Running")}
-    assert [name.rpartition("-")[0] for name in set(pods) - running] == ["minio-setup"], applied
+    jobs = sorted(name.rpartition("-")[0] for name in set(pods) - running)
+    assert jobs == ["minio-setup", "mysql-backup-setup"], applied
     # 14 of the shop, 11 databases, Redis, MinIO, 3 brokers, Traefik, Prometheus, Alertmanager, 1 + 3 exporters.
     assert len(running) == 37, applied
 
