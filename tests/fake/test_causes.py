@@ -114,14 +114,12 @@ def test_the_stacks_own_cpu_time_is_no_outside_load(
     control, host, usage = run.platform.control, run.platform.control.host(), run.platform.control.usage("redis")
     assert host is not None
 
-    def spend(own_s: float, other_s: float) -> None:
-        monkeypatch.setattr(control, "host", lambda: replace(host, cpus=2, busy_s=own_s + other_s))
-        monkeypatch.setattr(control, "usage", lambda name: replace(usage, cpu_s=own_s if name == "redis" else 0.0))
-
-    spend(0.0, 0.0)
+    spent_s: dict[str, float] = {}
+    monkeypatch.setattr(control, "host", lambda: replace(host, cpus=2, busy_s=sum(spent_s.values())))
+    monkeypatch.setattr(control, "usage", lambda name: replace(usage, cpu_s=spent_s.get(name, 0.0)))
     outside_share = measure_outside_load(context_on(run.platform, topology(), run.clock))
     run.clock.sleep_s(1.0)
-    spend(own_s, other_s)
+    spent_s |= {"redis": own_s, "another process": other_s}
     assert outside_share() == share
 
 
