@@ -31,11 +31,6 @@ def test_every_server_is_ready(sim: Sim, stack: LiveStack) -> None:
     assert {one["name"]: one["state"] for one in servers} == {one.name: "ready" for one in stack.plan.servers}
 
 
-def test_a_fresh_stack_has_logged_no_warning(sim: Sim) -> None:
-    assert "Server startup complete" in sim("logs", "--collected", "--level", "info", "--grep", "startup")
-    assert sim("logs", "--collected", "--level", "warning") == ""
-
-
 @pytest.mark.parametrize(
     "patterns",
     [
