@@ -76,7 +76,7 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
         lost = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
         if not drill.was_read:
-            message, details["numbers"] = f"It refuses to read its {what} since {when}.", {}
+            message, details["numbers"] = f"Its {what} could not be read after {when}.", {}
         details["mend"], path = _mend(server, drill)
         details["place"] = subjects.place(subject, *path)
         if server.kind is ServerKind.REDIS:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 import socket
 import struct
 import time
@@ -94,7 +95,8 @@ class Deployed:
 
         def inside_s() -> dict[str, float]:
             pods = (pod for workload in workloads for pod in self.view.pods(workload))
-            return {"sim": time.process_time()} | {uid_of(pod): self.cluster.cpu_s(pod) for pod in pods}
+            own_s = sum(os.times()[:4])  # with its children that have ended, such as Locust
+            return {"sim": own_s} | {uid_of(pod): self.cluster.cpu_s(pod) for pod in pods}
 
         return measure_load_outside(self.recorder.clock, self.cluster.host, inside_s)
 

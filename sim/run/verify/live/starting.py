@@ -197,8 +197,9 @@ class _Start:
         containers = {each.container.name for each in self.platform.real_servers() if each.workload.id == workload.id}
         for pod in pods:
             for state in (each for each in pod["status"].get("containerStatuses", ()) if each["name"] in containers):
-                code = state.get("lastState", {}).get("terminated", {}).get("exitCode", 0)
-                if code not in ENDED_BY_PROBE:
+                ended = state.get("lastState", {}).get("terminated", {})
+                code = ended.get("exitCode", 0)
+                if code not in ENDED_BY_PROBE or ended.get("reason") == "OOMKilled":
                     log = self.platform.log(workload.namespace, name_of(pod), state["name"], previous=True)
                     return {"exit_code": code, "log": log}
         return {}
