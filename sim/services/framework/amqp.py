@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final, TypeAlias
 
 import pika
-from pika.adapters.utils.connection_workflow import AMQPConnectionWorkflowFailed
+from pika.adapters.utils.connection_workflow import AMQPConnectionWorkflowFailed, AMQPConnectorException
 from pika.exceptions import AMQPError
 
 from sim.services.framework.pika_workarounds import PatchedConnection
@@ -109,7 +110,9 @@ async def connect(settings: BrokerSettings, host: str, port: int, name: str) -> 
     try:
         outcome = await asyncio.wait_for(asyncio.shield(opened), CONNECT_TIMEOUT_S * 1.5)
     except (TimeoutError, asyncio.CancelledError) as error:
-        workflow.abort()
+        # In a starved loop pika's own timeout fires in the same turn. Its complaint would end the link's retries.
+        with suppress(AMQPConnectorException, AMQPError):
+            workflow.abort()
         if isinstance(error, asyncio.CancelledError):
             raise
         raise NotConnected(f"{address} did not answer within {CONNECT_TIMEOUT_S * 1.5:g} s") from error
