@@ -173,7 +173,9 @@ class Scenario:
     self_contained: bool = False
     own_stack: bool = False
     cluster: Literal["", "bare", "platform"] = ""
-    stand_ins: tuple[Literal["kubelet", "pod-network", "operators", "argocd"], ...] = ()
+    stand_ins: tuple[
+        Literal["kubelet", "pod-network", "operators", "argocd", "gatekeeper", "external-secrets"], ...
+    ] = ()
     long_form: LongForm | None = None
     about: Subject | None = None
     any_of_needs: bool = False

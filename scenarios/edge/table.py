@@ -61,7 +61,7 @@ def _scenario(
         tolerates_load=tolerates_load,
         self_contained=self_contained,
         requires=(_TLS, *requires),
-        capabilities=(Capability.PLANNED_SERVERS, *capabilities),
+        capabilities=capabilities,
     )
 
 
@@ -74,6 +74,7 @@ _ACME = ("traefik", "gateway", "acme-server")
 _ACME_SOURCE = "Traefik documentation, ACME certificate resolvers"
 _FAIL2BAN_SOURCE = "Fail2Ban manual, jail.conf(5)"
 _FAIL2BAN = ("traefik", "gateway", "fail2ban")
+_WITH_FAIL2BAN = (*_PROBES, *_FAULTS, Capability.PLANNED_SERVERS)  # the overlay has none
 
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
@@ -194,7 +195,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         outages.unhealthy_gateway,
         outages_checks.judge_unhealthy_gateway,
         _ingress("health checks at the ingress", lambda ingress: ingress.health_checks),
-        capabilities=_FAULTS,
+        capabilities=(Capability.PLANNED_SERVERS, *_FAULTS),  # on a cluster the kubelet checks, and not Traefik
     ),
     _scenario(
         "circuit-breaker",
@@ -220,7 +221,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=(*_FAIL2BAN, "service"),
         source=_FAIL2BAN_SOURCE,
         self_contained=False,  # it would bring every service and database into the small stacks
-        capabilities=(*_PROBES, *_FAULTS),
+        capabilities=_WITH_FAIL2BAN,
     ),
     _scenario(
         "ban-scans",
@@ -231,7 +232,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         essential=True,
         needs=_FAIL2BAN,
         source=_FAIL2BAN_SOURCE,
-        capabilities=(*_PROBES, *_FAULTS),
+        capabilities=_WITH_FAIL2BAN,
     ),
     _scenario(
         "ban-ends",
@@ -242,7 +243,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=_FAIL2BAN,
         parameters={"ban_s": 4},
         source=_FAIL2BAN_SOURCE,
-        capabilities=(*_PROBES, *_FAULTS),
+        capabilities=_WITH_FAIL2BAN,
     ),
     _scenario(
         "ban-outlives-restart",
@@ -252,7 +253,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         _bans(404),
         needs=_FAIL2BAN,
         source=_FAIL2BAN_SOURCE,
-        capabilities=(*_PROBES, *_FAULTS),
+        capabilities=_WITH_FAIL2BAN,
     ),
     _scenario(
         "ban-floods",
@@ -264,6 +265,6 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=_FAIL2BAN,
         parameters={"requests": 500, "connections": 50, "longest_s": 30},
         source=_FAIL2BAN_SOURCE,
-        capabilities=(*_PROBES, *_FAULTS),
+        capabilities=_WITH_FAIL2BAN,
     ),
 )

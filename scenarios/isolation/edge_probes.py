@@ -58,4 +58,5 @@ def write_counters(context: ScenarioContext, network: PodNetwork) -> None:
     for pod, counted in network.counters().items():
         packets = {str(ref): tally.packets for ref, tally in counted.allowed.items()}
         packets |= {direction.value: tally.packets for direction, tally in counted.dropped.items()}
-        context.record(ops.COUNTERS, pod, Outcome.OK, packets=packets)
+        if packets:
+            context.record(ops.COUNTERS, pod, Outcome.OK, packets=packets)

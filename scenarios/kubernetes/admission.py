@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
+from functools import partial
 
 from sim.backends.kubernetes.resources import Object, namespace_of
 from sim.checks import operations as ops
+from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll
 
 from .checks.admission import NO_LABELS, NO_POLICY, RENDERED, forbidden_by_rules, ruled_namespaces
 from .pods import WORKLOADS, largest_environment, pod_of, refusal_of
-from .scratch import Scratch, scratch
+from .scratch import DEADLINE_S, Scratch, scratch
 
 _IN_FORCE_S = 30.0
 _ESCALATING = {"privileged": True, "allowPrivilegeEscalation": True}
@@ -68,6 +70,50 @@ def try_admission_rules(context: ScenarioContext) -> None:
             _offer_rendered(place, namespaces)
             for namespace in namespaces:
                 _offer_broken(place, namespace)
+
+
+def try_gatekeeper(context: ScenarioContext) -> None:
+    """The same rules as a ConstraintTemplate. Where Gatekeeper has not been built, the rendered policy stands in."""
+    environment = largest_environment(context.topology)
+    with context.cluster.real_controller("gatekeeper") as is_real, scratch(context, environment) as place:
+        _without_pod_security(place).open([place.namespace])
+        _offer_broken(place, place.namespace, NO_POLICY)
+        policy = place.of_kind("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+        for found in _for_gatekeeper(policy[0], place.namespace) if is_real else policy:
+            # Gatekeeper defines the constraint's kind once it has compiled the template.
+            poll(
+                partial(place.create, [found]),
+                context.clock,
+                deadline_s=DEADLINE_S,
+                satisfied=lambda _: True,
+                retry=Refused,
+            )
+        _wait_for_policy(place)
+        _offer_rendered(place, [place.namespace])
+        _offer_broken(place, place.namespace)
+
+
+def _for_gatekeeper(policy: Object, namespace: str) -> list[Object]:
+    kind = "PodRules"
+    # Gatekeeper's own webhook is to answer, not a policy that it has handed to the API server.
+    source = {key: policy["spec"][key] for key in ("variables", "validations")} | {"generateVAP": False}
+    target = {"target": "admission.k8s.gatekeeper.sh", "code": [{"engine": "K8sNativeValidation", "source": source}]}
+    template = {"crd": {"spec": {"names": {"kind": kind}}}, "targets": [target]}
+    match = {"kinds": [{"apiGroups": [""], "kinds": ["Pod"]}], "namespaces": [namespace]}
+    return [
+        {
+            "apiVersion": "templates.gatekeeper.sh/v1",
+            "kind": "ConstraintTemplate",
+            "metadata": {"name": kind.lower()},
+            "spec": template,
+        },
+        {
+            "apiVersion": "constraints.gatekeeper.sh/v1beta1",
+            "kind": kind,
+            "metadata": {"name": namespace},
+            "spec": {"match": match},
+        },
+    ]
 
 
 def _wait_for_policy(place: Scratch) -> None:

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import math
 
-from sim.backends.kubernetes.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S
+from sim.backends.kubernetes.control_plane.settings import (
+    AUTOSCALER_DOWNSCALE_WINDOW_S,
+    AUTOSCALER_SYNC_S,
+    METRICS_WINDOW_S,
+)
 from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
 from sim.checks import operations as ops
 from sim.history import Outcome
@@ -25,7 +29,7 @@ _OVERLOAD = 1.5
 """The load in multiples of what the fewest replicas may take. Below 2, the formula decides the step, not its limit."""
 _ARRIVED = 0.9
 _SAMPLE_S = 2.0
-_SHORT_S = 3 * AUTOSCALER_SYNC_S
+_SHORT_S = 2 * METRICS_WINDOW_S
 _SERVE = """import socket, sys, time
 server = socket.create_server(("", int(sys.argv[1])))
 while True:

@@ -55,7 +55,7 @@ def try_connections(context: ScenarioContext) -> None:
         start(place, listeners)
         pods = {name_of(each): ready_pods(context, each)[0] for each in listeners}
         allowed = _allowed(place, listeners)
-        _record(context, allowed, _connect(context, pods, allowed), phase=AT_START)
+        _record(context, allowed, _followed(context, pods, allowed), phase=AT_START)
         place.delete(policies)
         _record(context, allowed, _followed(context, pods, dict.fromkeys(allowed, True)), control=NO_POLICIES)
         place.create(policies)
@@ -114,7 +114,7 @@ def _connect(context: ScenarioContext, pods: Mapping[str, Object], edges: Mappin
 
 
 def _followed(context: ScenarioContext, pods: Mapping[str, Object], allowed: Mapping[_Edge, bool]) -> dict[_Edge, str]:
-    """Kubernetes does not say when a change of policies is in force."""
+    """Kubernetes does not say when a policy is in force, for a new pod or after a change."""
     return poll(
         lambda: _connect(context, pods, allowed),
         context.clock,

@@ -9,13 +9,21 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.resources import DEPLOYMENTS, NAMESPACES, PODS, Object, Resource, name_of, namespace_of
+from sim.backends.kubernetes.resources import (
+    DEPLOYMENTS,
+    NAMESPACES,
+    PODS,
+    SERVICE_ACCOUNTS,
+    Object,
+    Resource,
+    name_of,
+    namespace_of,
+)
 from sim.errors import RigError
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until
 from sim.topology.model import EnvironmentName
 
-SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
 DEADLINE_S = 180.0
 """For what takes a second or two on an idle machine."""
 POLL_S = 0.5
@@ -81,7 +89,7 @@ class Scratch:
             if found["kind"] == NAMESPACES.kind:
                 for resource in (DEPLOYMENTS, PODS):
                     api.request("DELETE", resource.path(name_of(found)))
-        self.delete(self._cluster_wide)
+        self.delete(reversed(self._cluster_wide))
 
 
 @contextmanager

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from sim.actions.machine_load import measure_outside_load
-from sim.backends.kubernetes.local_ports import local_port
+from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
 from sim.checks import operations as ops
 from sim.errors import RigError

@@ -15,6 +15,7 @@ from . import (
     autoscaler,
     backups,
     budgets,
+    external_secrets,
     gitops,
     maintenance,
     manifests,
@@ -30,6 +31,7 @@ from .checks import availability as availability_checks
 from .checks import shopping as shopping_checks
 from .checks.autoscaler import judge_autoscaler
 from .checks.backups import judge_backups
+from .checks.external_secrets import judge_external_secrets
 from .checks.manifests import judge_manifests
 from .checks.policies import judge_policies
 from .pods import largest_environment
@@ -61,6 +63,7 @@ _SPREAD = Requirement(
     "an environment with replicas that are spread over zones",
     lambda topology: topology.spread.over_zones and topology.environments[largest_environment(topology)].replicas > 1,
 )
+_POD_RULES = Requirement("rules for pods", lambda topology: bool(admission_checks.forbidden_by_rules(topology)))
 _CHECKOUT = services("auth", "products", "baskets", "addresses", "orders", "deliveries")
 
 _bare = partial(Scenario, needs=(), essential=False, cluster="bare")
@@ -122,7 +125,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
         section="10",
         run=admission.try_admission_rules,
         judge=admission_checks.judge_admission_rules,
-        requires=(Requirement("rules for pods", lambda topology: bool(admission_checks.forbidden_by_rules(topology))),),
+        requires=(_POD_RULES,),
         source="Kubernetes documentation, Validating Admission Policy",
     ),
     _bare(
@@ -220,6 +223,29 @@ SCENARIOS: tuple[Scenario, ...] = (
         ),
         expected_duration_s=120.0,
         source="MySQL 8.0 manual, 9.5 Point-in-Time (Incremental) Recovery",
+    ),
+    _bare(
+        name="kubernetes/gatekeeper",
+        claim="With section 10's rules, Gatekeeper admits the rendered pods and refuses those that break one.",
+        section="10",
+        run=admission.try_gatekeeper,
+        judge=admission_checks.judge_gatekeeper,
+        product_claim=True,
+        stand_ins=("gatekeeper",),
+        requires=(_POD_RULES,),
+        expected_duration_s=60.0,
+        source="Gatekeeper documentation, Integration with Kubernetes Validating Admission Policy",
+    ),
+    _bare(
+        name="kubernetes/external-secrets",
+        claim="The External Secrets Operator makes each rendered Secret as its template says, and follows a rotation.",
+        section="10",
+        run=external_secrets.sync_secrets,
+        judge=judge_external_secrets,
+        product_claim=True,
+        stand_ins=("external-secrets",),
+        expected_duration_s=60.0,
+        source="External Secrets Operator documentation, ExternalSecret and Advanced Templating",
     ),
     _with_shoppers(
         name="kubernetes/rolling-update",

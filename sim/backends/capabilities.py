@@ -30,6 +30,8 @@ class Capability(StrEnum):
     """The servers run as sim's plan configures them, and ask the engine's DNS server."""
     EVERY_SERVER = "every-server"
     """No kind of server that the topology documents is missing."""
+    USAGE = "usage"
+    """The servers are reached directly, and their use of CPU and memory can be read."""
     CLUSTER = "cluster"
     """``context.cluster``, a Kubernetes cluster."""
     EMPTY_CLUSTER = "empty-cluster"

@@ -306,6 +306,7 @@ DRY_RUN = "dry-run"
 ACCESS_REVIEW = "access-review"
 RULES_REVIEW = "rules-review"
 TOKEN_MOUNT = "token-mount"  # noqa: S105 - an operation
+EXTERNAL_SECRET = "external-secret"  # noqa: S105 - an operation
 POD_ADMISSION = "pod-admission"
 POD_CONNECTIONS = "pod-connections"
 NODE_DRAIN = "node-drain"

@@ -1,4 +1,4 @@
-"""``sim cluster``: a real Kubernetes control plane whose nodes run pods as containers of the local engine."""
+"""``sim cluster``: a real Kubernetes cluster whose nodes are containers of the local engine."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.backends.kubernetes.backend import Kubernetes
+from sim.backends.kubernetes.protocol import REAL_CONTROLLERS
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.spinner import say, spinner
@@ -20,6 +22,7 @@ from sim.cli.stacks import remove_stack
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
+    from sim.backends.kubernetes.running import RunningCluster
     from sim.backends.kubernetes.status import ClusterStatus
 
 _MOST_NODES = 20
@@ -33,7 +36,7 @@ def _cluster_option(command: options.Command) -> options.Command:
 
 @click.group()
 def cluster() -> None:
-    """Run a real Kubernetes control plane on loopback, with stand-in nodes that run pods as local containers."""
+    """Run a real Kubernetes cluster on loopback, whose nodes are local containers."""
 
 
 cluster.add_command(power)
@@ -42,11 +45,20 @@ cluster.add_command(power)
 @cluster.command()
 @click.option("--nodes", type=click.IntRange(1, _MOST_NODES), metavar="N", help="How many nodes.  [default: 3]")
 @click.option("--zones", metavar="NAME,…", help="The zones that the nodes are spread over.  [default: a,b,c]")
+@click.option(
+    "--with",
+    "controllers",
+    default="",
+    metavar="NAME,…",
+    help=f"Also install the real {' or '.join(REAL_CONTROLLERS)}; each is compiled once, which takes minutes.",
+)
 @options.topology_option
 @options.server_versions_option
 @click.option("--stack", "name", default="", metavar="ID", help="Name the cluster.  [default: cluster]")
 @options.json_option
-def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name: str, as_json: bool) -> int:
+def up(
+    *, nodes: int | None, zones: str | None, controllers: str, topology_path: Path | None, name: str, as_json: bool
+) -> int:
     """Start a cluster and leave it running; of one that is up, start again whatever has stopped."""
     with spinner("loading"):
         from sim.backends.containers import cluster_state  # noqa: PLC0415
@@ -57,6 +69,9 @@ def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name
         from sim.backends.preparing import read_topology_file  # noqa: PLC0415
 
     options.check_stack_name(name)
+    wanted = options.split_names(controllers)
+    for unknown in (each for each in wanted if each not in REAL_CONTROLLERS):
+        raise BadInput(f"sim cannot build {unknown!r}.", next_step=f"--with {','.join(REAL_CONTROLLERS)}")
     default = ClusterSpec(name or DEFAULT_ID, read_topology_file(topology_path, say).text)
     count = nodes or default.nodes
     spec = ClusterSpec(default.name, default.topology, count, default.zones if zones is None else _zones(zones, count))
@@ -75,7 +90,18 @@ def up(*, nodes: int | None, zones: str | None, topology_path: Path | None, name
         else:
             with start_cluster(client, spec, say) as running:
                 running.keep = True
+        _install(running, wanted)
     return _print_status(cluster_status(client, running), as_json=as_json)
+
+
+def _install(running: RunningCluster, controllers: Sequence[str]) -> None:
+    from sim.backends.containers.engine import connect  # noqa: PLC0415 - as above
+    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415
+    from sim.backends.kubernetes.operators.real import install  # noqa: PLC0415
+
+    for name, image in ensure_images(controllers, say=say).items():
+        say(f"installing {name} {image.version}")
+        install(connect(), running, image)
 
 
 @cluster.command()
@@ -122,7 +148,7 @@ def status(*, stack: str | None, as_json: bool) -> int:
 @cluster.command()
 @_cluster_option
 def down(*, stack: str | None) -> None:
-    """Remove a cluster: its control plane, agent, pods, network, volumes and credentials."""
+    """Remove a cluster: its control plane, nodes, agent, network, volumes and credentials."""
     with spinner("connecting to the engine"):
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
 
@@ -169,7 +195,7 @@ def _status_lines(found: ClusterStatus) -> list[str]:
     answer = f"Kubernetes {found.version} at" if found.version else "no answer from"
     lines = [f"cluster {found.cluster} is {found.state}: {answer} {found.server}"]
     for program, state in found.programs.items():
-        note = "  [stand-in for kubelets, network plug-in and operators]" if program == "agent" else ""
+        note = "  [registry, local ports, stand-in operators]" if program == "agent" else ""
         lines.append(f"{'✓' if state == 'running' else '✗'} {program:<24} {state}{note}")
     for node in found.nodes:
         state = "Ready" if node.ready else "NotReady"

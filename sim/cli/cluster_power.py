@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from sim.cli.spinner import spinner
+from sim.cli.spinner import say, spinner
 
 
 @click.command()
@@ -13,16 +13,16 @@ from sim.cli.spinner import spinner
 @click.option("--zone", metavar="NAME", help="All nodes of this zone.")
 @click.option("--stack", metavar="ID", help="Which cluster, when several are up. Default: the only one.")
 def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
-    """Cut or restore the power of nodes: their containers are killed, and Kubernetes has to notice by itself."""
+    """Cut or restore the power of nodes: they are killed with their pods, and Kubernetes has to notice by itself."""
     with spinner("loading"):
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
-        from sim.backends.kubernetes.power import chosen_nodes, set_power  # noqa: PLC0415
+        from sim.backends.kubernetes.lifecycle import open_with_real_nodes  # noqa: PLC0415
+        from sim.backends.kubernetes.nodes.power import chosen_nodes, set_power  # noqa: PLC0415
 
-    running = open_cluster(resolve_cluster_id(stack))
+    running = open_with_real_nodes(resolve_cluster_id(stack), say)
     nodes = chosen_nodes(running.cluster.nodes, names, zone)
     for node in nodes:
-        set_power(running.api, node, on=state == "on")
+        set_power(running, node, on=state == "on")
     click.echo(f"power {state}: {', '.join(nodes)}")
     if state == "off":
         click.echo("Kubernetes notices once their heartbeats have been missing for a while: kubectl get nodes --watch")

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import click
 from rich.console import Console
 
+from sim.backends.kubernetes.shared.backend import NamedContext
+from sim.backends.kubernetes.shared.limits import Limits
 from sim.backends.preparing import StackOptions
 from sim.backends.table import runtimes
 from sim.checks.judging import exit_code
-from sim.cli import options
+from sim.cli import context_options, options
 from sim.cli.known_scenarios import given_folders, known_scenarios, scenarios_option
 from sim.cli.run_view import run_output
 from sim.cli.spinner import say
@@ -43,8 +46,23 @@ _REPEATED = (
     "reuse",
     "stack",
     "project",
+    "context_name",
+    "probe_image",
     "on",
     "strict",
+)
+_NOT_ON_A_CONTEXT = (
+    "limits",
+    "images",
+    "policies",
+    "no_policies",
+    "only",
+    "reuse",
+    "stack",
+    "project",
+    "keep",
+    "jobs",
+    "runtime",
 )
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
@@ -74,6 +92,7 @@ _WORKER = "sim.cli.worker"
     metavar="PROJECT",
     help="Run on a Compose project that is up: its folder, or its name (docker compose ls).",
 )
+@context_options.context_options
 @click.option(
     "--keep",
     type=click.Choice(("never", "on-failure", "always")),
@@ -130,6 +149,11 @@ def run(
     reuse: bool,
     stack: str | None,
     project: str | None,
+    context_name: str | None,
+    dry_run: bool,
+    print_role: bool,
+    time_limit: float,
+    probe_image: str,
     keep: str,
     minutes: float | None,
     jobs: int | None,
@@ -140,6 +164,7 @@ def run(
     reports: Path,
 ) -> None:
     """Run the scenarios that match (all by default), judge what was observed and write a report."""
+    context_options.refuse_misuse(context_name, _NOT_ON_A_CONTEXT)
     _reject_conflicting_options(
         reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
     )
@@ -179,6 +204,14 @@ def run(
         untested=_untested_alerts,
         to_repeat=tuple(_options_to_repeat(context)),
     )
+    if context_name or print_role:
+        backend = NamedContext(environment, Limits(time_limit, probe_image=probe_image), say)
+        request = replace(request, backend=backend, reuse=True, stack=context_name)
+        if dry_run or print_role:
+            from sim.cli import run_on_context  # noqa: PLC0415 - loads the drivers
+
+            (run_on_context.print_role if print_role else run_on_context.print_dry_run)(backend, request)
+            return
     with run_output() as output:
         record = run_scenarios(request, output)
     print_record(Console(), record, reports / record.run_id / PAGE_FILE)

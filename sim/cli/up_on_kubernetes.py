@@ -13,12 +13,18 @@ import click
 from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import connect
 from sim.backends.kubernetes.cluster import DEFAULT_ID
-from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster
-from sim.backends.kubernetes.local_ports import local_port
+from sim.backends.kubernetes.lifecycle import (
+    ClusterSpec,
+    open_cluster,
+    open_with_real_nodes,
+    resume_cluster,
+    start_cluster,
+)
 from sim.backends.kubernetes.operators.traefik import traefik_location
 from sim.backends.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
 from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, raise_platform
 from sim.backends.kubernetes.platform.stack import ClusterStack, load_platform
+from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import SERVICES
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile
@@ -63,7 +69,7 @@ def up_on_kubernetes(document: TopologyFile, options: StackOptions, *, keep_on_f
 
 def status_on_kubernetes(cluster_id: str, *, as_json: bool, secrets: bool) -> int:
     """``sim status`` of the platform on a cluster; returns the exit code."""
-    stack = open_platform(connect(), open_cluster(cluster_id))
+    stack = open_platform(connect(), open_with_real_nodes(cluster_id, say))
     if not secrets:
         return print_platform(stack, as_json=as_json)
     values = dict(stack.secrets)
@@ -85,7 +91,7 @@ def print_platform(stack: ClusterStack, *, as_json: bool) -> int:
         lines = [
             f"cluster {stack.id}: {status['state']} ({status['environment']}, {status['namespace']})",
             *server_lines(stack.saved, rows, addresses=True),
-            "The control plane is real; nodes, network and operators are stand-ins.",
+            "The control plane and the nodes are real; the operators are stand-ins.",
             *(shop.lines("/api/products?limit=3" if stack.plan.of_kind("service") else "/health") if shop else ()),
             "Ports        on the pods' own addresses, which only this machine reaches",
             f"Scenarios    sim run PATTERN --on kubernetes --reuse {named}",

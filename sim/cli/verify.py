@@ -13,19 +13,21 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
 from sim.backends.preparing import read_topology_file
 from sim.checks.verify import acceptance
 from sim.checks.verify.result import Step
-from sim.cli import options
+from sim.cli import context_options, options
 from sim.cli.output_file import write_output
 from sim.cli.render import kustomize_files
 from sim.cli.spinner import is_animated, say, spinner
 from sim.cli.verify_view import View
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.render.kustomize.layout import Layout
 from sim.report.printable import one_line
@@ -42,6 +44,9 @@ from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.topology.problems import suggest
 from sim.verdict import Status
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.shared.cluster import Remit
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
@@ -94,6 +99,18 @@ _WIDEST = 110
 )
 @click.option("--url", default="", metavar="URL", help="Step 6 load-tests this Service: http://web.shop:8080/products.")
 @click.option("--locustfile", type=_EXISTING_FILE, metavar="FILE", help="Step 6 runs this Locust file against --url.")
+@click.option(
+    "--workers", type=click.IntRange(1, 100), metavar="N", help="Step 6 sends its load from N pods with Locust."
+)
+@context_options.context_options
+@click.option(
+    "--error-limit",
+    type=click.FloatRange(0, 100),
+    default=Limits().error_percent,
+    show_default=True,
+    metavar="PERCENT",
+    help="With --context: stop and undo when more requests to undisturbed workloads fail.",
+)
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
 @click.option("--keep", is_flag=True, help="Leave the cluster running.")
 @click.option("--all", "everything", is_flag=True, help="Print every finding in full.")
@@ -116,7 +133,7 @@ def verify_manifests(**given: Any) -> int:
     \b
     1 accepted    the audit's rules, and a real API server's answers
     2 documented  the differences from the topology
-    3 starts      on a cluster of its own, every workload becomes Ready
+    3 starts      on a cluster of its own or --context, workloads are Ready
     4 isolated    measured connections against policies and needs
     5 survives    no acknowledged write is lost when pods and nodes go
     6 fast        the servers' rates, and an HTTP load test
@@ -133,28 +150,35 @@ def verify_manifests(**given: Any) -> int:
     acceptances = _acceptances(given["accepted"])
     topology = None if given["no_topology"] else read_topology_file(given["topology_path"]).topology
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
-    live = LiveOptions(seed, given["url"], given["locustfile"], given["keep"], options.named_images(given["images"]))
+    live = LiveOptions(
+        seed,
+        given["url"],
+        given["locustfile"],
+        given["keep"],
+        options.named_images(given["images"]),
+        given["workers"] or 0,
+    )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
     with _progress() as progress:
         manifests, inventory = sources.read()
-        if not manifests.objects and not manifests.unread:
-            raise BadInput(
-                f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
-                evidence="; ".join(manifests.notes),
-                next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
-            )
-        if live.url:
-            from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
-
-            target_of(live.url, inventory)  # refused now, not after the drills
+        _refuse_unusable(sources, manifests, inventory, live.url)
+        if given["print_role"] or given["context_name"]:
+            shared = _on_context(given, inventory, steps, live)
+            if shared is None:
+                return EXIT_PASS
+            live = replace(live, shared=shared)
         environment = ""
         if topology is not None:
             environment = chosen_environment(
                 topology, given["environment"] or likely_environment(topology, sources, inventory)
             )
-        with _baseline(given["against"], sources) as baseline, _report_folder(given["reports"]) as folder:
+        with (
+            _baseline(given["against"], sources, deploys=live.shared is None) as baseline,
+            _report_folder(given["reports"]) as folder,
+        ):
             context = Verification(inventory, topology, environment, steps, folder, progress, live)
             context.manifests, context.values, context.server = manifests, sources.values, given["server"]
+            context.notes += [f"on {live.shared.consent}"] if live.shared else []
             if topology is not None:
                 context.documented = _documented(
                     given["topology_path"], topology, environment, soon=Step.DOCUMENTED in steps
@@ -182,6 +206,41 @@ def verify_manifests(**given: Any) -> int:
     return _EXIT_CODES[report.status]
 
 
+def _refuse_unusable(sources: Sources, manifests: ManifestSet, inventory: Inventory, url: str) -> None:
+    if not manifests.objects and not manifests.unread:
+        raise BadInput(
+            f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
+            evidence="; ".join(manifests.notes),
+            next_step="name a kustomization, a Helm chart, a folder of manifests or a file",
+        )
+    if url:
+        from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
+
+        target_of(url, inventory)  # refused now, not after the drills
+
+
+def _on_context(given: dict[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
+    """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
+    from sim.backends.kubernetes.api import Context, KubernetesApi  # noqa: PLC0415 - slow to load
+    from sim.backends.kubernetes.shared.cluster import Remit  # noqa: PLC0415
+    from sim.backends.kubernetes.shared.consent import ask_consent  # noqa: PLC0415
+    from sim.run.verify.live.preview import preview  # noqa: PLC0415
+    from sim.run.verify.on_context import activities_of, namespaces_of  # noqa: PLC0415
+
+    activities = activities_of(steps)
+    if not activities:
+        raise BadInput("Steps 1 and 2 use no cluster of yours.", next_step="add a later step, or leave out --context")
+    if given["print_role"]:
+        context_options.print_role(namespaces_of(inventory), activities)
+        return None
+    consent = ask_consent(KubernetesApi(Context(given["context_name"])), namespaces_of(inventory), activities)
+    remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
+    if given["dry_run"]:
+        click.echo("\n".join(preview(inventory, remit, live)))
+        return None
+    return remit
+
+
 def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool) -> tuple[Step, ...]:
     """Raises BadInput for an unknown step, and if none is left."""
     known = {name: step for step in Step for name in (step.value, str(step.number))}
@@ -205,6 +264,13 @@ def _refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None
         raise BadInput("--url is for step 6, which is left out.", next_step="add it to --only, or leave --url out")
     if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
+    context_options.refuse_misuse(given["context_name"], ("keep",))
+    if given["context_name"] and set(options.named_images(given["images"])) - {LOCUST_IMAGE}:
+        raise BadInput(
+            "--image does not work with --context: sim deploys nothing there.", next_step="leave out --image"
+        )
+    if given["workers"] and not given["url"]:
+        raise BadInput("--workers needs a Service to send requests to.", next_step="--url http://SERVICE")
     if given["locustfile"] and not given["url"]:
         raise BadInput("--locustfile needs a Service to run against.", next_step="--url http://SERVICE")
     for option in _COPIES:
@@ -234,10 +300,12 @@ def _documented(path: Path | None, topology: Topology, environment: str, *, soon
 
 
 @contextmanager
-def _baseline(against: Sequence[str], sources: Sources) -> Iterator[Baseline | None]:
+def _baseline(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
     name, paths = " ".join(against), tuple(map(Path, against))
     if not against:
         yield None
+    elif not deploys and not (len(paths) == 1 and _stored_report(paths[0])):
+        raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
     elif len(paths) == 1 and not paths[0].exists():
         with at_revision(sources, name) as old:
             yield Baseline(name, old)

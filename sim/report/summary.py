@@ -165,7 +165,7 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
     if starts_a_stack and environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {environment}")
     parts.append(f"--seed {record.seed}")
-    if starts_a_stack:
+    if starts_a_stack and "--context" not in record.options:
         parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")
     return " ".join(parts)
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
+from sim.backends.interface import Backend
 from sim.backends.preparing import StackOptions, TopologyFile, read_topology_file
 from sim.backends.table import BACKENDS
 from sim.record import LeftOut, Record
@@ -35,7 +36,7 @@ class RunRequest:
     options: StackOptions
     reports: Path
     seed: int | None = None
-    backend: str = "docker"
+    backend: Backend | str = "docker"
     strict: bool = False
     keep: Keep = field(default_factory=Keep)
     jobs: int | None = 1
@@ -54,7 +55,8 @@ def run_scenarios(request: RunRequest, output: Output) -> Record:
     Raises BadInput before anything starts. A stack that cannot be started or removed raises SimError, and Ctrl-C
     KeyboardInterrupt, after the report of what has run.
     """
-    backend, topology_path = BACKENDS[request.backend], request.options.topology_path
+    backend = BACKENDS[request.backend] if isinstance(request.backend, str) else request.backend
+    topology_path = request.options.topology_path
     running = backend.find(request.stack, topology_path, output.say) if request.reuse else None
     file = running.file if running else read_topology_file(topology_path, output.say)
 

@@ -6,7 +6,7 @@ import os
 import secrets
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -21,7 +21,7 @@ _UP_TIMEOUT_S = 600
 
 
 def skip_without_cluster() -> None:
-    """Builds the control plane's image where it is missing; a second worker that needs it waits for the first."""
+    """Builds the cluster's images where they are missing; a second worker that needs them waits for the first."""
     client = connect()
     try:
         require_local_engine(client)
@@ -30,13 +30,45 @@ def skip_without_cluster() -> None:
         pytest.skip(f"{error.what} Next step: {error.next_step}")
 
 
+def kernel_settings() -> dict[str, str]:
+    """Those of the whole machine that a kubelet, kube-proxy or a network plug-in would set."""
+    root = Path("/proc/sys")
+    patterns = (
+        "vm/*",
+        "kernel/panic*",
+        "kernel/keys/*",
+        "kernel/pid_max",
+        "fs/inotify/*",
+        "fs/may_*",
+        "net/core/*",
+        "net/bridge/*",
+        "net/netfilter/nf_conntrack_[bmt]*",
+        "net/ipv4/ip_forward",
+        "net/ipv4/conf/all/*",
+        "net/ipv4/neigh/default/*",
+    )
+    found = {}
+    for path in (
+        *(path for pattern in patterns for path in root.glob(pattern)),
+        Path("/sys/module/nf_conntrack/parameters/hashsize"),
+    ):
+        with suppress(OSError):  # some can only be written
+            found[str(path)] = path.read_text()
+    return found | {"control groups": str(sorted(Path("/sys/fs/cgroup").glob("*/kubepods*")))}
+
+
 @contextmanager
 def kept_cluster(state_home: Path) -> Iterator[None]:
-    """``sim cluster up``. The cluster is removed when the block ends, and also when the test run is killed."""
+    """``sim cluster up``. The cluster is removed when the block ends, and also when the test run is killed.
+
+    The machine's kernel settings must be the same after all tests on it.
+    """
     skip_without_cluster()
     environment = {**os.environ, "XDG_STATE_HOME": str(state_home)}
     with removed_afterwards(NAME, environment):
+        before = kernel_settings()
         up = [*SIM, "cluster", "up", "--stack", NAME]
         done = subprocess.run(up, env=environment, check=False, capture_output=True, text=True, timeout=_UP_TIMEOUT_S)
         assert done.returncode == 0, f"sim cluster up ended with {done.returncode}:\n{done.stdout}\n{done.stderr}"
         yield
+        assert kernel_settings() == before, "the nodes have changed the machine"

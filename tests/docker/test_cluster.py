@@ -1,4 +1,4 @@
-"""``sim cluster`` on the real control plane: kubectl's ways into a pod, a killed agent, and removal."""
+"""``sim cluster`` on real nodes: kubectl's ways into a pod, sim's own, a killed agent, and removal."""
 
 from __future__ import annotations
 
@@ -7,20 +7,20 @@ import os
 import random
 import re
 import signal
+import socket
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-import requests
 
 from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import orphans, stacks_present
-from sim.backends.kubernetes.resources import NAMESPACES, NODES, PODS, Object, Resource
+from sim.backends.kubernetes import streams
+from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
+from sim.errors import RigError, Unreachable
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM
@@ -75,41 +75,37 @@ def _sim(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([*SIM, *arguments], capture_output=True, text=True, check=False, timeout=DEADLINE_S * 3)
 
 
-@contextmanager
-def _kubectl_process(cluster: RunningCluster, *arguments: str) -> Iterator[Iterator[str]]:
-    """The lines of a kubectl that would not end by itself."""
-    command = ["timeout", str(DEADLINE_S), *cluster.kubectl_command("--namespace", _NAMESPACE, *arguments)]
-    with subprocess.Popen(command, env=cluster.kubectl_environment(), stdout=subprocess.PIPE, text=True) as process:
-        assert process.stdout is not None
-        try:
-            yield process.stdout
-        finally:
-            process.terminate()
-
-
-def test_logs_come_with_tail_timestamps_and_as_they_are_written(cluster: RunningCluster) -> None:
+def test_kubectl_reads_logs_runs_commands_and_debugs(cluster: RunningCluster) -> None:
     assert re.fullmatch(r"\d{4}-\S+Z second\n", _kubectl(cluster, "logs", _POD, "--tail=1", "--timestamps").stdout)
-    assert "previous terminated container" in _kubectl(cluster, "logs", _POD, "--previous").stderr
-    with _kubectl_process(cluster, "logs", _POD, "--follow") as lines:
-        assert [next(lines), next(lines)] == ["first\n", "second\n"]
-        _kubectl(cluster, "exec", _POD, "--", _BUSYBOX, "sh", "-c", "echo third > /proc/1/fd/1")
-        assert next(lines) == "third\n"
+    assert _kubectl(cluster, "exec", _POD, "--", _BUSYBOX, "cat", "/data/index.html").stdout == "served\n"
+    image = f"--image={cluster.cluster.pause_image}"
+    debugged = _kubectl(cluster, "debug", _POD, image, "--target=main", "-c", "debugger", "--", _BUSYBOX, "ps")
+    assert debugged.returncode == 0, debugged.stderr
+    listed = poll(
+        lambda: _kubectl(cluster, "logs", _POD, "-c", "debugger").stdout, SystemClock(), deadline_s=DEADLINE_S
+    )
+    assert "httpd" in listed
 
 
-def test_exec_passes_input_both_outputs_and_the_exit_code(cluster: RunningCluster) -> None:
-    text = random.Random(1).randbytes(1_000_000).hex()  # noqa: S311 - more than all buffers on the way hold
-    script = f"{_BUSYBOX} cat; echo complaint >&2; exit 7"
-    done = _kubectl(cluster, "exec", "-i", _POD, "--", _BUSYBOX, "sh", "-c", script, stdin=text)
-    assert (done.returncode, done.stdout == text, done.stderr.splitlines()[0]) == (7, True, "complaint")
+def test_streams_pass_input_output_and_the_exit_code(cluster: RunningCluster) -> None:
+    api, pod = cluster.api, {"metadata": _named(_POD)}
+    data = random.Random(1).randbytes(3_000_000)  # noqa: S311 - more than all buffers on the way hold
+    chunks = [data[first : first + 70_000] for first in range(0, len(data), 70_000)]
+    assert b"".join(streams.stream_command(api, pod, "main", [_BUSYBOX, "cat"], chunks)) == data
+    assert streams.execute(api, pod, "main", [_BUSYBOX, "sh", "-c", "echo complaint >&2; exit 7"]) == (7, "complaint\n")
+    assert streams.execute(api, pod, "main", ["no-such-program"])[0] != 0
+    with pytest.raises(RigError, match="exit code 1"):
+        list(streams.stream_command(api, pod, "main", [_BUSYBOX, "false"], []))
+    with pytest.raises(Unreachable):
+        streams.execute(api, pod, "no-such-container", [_BUSYBOX, "true"])
 
 
 def test_port_forward_also_reaches_a_server_on_the_pods_loopback(cluster: RunningCluster) -> None:
-    ports = (f":{_PUBLIC_PORT}", f":{_LOOPBACK_PORT}")
-    with _kubectl_process(cluster, "port-forward", "--address=127.0.0.1", _POD, *ports) as lines:
-        addresses = [next(lines).split()[2] for _ in ports]
-        with requests.Session() as session:
-            session.trust_env = False
-            assert [session.get(f"http://{one}/", timeout=DEADLINE_S).text for one in addresses] == ["served\n"] * 2
+    near, far = socket.socketpair()
+    request = b"GET / HTTP/1.0\r\n\r\n"
+    with near, near.makefile("rb") as answer:
+        streams.forward(cluster.api, {"metadata": _named(_POD)}, _LOOPBACK_PORT, far, request)
+        assert answer.read().endswith(b"served\n")
 
 
 def test_top_shows_the_selected_pods_and_every_node(cluster: RunningCluster) -> None:
@@ -126,19 +122,16 @@ def test_top_shows_the_selected_pods_and_every_node(cluster: RunningCluster) -> 
     assert [line.split()[0] for line in nodes] == list(cluster.cluster.nodes)
 
 
-def test_kubelet_port_refuses_even_the_administrators_certificate(shared_cluster: RunningCluster) -> None:
-    access, pki = shared_cluster.cluster.access, shared_cluster.cluster.pki
-    port = shared_cluster.api.items(NODES)[0]["status"]["daemonEndpoints"]["kubeletEndpoint"]["Port"]
-
-    def status_code(client: str) -> int:
-        with requests.Session() as session:
-            session.trust_env, session.verify = False, str(access.authority)
-            session.cert = (str(pki / f"{client}.crt"), str(pki / f"{client}.key"))
-            return session.get(f"https://127.0.0.1:{port}/apis/metrics.k8s.io/v1beta1", timeout=DEADLINE_S).status_code
-
-    assert status_code("kubelet-client") == 200
-    with pytest.raises(requests.ConnectionError):
-        status_code("admin")
+def test_nodes_are_not_privileged_and_only_the_api_server_has_a_port_of_the_machine(cluster: RunningCluster) -> None:
+    api = connect().api
+    found = [
+        api.inspect_container(each) for each in api.containers(filters={"label": f"sim.stack={cluster.cluster.id}"})
+    ]
+    assert not any(each["HostConfig"]["Privileged"] or each["HostConfig"]["NetworkMode"] == "host" for each in found)
+    published = [
+        port for each in found for ports in (each["HostConfig"]["PortBindings"] or {}).values() for port in ports
+    ]
+    assert published == [{"HostIp": "127.0.0.1", "HostPort": str(cluster.cluster.api_port)}]
 
 
 def test_kubectl_neither_reads_nor_writes_the_users_configuration(
@@ -155,7 +148,7 @@ def test_kubectl_neither_reads_nor_writes_the_users_configuration(
     assert sorted(tmp_path.rglob("*")) == [tmp_path / ".kube", *broken]
 
 
-def test_killed_agent_is_reported_and_its_successor_adopts_the_pod(cluster: RunningCluster) -> None:
+def test_killed_agent_is_reported_and_the_pod_goes_on(cluster: RunningCluster) -> None:
     def container() -> str:
         return str((cluster.api.get(PODS, _NAMESPACE, _POD) or {})["status"]["containerStatuses"][0]["containerID"])
 
@@ -174,7 +167,7 @@ def test_killed_agent_is_reported_and_its_successor_adopts_the_pod(cluster: Runn
 def test_kept_cluster_is_listed_is_no_orphan_and_down_leaves_nothing(cluster: RunningCluster) -> None:
     client, name = connect(), cluster.cluster.id
     (row,) = json.loads(_sim("ls", "--json").stdout)
-    assert (row["stack"], row["running"], row["kept"]) == (name, 5, True)
+    assert (row["stack"], row["running"], row["kept"]) == (name, 6, True)
     assert name in stacks_present(client) - orphans(client)
     agent = Path(f"/proc/{cluster_state.agent_pid(name)}/cmdline")
     assert name in agent.read_text()

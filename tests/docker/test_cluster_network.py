@@ -6,13 +6,13 @@ import pytest
 import requests
 
 from sim.backends.containers.engine import connect
-from sim.backends.kubernetes import naming
-from sim.backends.kubernetes.local_ports import local_port
-from sim.backends.kubernetes.network.in_force import policies_in_force
-from sim.backends.kubernetes.network.nft_program import GONE
-from sim.backends.kubernetes.network.nft_writer import ContainerWriter
+from sim.backends.kubernetes.nodes.containers import Nodes
+from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.policies import wait_until_in_force
+from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, SERVICES, Object, Resource
 from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.streams import execute
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from sim.topology.plan.model import LOOPBACK
@@ -57,16 +57,13 @@ class _Namespace:
             "command": [_BUSYBOX, "sh", "-c", script],
             "ports": [{"name": "serving", "containerPort": 8080}],
         }
-        self.apply(PODS, name, containers=[container], hostname=_SERVED, subdomain="pods")
+        self.apply(PODS, name, containers=[container], nodeName="node-1", hostname=_SERVED, subdomain="pods")
         assert poll(lambda: self.get(PODS, name)["status"]["phase"] == "Running", SystemClock(), deadline_s=DEADLINE_S)
-
-    def container(self, pod: str) -> str:
-        return naming.container_name(self.running.cluster.id, self.get(PODS, pod), "main")
 
     def fetch(self, pod: str, host: str, timeout_s: float = DEADLINE_S) -> str:
         """The answer, or wget's error."""
         command = _wget(host, timeout_s).split()
-        return str(self.engine.containers.get(self.container(pod)).exec_run(command).output.decode().strip())
+        return execute(self.running.api, self.get(PODS, pod), "main", command)[1].strip()
 
     def wait_for(self, pod: str, host: str, answer: str = _SERVED) -> None:
         last = poll(
@@ -75,9 +72,7 @@ class _Namespace:
         assert answer in last
 
     def wait_for_policies(self) -> None:
-        assert poll(
-            lambda: policies_in_force(self.running.api, self.running.cluster), SystemClock(), deadline_s=DEADLINE_S
-        )
+        wait_until_in_force(self.engine, self.running)
 
 
 def _wget(host: str, timeout_s: float) -> str:
@@ -114,14 +109,13 @@ def test_a_load_balancer_listens_on_loopback(pods: _Namespace) -> None:
     assert poll(answer, SystemClock(), deadline_s=DEADLINE_S, retry=requests.ConnectionError) == _SERVED
 
 
-def test_policies_hold_from_the_first_connection_until_they_are_removed(pods: _Namespace) -> None:
+def test_policies_drop_what_they_deny_until_they_are_removed(pods: _Namespace) -> None:
     address = pods.get(SERVICES, "web")["spec"]["clusterIP"]
     client = {"podSelector": {"matchLabels": {"app": "client"}}}
     pods.apply(NETWORK_POLICIES, "client", **client, policyTypes=["Egress"])
+    pods.start_pod("client", f"{_BUSYBOX} sleep 3600")
     pods.wait_for_policies()
-    pods.start_pod("client", f"{_wget(address, _CLOSED_S)}; {_BUSYBOX} sleep 3600")
-    first = poll(lambda: pods.engine.api.logs(pods.container("client")), SystemClock(), deadline_s=DEADLINE_S)
-    assert b"timed out" in first
+    assert "timed out" in pods.fetch("client", address, _CLOSED_S)
     assert "bad address" in pods.fetch("client", "web")
 
     # The rule names the server's pod and port, so it matches only after the Service's address is translated.
@@ -138,17 +132,25 @@ def test_policies_hold_from_the_first_connection_until_they_are_removed(pods: _N
     pods.wait_for_policies()
     assert pods.fetch("client", address) == _SERVED
 
+    # One policy for both pods and directions: what the client may send, the server need not accept.
+    pods.apply(NETWORK_POLICIES, "both", podSelector={}, policyTypes=["Ingress", "Egress"], egress=[{}])
+    pods.wait_for_policies()
+    assert "timed out" in pods.fetch("client", address, _CLOSED_S)
+    pods.running.api.delete(NETWORK_POLICIES, _NAMESPACE, "both")
 
-def test_rules_reach_a_pod_through_a_container_for_a_user_who_is_not_root(pods: _Namespace) -> None:
-    server = pods.engine.api.inspect_container(pods.container("server"))
-    writer = ContainerWriter(pods.engine, pods.running.cluster)
-    # Only a pod's namespace has this table.
-    texts = ("list table ip sim_services", "list table ip sim_absent")
-    try:
-        found, missing, gone = writer.write_all(
-            [*((server["Id"], server["State"]["Pid"], text) for text in texts), (server["Id"], 0, "")]
-        )
-    finally:
-        writer.close()
-    assert (found, gone) == ("", GONE)
-    assert "No such file or directory" in missing
+
+def test_a_pods_network_is_entered_through_a_container_for_a_user_who_is_not_root(pods: _Namespace) -> None:
+    namespaces = NodePods(pods.engine, pods.running.cluster).namespaces(lambda name: pods.get(PODS, name))
+    code, addresses = namespaces.start_container("server", ("ip", "-4", "address"))
+    assert (code, pods.get(PODS, "server")["status"]["podIP"] in addresses) == (0, True), addresses
+
+
+def test_a_pod_reaches_the_api_server_and_nothing_beyond_the_cluster_has_a_route(pods: _Namespace) -> None:
+    pod, nodes = pods.get(PODS, "server"), Nodes(pods.engine, pods.running.cluster)
+    connecting = f"{_BUSYBOX} nc -w 5 kubernetes.default 443 < /dev/null"
+    assert execute(pods.running.api, pod, "main", [_BUSYBOX, "sh", "-c", connecting])[0] == 0
+    routes = [line.split()[0] for line in nodes.run("node-2", "ip", "route")[1].splitlines()]
+    assert {route for route in routes if "/" in route or route == "default"} == {
+        "10.96.0.0/16",
+        pods.running.cluster.subnet,
+    }

@@ -1,137 +1,180 @@
-"""The kubelet stand-in on the real control plane and engine: one pod from its start to its deletion."""
+"""What sim adds to real nodes: images, the stand-in, claims that follow a pod, power, and the guard of the machine."""
 
 from __future__ import annotations
 
-import os
-import signal
-import stat
-from collections.abc import Callable
+import io
+import secrets
+from collections.abc import Callable, Iterator
 
 import pytest
+import requests
 
-from sim.backends.containers import cluster_state
 from sim.backends.containers.engine import connect
-from sim.backends.kubernetes import naming
-from sim.backends.kubernetes.lifecycle import resume_cluster
-from sim.backends.kubernetes.node.storage import PERSISTENT_VOLUME
-from sim.backends.kubernetes.resources import CLAIMS, NAMESPACES, PODS, SECRETS, Object, Resource
+from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
+from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.power import set_power
+from sim.backends.kubernetes.nodes.readiness import cluster_unready
+from sim.backends.kubernetes.probing.killing import kill
+from sim.backends.kubernetes.resources import CLAIMS, EVENTS, NAMESPACES, PODS, SERVICE_ACCOUNTS, Object
 from sim.backends.kubernetes.running import RunningCluster
+from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
+from sim.backends.kubernetes.streams import execute
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
-_NAMESPACE, _POD = "pods", "keeper"
-_METADATA = {"name": _POD, "namespace": _NAMESPACE}
 _SHELL = ["/bin/busybox", "sh", "-ec"]
 
 
+class _Pods:
+    def __init__(self, running: RunningCluster, namespace: str) -> None:
+        self.running, self.api, self.namespace = running, running.api, namespace
+
+    def create(self, name: str, spec: Object | None = None, **container: object) -> None:
+        main = {"name": "main", "image": self.running.cluster.pause_image, **container}
+        whole = {"containers": [main], "terminationGracePeriodSeconds": 1, **(spec or {})}
+        self.api.create(PODS, {"metadata": {"name": name, "namespace": self.namespace}, "spec": whole})
+
+    def once(self, name: str, condition: Callable[[Object], object] = lambda main: main["ready"]) -> Object:
+        """The pod, once its container's status meets the condition."""
+
+        def met(pod: Object) -> bool:
+            return any(map(condition, pod["status"].get("containerStatuses", ())))
+
+        pod = poll(
+            lambda: self.api.get(PODS, self.namespace, name), SystemClock(), deadline_s=DEADLINE_S, satisfied=met
+        )
+        assert met(pod), pod["status"]
+        return pod
+
+    def shell(self, name: str, script: str) -> str:
+        return execute(self.api, self.once(name), "main", [*_SHELL, script])[1]
+
+    def has_event(self, words: str) -> bool:
+        return poll(
+            lambda: words in str(self.api.items(EVENTS, self.namespace)),
+            SystemClock(),
+            deadline_s=DEADLINE_S,
+            poll_s=0.5,
+        )
+
+
 @pytest.fixture
-def cluster(shared_cluster: RunningCluster) -> RunningCluster:
-    """With the pod, ready. Its Secret is created only once the pod waits for it."""
-    api = shared_cluster.api
-    if api.get(PODS, _NAMESPACE, _POD) is None:
-        api.apply(NAMESPACES, {"metadata": {"name": _NAMESPACE}})
-        api.apply(Resource("v1", "serviceaccounts", "ServiceAccount"), {"metadata": _METADATA})
-        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-        api.create(CLAIMS, {"metadata": _METADATA, "spec": claim})
-        api.create(PODS, {"metadata": _METADATA, "spec": _spec(shared_cluster.cluster.pause_image)})
-        _wait_for(shared_cluster, lambda main: f'secret "{_POD}" not found' in str(main["state"]))
-        api.create(SECRETS, {"metadata": _METADATA, "stringData": {"word": "first"}})
-    _wait_for(shared_cluster, lambda main: main["ready"])
-    return shared_cluster
+def pods(shared_cluster: RunningCluster) -> Iterator[_Pods]:
+    name, api = f"pods-{secrets.token_hex(3)}", shared_cluster.api
+    api.create(NAMESPACES, {"metadata": {"name": name}})
+    api.apply(SERVICE_ACCOUNTS, {"metadata": {"name": "default", "namespace": name}})
+    yield _Pods(shared_cluster, name)
+    api.delete(NAMESPACES, "", name)
 
 
-def _spec(image: str) -> Object:
-    mounts = [{"name": "secret", "mountPath": "/secret"}, {"name": "data", "mountPath": "/data", "subPath": "part"}]
-    word = {"name": "WORD", "valueFrom": {"secretKeyRef": {"name": _POD, "key": "word"}}}
-    common = {"image": image, "volumeMounts": mounts, "env": [word]}
-    main = {
-        "command": [*_SHELL, "trap 'exit 3' USR1; trap 'exit 0' TERM; touch /data/up; sleep 3600 & wait"],
-        "readinessProbe": {"exec": {"command": [*_SHELL, "test -e /data/up"]}, "timeoutSeconds": 60},
-    }
-    return {
-        "serviceAccountName": _POD,
-        "tolerations": [{"operator": "Exists"}],  # a slow restart of the agent must not get it evicted
-        "securityContext": {"runAsUser": 1234, "fsGroup": 77},
-        "initContainers": [common | {"name": "prepare", "command": [*_SHELL, "echo $(WORD) >> /data/log"]}],
-        "containers": [common | {"name": "main"} | main],
-        "volumes": [
-            {"name": "secret", "secret": {"secretName": _POD, "defaultMode": 0o400}},
-            {"name": "data", "persistentVolumeClaim": {"claimName": _POD}},
-        ],
-    }
+def test_a_pod_gets_what_the_engine_has_under_that_tag_now_and_an_event_when_it_has_nothing(pods: _Pods) -> None:
+    client, tag = connect(), f"example.invalid/shop/web:{pods.namespace}"
+    pods.create("missing", image=tag)
+    assert pods.has_event("is not in the local engine")
+    for version in ("first", "second"):
+        recipe = f"FROM {pods.running.cluster.pause_image}\nENV VERSION={version}\n"
+        image, _ = client.images.build(fileobj=io.BytesIO(recipe.encode()), tag=tag, rm=True)
+        try:
+            pods.create(version, image=tag, imagePullPolicy="Never")
+            assert pods.shell(version, "echo $VERSION") == f"{version}\n"
+        finally:
+            client.images.remove(image.id, force=True)
 
 
-def _pod(cluster: RunningCluster) -> Object:
-    return cluster.api.get(PODS, _NAMESPACE, _POD) or {}
-
-
-def _wait_for(cluster: RunningCluster, condition: Callable[[Object], object]) -> Object:
-    """The main container's status, once it meets the condition."""
-    found: list[Object] = poll(
-        lambda: _pod(cluster)["status"].get("containerStatuses", []),
-        SystemClock(),
-        deadline_s=DEADLINE_S,
-        satisfied=lambda statuses: statuses and condition(statuses[0]),
+def test_the_stand_in_ignores_its_command_and_answers_on_declared_and_probed_ports(pods: _Pods) -> None:
+    pods.create(
+        "web",
+        {"initContainers": [{"name": "migrate", "image": "sim/stand-in", "command": ["no-such-program"]}]},
+        image="sim/stand-in:any",
+        args=["--wrong"],
+        ports=[{"name": "https", "containerPort": 443}],
+        readinessProbe={"httpGet": {"port": "https", "scheme": "HTTPS"}, "periodSeconds": 1},
+        startupProbe={"grpc": {"port": 9000}, "periodSeconds": 1, "failureThreshold": 60},
+        livenessProbe={"exec": {"command": ["no-such-program"]}},
     )
-    assert found, _pod(cluster)["status"]
-    assert condition(found[0]), found
-    return found[0]
+    address = pods.once("web")["status"]["podIP"]
+    with requests.Session() as session:
+        session.trust_env = False
+        assert {session.get(f"http://{address}:{port}", timeout=DEADLINE_S).text for port in (443, 9000)} == {
+            "stand-in\n"
+        }
 
 
-def _shell(cluster: RunningCluster, script: str) -> str:
-    """Through the engine, so that it also works while there is no agent."""
-    name = naming.container_name(cluster.cluster.id, _pod(cluster), "main")
-    output: bytes = connect().containers.get(name).exec_run([*_SHELL, script]).output
-    return output.decode()
+def test_no_pod_gets_the_means_to_change_the_machines_kernel(pods: _Pods) -> None:
+    pods.create("privileged", securityContext={"privileged": True})
+    pods.create(
+        "greedy", securityContext={"runAsUser": 0, "capabilities": {"add": ["SYS_ADMIN", "SYS_TIME", "NET_ADMIN"]}}
+    )
+    assert pods.has_event("privileged containers are refused")
+    for process in ("1", "self"):
+        granted = int(pods.shell("greedy", f"/bin/busybox grep CapBnd /proc/{process}/status").split()[1], 16)
+        assert [bool(granted >> bit & 1) for bit in (21, 25, 12)] == [False, False, True]
 
 
-def _follows_secret(cluster: RunningCluster, word: str) -> bool:
-    cluster.api.patch(SECRETS, _NAMESPACE, _POD, {"stringData": {"word": word}})
-    return poll(lambda: _shell(cluster, "cat /secret/word") == word, SystemClock(), deadline_s=DEADLINE_S, poll_s=0.3)
+def test_a_command_reads_its_input_to_the_end_and_one_that_is_missing_has_an_exit_code(pods: _Pods) -> None:
+    pods.create("commands")
+    pod = pods.once("commands")
+
+    assert execute(pods.api, pod, "main", ("/bin/busybox", "wc", "-c"), b"four") == (0, "4\n")
+    assert execute(pods.api, pod, "main", ("no-such-program",))[0] in {126, 127}
 
 
-def test_init_container_secret_and_claim(cluster: RunningCluster) -> None:
-    assert _shell(cluster, "cat /data/log; stat -c %u:%g /data/log").split() == ["first", "1234:77"]
-    assert stat.S_IMODE((cluster.cluster.folder / "pods").stat().st_mode) == 0o700
-    assert _follows_secret(cluster, "second")
+def test_a_container_is_killed_through_the_api_and_a_node_can_hold_its_restart(pods: _Pods) -> None:
+    # Its user is the image's, which the pod does not say.
+    pods.create(
+        "server", command=[*_SHELL, "while :; do /bin/busybox usleep 1000; done"], securityContext={"runAsGroup": 5}
+    )
+    kill(pods.api, pods.once("server"), "main", PYTHON_IMAGE)
+    pod = pods.once("server", lambda main: main["ready"] and main["restartCount"] == 1)
+    (status,) = pod["status"]["containerStatuses"]
+    assert status["lastState"]["terminated"]["exitCode"] == 137
+
+    nodes = NodePods(connect(), pods.running.cluster)
+    nodes.freeze(pod, status, frozen=True)
+    assert nodes.group(pod, status).is_frozen()
+    nodes.freeze(pod, status, frozen=False)
+    nodes.limit(pod, status, 64 * 2**20, 0.25)
+    limits = nodes.group(pod, status).limits()
+    assert (limits.memory_bytes, limits.cpu_cores) == (64 * 2**20, 0.25)
+    nodes.signal(pod, status, "SIGKILL", hold=True)
+    pods.once("server", lambda main: not main["ready"])
+    node = Nodes(connect(), pods.running.cluster)
+    waits = "grep -sla 'guarded-runtim[e].*star[t]' /proc/[0-9]*/cmdline"
+    assert poll(lambda: node.run(pod["spec"]["nodeName"], "sh", "-c", waits)[1], SystemClock(), deadline_s=DEADLINE_S)
+    nodes.release(pod, status)
+    pods.once("server", lambda main: main["ready"] and main["restartCount"] == 2)
 
 
-def test_crashed_container_is_restarted_without_its_init_container(cluster: RunningCluster) -> None:
-    restarts = _wait_for(cluster, bool)["restartCount"]
-    _shell(cluster, "rm /data/up; kill -USR1 1")
-    main = _wait_for(cluster, lambda main: main["ready"] and main["restartCount"] == restarts + 1)
-    assert main["lastState"]["terminated"]["exitCode"] == 3
-    assert _shell(cluster, "cat /data/log") == "first\n"
+def test_a_claim_is_open_on_one_node_follows_after_a_power_cut_and_goes_with_its_data(pods: _Pods) -> None:
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    pods.api.create(CLAIMS, {"metadata": {"name": "data", "namespace": pods.namespace}, "spec": claim})
+    spec = {
+        "securityContext": {"fsGroup": 77},
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+    }
+    mounts = [{"name": "data", "mountPath": "/data"}]
+    pods.create("first", spec | {"nodeName": "node-3"}, volumeMounts=mounts)
+    pods.shell("first", "echo kept > /data/file")
+    pods.create("second", spec | {"nodeName": "node-2"}, volumeMounts=mounts)
+    assert pods.has_event("Multi-Attach error")
 
+    set_power(pods.running, "node-3", on=False)
+    try:
+        assert pods.shell("second", "/bin/busybox cat /data/file") == "kept\n"
+    finally:
+        pods.api.delete(PODS, pods.namespace, "first")
+        set_power(pods.running, "node-3", on=True)
+    assert poll(lambda: not pods.api.get(PODS, pods.namespace, "first"), SystemClock(), deadline_s=DEADLINE_S)
+    assert poll(lambda: not cluster_unready(pods.api, pods.running.cluster.nodes), SystemClock(), deadline_s=DEADLINE_S)
 
-def test_successor_of_a_killed_agent_adopts_the_pod_without_a_restart(cluster: RunningCluster) -> None:
-    before, pid = _pod(cluster)["status"], cluster_state.agent_pid(cluster.cluster.id)
-    assert pid is not None
-    os.kill(pid, signal.SIGKILL)
-    poll(lambda: cluster_state.agent_pid(cluster.cluster.id) is None, SystemClock(), deadline_s=DEADLINE_S)
-    # The successor has to correct this, which shows that it has looked at the pod.
-    cluster.api.patch(PODS, _NAMESPACE, _POD, {"status": {"conditions": None}}, "status")
-    resume_cluster(connect(), cluster, print)
-    assert poll(lambda: _pod(cluster)["status"].get("conditions"), SystemClock(), deadline_s=DEADLINE_S)
-    assert _follows_secret(cluster, "third")
-    after = _pod(cluster)["status"]
-    assert (after["podIP"], after["containerStatuses"]) == (before["podIP"], before["containerStatuses"])
-
-
-def test_deleted_pod_leaves_only_its_claims_volume_which_goes_with_the_claim(cluster: RunningCluster) -> None:
-    engine, uid = connect().api, _pod(cluster)["metadata"]["uid"]
-    mounts = engine.inspect_container(naming.pause_name(cluster.cluster.id, _pod(cluster)))["Mounts"]
-    (name,) = (mount["Name"] for mount in mounts if mount["Type"] == "volume")
-
-    def has_volume() -> bool:
-        return any(one["Name"] == name for one in engine.volumes({"label": PERSISTENT_VOLUME})["Volumes"] or ())
-
-    cluster.api.delete(PODS, _NAMESPACE, _POD)
-    assert poll(lambda: not _pod(cluster), SystemClock(), deadline_s=DEADLINE_S)
-    assert engine.containers(all=True, filters={"label": f"{naming.POD_UID}={uid}"}) == []
-    assert not (cluster.cluster.folder / "pods" / uid).exists()
-    assert has_volume()
-    cluster.api.delete(SECRETS, _NAMESPACE, _POD)
-    cluster.api.delete(CLAIMS, _NAMESPACE, _POD)
-    assert poll(lambda: not has_volume(), SystemClock(), deadline_s=DEADLINE_S)
+    volume, nodes = (
+        pods.api.get(CLAIMS, pods.namespace, "data")["spec"]["volumeName"],
+        Nodes(connect(), pods.running.cluster),
+    )
+    assert volume in nodes.run("node-1", "ls", DISKS)[1]
+    pods.api.delete(PODS, pods.namespace, "second")
+    pods.api.delete(CLAIMS, pods.namespace, "data")
+    assert poll(
+        lambda: volume not in nodes.run("node-1", "ls", DISKS)[1], SystemClock(), deadline_s=DEADLINE_S, poll_s=0.5
+    )

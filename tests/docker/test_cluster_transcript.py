@@ -80,6 +80,7 @@ def test_the_production_overlay_sells_survives_a_drain_scales_and_refuses_a_priv
     pods = {
         name: row for name, *row in re.findall(r"^\S+ +(\S+) +(\d+/\d+) +(\w+) .* (node-\d+) ", applied, re.MULTILINE)
     }
+    pods = {name: row for name, row in pods.items() if not name.startswith("coredns-")}
     running = {name for name, (ready, status, _) in pods.items() if (ready, status) == ("1/1", "Running")}
     jobs = sorted(name.rpartition("-")[0] for name in set(pods) - running)
     assert jobs == ["minio-setup", "mysql-backup-setup"], applied

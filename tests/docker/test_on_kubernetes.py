@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import os
+import secrets
 import subprocess
 from pathlib import Path
 
 from scenarios import SCENARIOS
 from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import stacks_present
+from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.checks.judging import judge_run
 from sim.record import RECORD_FILE, read_record
 from sim.report.summary import rerun_command
 from sim.verdict import Fidelity, Status
-from tests.docker.kept import SIM
+from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster
 
 _CHOSEN = ("conformance/limits-redis", "conformance/cache-password-required")
@@ -37,7 +39,37 @@ def test_existing_scenarios_run_on_the_overlay_and_the_cluster_is_removed(tmp_pa
     assert [one.name for one in record.left_out] == ["isolation/policy-dns"]
     assert (record.runtime, [server.name for server in record.servers]) == ("kubernetes", ["redis"])
     fidelities = {image.component: image.fidelity for image in record.images}
-    assert (fidelities["kubernetes"], fidelities["kubelet"]) == (Fidelity.SAME_SOFTWARE, Fidelity.STAND_IN)
+    assert (fidelities["kubernetes"], fidelities["kubelet"]) == (Fidelity.SAME_SOFTWARE,) * 2
     assert "--on kubernetes" in rerun_command(record, record.scenarios[0])
     assert judge_run(report, SCENARIOS) == record
     assert record.stack not in stacks_present(connect())
+
+
+def test_scenarios_run_in_a_named_context_and_leave_nothing(tmp_path: Path) -> None:
+    skip_without_cluster()
+    name, environment = f"context-{secrets.token_hex(3)}", {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
+
+    def sim(*arguments: str, **variables: str) -> str:
+        done = subprocess.run(
+            [*SIM, *arguments],
+            env=environment | variables,
+            capture_output=True,
+            text=True,
+            timeout=_TIMEOUT_S,
+            check=False,
+        )
+        assert done.returncode == 0, f"{done.stdout}\n{done.stderr}"
+        return done.stdout.strip()
+
+    with removed_afterwards(name, environment):
+        sim("up", "--on", "kubernetes", "--only", "redis", "--stack", name)
+        sim("cluster", "kubectl", "label", "namespace", "e-commerce-dev", "sim.local/drills=allowed")
+        context = sim("cluster", "kubectl", "config", "current-context")
+        stranger = {"KUBECONFIG": sim("cluster", "kubeconfig"), "DOCKER_HOST": "unix:///no-engine.sock"}
+        run = ("run", *_CHOSEN, "failover/cache-entries", "--context", context)
+        assert "e-commerce-dev/redis" in sim(*run, "--dry-run", **stranger)
+        sim(*run, "--report", str(tmp_path / "reports"), **stranger)
+        left = sim("cluster", "kubectl", "get", "deployments,leases,networkpolicies", "-A", "-l", ROLE, "-o", "name")
+    record = read_record(tmp_path / "reports" / "latest" / RECORD_FILE)
+    assert {result.name: result.verdict for result in record.scenarios} == dict.fromkeys(_CHOSEN, Status.PASS)
+    assert ([one.name for one in record.left_out], left) == (["failover/cache-entries"], "")

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from scenarios.kubernetes.checks import access, admission, manifests
+from scenarios.kubernetes.checks import access, admission, external_secrets, manifests
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 
@@ -166,6 +166,27 @@ def _admission_rules() -> Case:
     return _admission(trial, "host-pid", words, admission.NO_POLICY)
 
 
+def _gatekeeper() -> Case:
+    refused, words = (*_ESCAPES, "root", "any-user"), "ValidatingAdmissionPolicy 'pods' denied request"
+    return _admission(_offers("production", "e-commerce-prod", refused, words), "root", words, admission.NO_POLICY)
+
+
+def _external_secrets() -> Case:
+    def synced(phase: str, *, made: bool = True, **detail: Any) -> Observation:
+        return seen(ops.EXTERNAL_SECRET, phase=phase, made=made, wrong_keys=[], message="", **detail)
+
+    created, rotated, control = external_secrets.CREATED, external_secrets.ROTATED, external_secrets.BAD_TEMPLATE
+    return Case(
+        [synced(created), synced(rotated), synced(created, made=False, control=control)],
+        {
+            "has no Secret when it was created: no store": change({"phase": created}, made=False, message="no store"),
+            "other values for PASSWORD after": change({"phase": rotated}, wrong_keys=["PASSWORD"]),
+        },
+        [change({"control": control}, made=True)],
+        {"no Secret was looked at after": change({"phase": rotated}, phase=created)},
+    )
+
+
 def _quotas() -> Case:
     words = "exceeded quota: exact"
     trial = [o for place in _NAMESPACES.items() for o in _offers(*place, (admission.BEYOND,), words)]
@@ -184,6 +205,8 @@ ACCESS_AND_ADMISSION: Mapping[str, Case] = {
     "service-accounts": _accounts(),
     "pod-security": _pod_security(),
     "admission-rules": _admission_rules(),
+    "gatekeeper": _gatekeeper(),
+    "external-secrets": _external_secrets(),
     "quotas": _quotas(),
     "tokens": _tokens(),
 }

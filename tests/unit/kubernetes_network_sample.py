@@ -1,4 +1,4 @@
-"""Services, EndpointSlices and Pods as the API server returns them."""
+"""Services, EndpointSlices and policies as the API server returns them."""
 
 from __future__ import annotations
 
@@ -30,14 +30,6 @@ def endpoint_slice(*endpoints: Object, name: str = "web", port: int = 8080) -> O
         "addressType": "IPv4",
         "ports": [{"name": "http", "port": port, "protocol": "TCP"}],
         "endpoints": list(endpoints) or None,
-    }
-
-
-def pod(name: str = "web", **spec: Any) -> Object:
-    containers = [{"name": "main", "ports": [{"name": "serving", "containerPort": 8080, "protocol": "TCP"}]}]
-    return {
-        "metadata": {"namespace": "shop", "name": name, "uid": f"uid-of-{name}", "labels": {"app": name}},
-        "spec": {"containers": containers, **spec},
     }
 
 

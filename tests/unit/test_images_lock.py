@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from sim.backends.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
+from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.errors import BadInput
 from sim.topology.load import parse_topology, topology_text
 from sim.topology.software import component_images
@@ -30,7 +31,7 @@ def test_packaged_lock_has_the_same_images_as_the_topology() -> None:
     lock, topology = load_lock(), parse_topology(topology_text(None), "packaged")
     named = {name: entry.image for name, entry in lock.components.items() if entry.image}
     only_for_manifests = {"busybox": "busybox:latest", "object-store-client": "minio/mc:latest"}
-    assert named == {**component_images(topology), **only_for_manifests}
+    assert named == {**component_images(topology), **only_for_manifests, "locust": LOCUST_IMAGE}
 
 
 def test_lock_lists_builds_of_the_same_software_before_stand_ins() -> None:

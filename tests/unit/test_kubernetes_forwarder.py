@@ -11,8 +11,8 @@ from contextlib import suppress
 
 import pytest
 
-from sim.backends.kubernetes.network.forwarder import Forwarder
-from sim.backends.kubernetes.network.services import Endpoint
+from sim.backends.kubernetes.ports.endpoints import Endpoint
+from sim.backends.kubernetes.ports.forwarder import Forwarder
 from sim.topology.plan.model import LOOPBACK
 from tests.unit.reserved_ports import reserved_port
 

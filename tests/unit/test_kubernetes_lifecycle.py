@@ -5,6 +5,7 @@ from __future__ import annotations
 import platform
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -20,7 +21,7 @@ from sim.backends.kubernetes.cluster import Cluster, load_cluster, resolve_clust
 from sim.backends.kubernetes.control_plane import prerequisites, programs, settings
 from sim.backends.kubernetes.control_plane.certificates import write_credentials
 from sim.backends.kubernetes.lifecycle import ClusterSpec
-from sim.backends.kubernetes.node.heartbeat import RENEW_S
+from sim.backends.kubernetes.nodes.configuration import kubelet
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
 from sim.support.pipes import child_environment
@@ -68,6 +69,7 @@ def test_nodes_are_spread_over_the_zones_in_turn() -> None:
         (("up", "--zones", "a,a"), "a zone twice"),
         (("up", "--zones", "a,b", "--nodes", "1"), "2 zones need as many nodes"),
         (("up", "--stack", "../x"), "cannot name a stack"),
+        (("up", "--with", "argocd"), "cannot build 'argocd'"),
         (("kubeconfig",), "No cluster is up"),
         (("down", "--stack", "x"), "No cluster 'x'"),
     ],
@@ -126,21 +128,32 @@ def test_image_is_built_only_on_request() -> None:
     assert prerequisites.COMPONENT not in load_lock().servers
 
 
-def test_credentials_are_the_owners_alone_and_nobody_can_sign_for_the_agent() -> None:
+def test_credentials_are_the_owners_alone_and_nobody_can_claim_to_be_another_user() -> None:
     cluster = _saved("one")
     write_credentials(cluster)
     assert {file.stat().st_mode & 0o777 for file in (cluster.kubeconfig, *cluster.pki.iterdir())} == {0o600}
-    assert (cluster.pki / "agent-ca.crt").exists()
-    assert not (cluster.pki / "agent-ca.key").exists()
+    assert (cluster.pki / "front-proxy-ca.crt").exists()
+    assert not (cluster.pki / "front-proxy-ca.key").exists()
 
 
-def test_only_the_api_server_opens_a_port_and_on_loopback() -> None:
-    flags = {name: dict(f[2:].split("=", 1) for f in programs.command(name, 20001)[1:]) for name in programs.PROGRAMS}
+def test_new_credentials_keep_the_authority_and_the_users_kubeconfig() -> None:
+    cluster = _saved("one")
+    write_credentials(cluster)
+    cluster.kubeconfig.write_text("the user's own edit")
+    kept = {name: (cluster.pki / name).read_bytes() for name in ("ca.crt", "service-accounts.key")}
+    write_credentials(cluster)
+    assert {name: (cluster.pki / name).read_bytes() for name in kept} == kept
+    assert cluster.kubeconfig.read_text() == "the user's own edit"
+    assert cluster.context.kubeconfig == cluster.pki / "admin.conf"
+
+
+def test_an_api_server_on_the_machines_network_listens_on_loopback_and_etcd_on_no_port() -> None:
+    alone = replace(_saved("one"), subnet="")
+    flags = {name: dict(f[2:].split("=", 1) for f in programs.command(name, alone)[1:]) for name in programs.PROGRAMS}
     assert {value.partition(":")[0] for name, value in flags["etcd"].items() if name.endswith("-urls")} == {"unix"}
-    assert [flags[name]["secure-port"] for name in programs.CONTROLLERS] == ["0", "0"]
     assert flags["kube-apiserver"]["bind-address"] == "127.0.0.1"
 
 
 def test_node_outlasts_a_stall_of_15_s_and_loses_its_pods_within_half_a_minute() -> None:
-    assert RENEW_S + 15 < settings.NODE_GRACE_S
+    assert kubelet()["nodeLeaseDurationSeconds"] / 4 + 15 < settings.NODE_GRACE_S
     assert settings.NODE_GRACE_S + settings.NODE_MONITOR_PERIOD_S + settings.DEFAULT_TOLERATION_S <= 30

@@ -13,6 +13,7 @@ from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.topology.model import EnvironmentName, Topology
+from sim.verdict import Fidelity
 
 from .controls import with_controls
 
@@ -85,9 +86,17 @@ def _check_rules(evidence: Evidence, findings: Findings) -> None:
         for namespace in sorted(ruled_namespaces(evidence.topology, name)):
             _check_namespace(evidence, findings, (name, namespace), forbidden, "ValidatingAdmissionPolicy")
     findings.notes += [
-        "Gatekeeper did not run, and the document gives it no rule: section 10's are a ValidatingAdmissionPolicy",
+        "the document gives Gatekeeper no rule: section 10's are a ValidatingAdmissionPolicy",
         'a read-only root is asked for "where possible", so nothing enforces it',
     ]
+
+
+def _check_gatekeeper(evidence: Evidence, findings: Findings) -> None:
+    is_real = "gatekeeper" in evidence.images and evidence.images["gatekeeper"].fidelity is not Fidelity.STAND_IN
+    refuser = 'webhook "validation.gatekeeper.sh" denied' if is_real else "ValidatingAdmissionPolicy"
+    places = sorted(set(map(_place, only(evidence.observations, ops.POD_ADMISSION))))
+    for place in places or [("any environment", "its namespace")]:
+        _check_namespace(evidence, findings, place, forbidden_by_rules(evidence.topology), refuser)
 
 
 def _check_quotas(evidence: Evidence, findings: Findings) -> None:
@@ -105,4 +114,5 @@ def _holds(refused: str, numbers: Mapping[str, float]) -> str:
 
 judge_pod_security = with_controls(_check_pod_security, (NO_LABELS,), lambda n: _holds("that break their level", n))
 judge_admission_rules = with_controls(_check_rules, (NO_POLICY,), lambda n: _holds("that break a rule", n))
+judge_gatekeeper = with_controls(_check_gatekeeper, (NO_POLICY,), lambda n: _holds("that break a rule", n))
 judge_quotas = with_controls(_check_quotas, (NO_QUOTA, NO_RESOURCES), lambda n: _holds("beyond a quota", n))

@@ -18,11 +18,11 @@ _NANO, _MICRO = 1_000_000_000, 1_000_000
 
 def read_usage(container: str, root: Path = ROOT) -> Usage | None:
     """``container`` is the full container id. None when this machine has no such control group."""
-    for place in groups(container):
-        found = _version_1(root, place) or _version_2(root / place)
-        if found is not None:
-            return found
-    return None
+    return next(filter(None, (read_group(place, root) for place in groups(container))), None)
+
+
+def read_group(place: str, root: Path = ROOT) -> Usage | None:
+    return _version_1(root, place) or _version_2(root / place)
 
 
 def _version_1(root: Path, place: str) -> Usage | None:

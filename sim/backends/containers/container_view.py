@@ -44,7 +44,7 @@ class ContainerView(ABC):
             started_at=status["StartedAt"],
             pid=int(status["Pid"]),
             memory_limit_bytes=int(host["Memory"]),
-            cpu_limit_cores=host["NanoCpus"] / _NANO or _quota_cores(host),
+            cpu_limit_cores=host["NanoCpus"] / _NANO,
             command=tuple(attributes["Config"]["Cmd"] or ()),
             image_digest=attributes["Image"],
         )
@@ -130,8 +130,3 @@ class ContainerView(ABC):
         began_s = time.time() - time.monotonic()
         raw = self._log(server, timestamps=True, since=began_s + since_s)
         return log_lines.parse_log(raw.decode(errors="replace"), began_s)
-
-
-def _quota_cores(host: Mapping[str, int]) -> float:
-    """A cluster's nodes state a CPU limit as a kubelet does; -1 is none."""
-    return max(host["CpuQuota"], 0) / host["CpuPeriod"] if host.get("CpuPeriod") else 0.0

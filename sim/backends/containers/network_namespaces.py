@@ -35,7 +35,7 @@ _SEARCH = "/usr/sbin:/sbin"
 
 
 @dataclass(frozen=True, slots=True)
-class _PauseContainer:
+class PauseContainer:
     """A pause container and its process id."""
 
     container: str
@@ -68,13 +68,13 @@ class NetworkNamespaces:
         self._client = client
         self._stack_id = stack_id
         self._tools_image = tools_image
-        self._holders: dict[str, _PauseContainer] = {}
+        self._holders: dict[str, PauseContainer] = {}
 
     def pid(self, server: str) -> int:
         """Process id of the pause container, which lives as long as the pod. Raises RigError when there is none."""
         return self._holder(server).pid
 
-    def _holder(self, server: str) -> _PauseContainer:
+    def _holder(self, server: str) -> PauseContainer:
         if server not in self._holders:
             name = self._holder_name(server)
             try:
@@ -90,7 +90,7 @@ class NetworkNamespaces:
                     evidence=f"pause container {inspected['State']['Status']}",
                     next_step="sim down, then sim up",
                 )
-            self._holders[server] = _PauseContainer(str(inspected["Id"]), pid)
+            self._holders[server] = PauseContainer(str(inspected["Id"]), pid)
         return self._holders[server]
 
     def forget(self, servers: Iterable[str]) -> None:
@@ -145,12 +145,14 @@ class NetworkNamespaces:
     def _marks(self) -> dict[str, str]:
         return {labels.STACK: self._stack_id, labels.STATE: str(state_root())}
 
+    def _joining(self, server: str) -> tuple[dict[str, object], Sequence[str]]:
+        """How a container gets into the pod's network: its options, and the words before its command."""
+        return {"network_mode": f"container:{self._holder_name(server)}", "cap_add": ["NET_ADMIN", "NET_RAW"]}, ()
+
     def start_container(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         """Run a container of the tools image in the pod's network until it exits: (exit code, output)."""
-        api, pause = self._client.api, self._holder_name(server)
-        options = api.create_host_config(
-            network_mode=f"container:{pause}", cap_drop=["ALL"], cap_add=["NET_ADMIN", "NET_RAW"]
-        )
+        api, (joining, prefix) = self._client.api, self._joining(server)
+        options, argv = api.create_host_config(cap_drop=["ALL"], **joining), (*prefix, *argv)
         stack_labels = {**self._marks(), labels.SERVER: server}
         try:
             made = api.create_container(

@@ -26,6 +26,7 @@ Reference = Annotated[str, StringConstraints(pattern=REFERENCE)]
 Name = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9-]*$")]
 CondaPackage = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9._-]*=[0-9][a-z0-9.]*=[a-z0-9_]+$")]
 CondaFile = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+/[a-z0-9][a-z0-9._-]*\.(conda|tar\.bz2)$")]
+GoModule = Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")]
 # Only paths inside the project.
 InnerPath = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_]+(/[A-Za-z0-9_.-]*[A-Za-z0-9_-])+$")]
 
@@ -46,7 +47,8 @@ class BuildEntry(_Strict):
     under ``wheels/``. ``conda_packages`` are whole packages by processor, each file with its hash; what
     ``conda_files`` matches of them is added as ``prefix.tar``, to be unpacked in ``/opt/<software>``, unless ``put``
     names one program. ``series`` is the start of the version that the build gives, and ``newer`` marks the build of
-    ``--server-versions newer``.
+    ``--server-versions newer``. ``go_programs`` (name → package) are built in the recipe's folder ``go``, which is laid
+    over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -72,9 +74,10 @@ class BuildEntry(_Strict):
     ] = ()
     series: tuple[int, ...] = ()
     newer: bool = False
-    go_module: (
-        Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")] | None
-    ) = None
+    go_module: GoModule | None = None
+    go_source: GoModule | None = None
+    go_programs: Mapping[Name, Annotated[str, StringConstraints(pattern=r"^[a-z.][A-Za-z0-9./_-]*$")]] = {}
+    go_files: tuple[InnerPath, ...] = ()
     go_ldflags: Annotated[str, StringConstraints(pattern=r"^-X [A-Za-z0-9./_-]+=[A-Za-z0-9.:_-]+$")] | None = None
     put: Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_-]*$")] | None = None
 

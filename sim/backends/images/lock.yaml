@@ -429,6 +429,64 @@ components:
             coredns:
               x86_64: c14c6f4a6aeabacd6fd5e4c29fd0047b008a87aa81bab68f952d202e0ba04ea7
 
+  kubernetes-node:
+    software: kubernetes
+    version: [kubelet, --version]
+    optional: true
+    build:
+      - recipe: kubernetes-node
+        software: kubernetes
+        fidelity: same-software
+        from: conda-forge's and Debian trixie's packages, and Go modules
+        conda_programs:
+          kubernetes-node=1.34.3=h6950dcc_0:
+            kubelet:
+              x86_64: 2ad870ad8534b0060053fae12b24bd7983ca093ab445e1f8effb52b5cf0690d7
+            kube-proxy:
+              x86_64: 0ce1b5dd2ecfbd9f83086f74545a3d4289d636254c23969f3ca88b5b7fe48558
+          coredns=1.8.4=ha8f183a_0:
+            coredns:
+              x86_64: c14c6f4a6aeabacd6fd5e4c29fd0047b008a87aa81bab68f952d202e0ba04ea7
+        go_programs: {node-daemon: ., metrics-server: sigs.k8s.io/metrics-server/cmd/metrics-server}
+  # Controllers that the documentation names. Each takes minutes to build, so only `sim cluster up --with` and
+  # `sim images ensure NAME` do that. Neither program prints its version.
+  gatekeeper:
+    software: gatekeeper
+    version: [echo, 3.23.1]
+    optional: true
+    build:
+      - recipe: gatekeeper
+        software: gatekeeper
+        fidelity: same-software
+        from: its Go module
+        go_source: github.com/open-policy-agent/gatekeeper/v3@v3.23.1
+        go_programs: {manager: .}
+        go_files: [deploy/gatekeeper.yaml]
+  external-secrets:
+    software: external-secrets
+    version: [echo, 0.16.2]
+    optional: true
+    build:
+      - recipe: external-secrets
+        software: external-secrets
+        fidelity: same-software
+        from: its Go module, with the providers fake and kubernetes
+        go_source: github.com/external-secrets/external-secrets@v0.16.2
+        go_programs: {external-secrets: .}
+        go_files: [deploy/crds/bundle.yaml]
+  # For load from pods (`sim verify --workers`).
+  locust:
+    image: locustio/locust:2.32.10
+    software: locust
+    digest: null
+    version: [locust, --version]
+    optional: true
+    build:
+      - recipe: locust
+        software: locust
+        fidelity: same-software
+        from: Debian trixie packages
+        version: [dpkg-query, --show, '--showformat=${Version}', python3-locust]
   # Only for manifests that name them; a cluster gets them when a pod does.
   object-store-client:
     image: minio/mc:latest

@@ -12,8 +12,8 @@ _TAIL = 600
 
 def run_tool(
     command: Sequence[str], deadline_s: int, failure: str, environment: Mapping[str, str] | None = None
-) -> None:
-    """Run the program. Raises ImageUnavailableError: ``failure``, and the end of the program's output."""
+) -> str:
+    """The program's output. Raises ImageUnavailableError: ``failure``, and the end of that output."""
     try:
         done = subprocess.run(
             command, capture_output=True, text=True, errors="replace", timeout=deadline_s, check=False, env=environment
@@ -24,3 +24,4 @@ def run_tool(
         raise ImageUnavailableError(f"{failure}: {error}") from error
     if done.returncode:
         raise ImageUnavailableError(failure, (done.stderr or done.stdout)[-_TAIL:])
+    return done.stdout

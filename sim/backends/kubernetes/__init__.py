@@ -1,1 +1,1 @@
-"""A real Kubernetes control plane whose nodes run pods as the rig's own containers; see ``sim docs kubernetes``."""
+"""Kubernetes through its API, and a cluster of real nodes on this machine; see ``sim docs kubernetes``."""

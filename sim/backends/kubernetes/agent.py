@@ -1,7 +1,6 @@
-"""The one process of a cluster that stands in for all kubelets, the network plug-in and the operators.
+"""A cluster's one process on the machine: its registry, its ports on loopback, its disks and the stand-in operators.
 
-``python -m sim.backends.kubernetes.agent ID`` runs until the cluster is removed. It leaves the pods running when it
-ends, and the next agent adopts them.
+``python -m sim.backends.kubernetes.agent ID`` runs until the cluster is removed. Without it no container starts.
 """
 
 from __future__ import annotations
@@ -12,6 +11,7 @@ import signal
 import sys
 import threading
 from contextlib import suppress
+from functools import partial
 
 import docker
 from docker.errors import NotFound
@@ -21,31 +21,45 @@ from sim.backends.containers.engine import connect
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.agent_process import started_file
 from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.cluster import Cluster, load_cluster
 from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.control_plane.programs import API_SERVER
+from sim.backends.kubernetes.events import Events
 from sim.backends.kubernetes.gitops.start import start_gitops
-from sim.backends.kubernetes.network.start import start_network
-from sim.backends.kubernetes.node.server import start_node_server
-from sim.backends.kubernetes.node.start import start_nodes
+from sim.backends.kubernetes.nodes.pulls import serve_pulls
+from sim.backends.kubernetes.nodes.storage import Provisioner
+from sim.backends.kubernetes.nodes.system_objects import system_objects
 from sim.backends.kubernetes.operators.start import start_operators
+from sim.backends.kubernetes.ports.load_balancers import start_load_balancers
 from sim.backends.kubernetes.readiness import api_unready
 from sim.clock import SystemClock
-from sim.errors import EXIT_PASS, RigError, SimError
-from sim.support.waiting import wait_until
+from sim.errors import EXIT_PASS, Refused, RigError, SimError
+from sim.support.waiting import poll, wait_until
 
 _API_DEADLINE_S = 300.0
+_FIRST_WRITES_S = 30.0
 _CHECK_S = 1.0
 _log = logging.getLogger("sim.backends.kubernetes.agent")
 
 
 def start_parts(context: AgentContext) -> None:
     """Each part returns once it is started, and goes on in daemon threads."""
-    networking = start_network(context)
-    start_nodes(context, networking, start_node_server(context))
+    events = Events(context.api)
+    serve_pulls(context, events)
+    _apply_system_objects(context)
+    Provisioner(context).start()
+    start_load_balancers(context, events)
     start_operators(context)
     start_gitops(context)
+
+
+def _apply_system_objects(context: AgentContext) -> None:
+    applier, cluster = Applier(context.api, "sim"), context.cluster
+    for wanted in system_objects(cluster, (cluster.pki / "ca.crt").read_bytes()):
+        # A new API server refuses Services until it has created kube-system and the range of their addresses.
+        poll(partial(applier.apply, wanted), SystemClock(), deadline_s=_FIRST_WRITES_S, retry=Refused)
 
 
 def run(cluster: Cluster) -> None:
@@ -55,7 +69,7 @@ def run(cluster: Cluster) -> None:
     stopping = threading.Event()
     for ending in (signal.SIGTERM, signal.SIGINT):
         signal.signal(ending, lambda *_: os._exit(EXIT_PASS))
-    api, engine = KubernetesApi(cluster.access), connect()
+    api, engine = KubernetesApi(cluster.context), connect()
     threading.Thread(target=_exit_with_api_server, args=(engine, cluster), name="removal", daemon=True).start()
     threading.Thread(target=_exit_with_folder, args=(lock.fileno(), stopping), name="folder", daemon=True).start()
     wait_until(lambda: api_unready(api), "The API server is ready", SystemClock(), deadline_s=_API_DEADLINE_S)
@@ -66,7 +80,7 @@ def run(cluster: Cluster) -> None:
 
 
 def _exit_with_api_server(engine: docker.DockerClient, cluster: Cluster) -> None:
-    """Whoever removes the cluster's containers without sim must not find the pods started again."""
+    """Whoever removes the cluster's containers without sim must not find this process left over."""
     container, clock = ControlPlane(engine, cluster).container(API_SERVER), SystemClock()
     while True:
         with suppress(OSError):  # the engine may be restarting

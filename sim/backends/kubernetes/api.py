@@ -1,54 +1,83 @@
-"""A client of the rig's own API server. Objects are plain JSON, as the manifests that the rig reads elsewhere."""
+"""Kubernetes' API through its official client. Objects are plain JSON, as the manifests that sim reads elsewhere."""
 
 from __future__ import annotations
 
 import json
+import os
+import threading
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode, urlsplit
 
-import requests
-from requests.adapters import HTTPAdapter
+from urllib3 import BaseHTTPResponse, Timeout
+from urllib3.exceptions import HTTPError
 
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
-from sim.errors import Refused, Unreachable
+from sim.errors import BadInput, Refused, Unreachable
 from sim.topology.plan.model import LOOPBACK
 
-_TIMEOUT_S = 60.0
+_TIMEOUT_S = 120.0
+_CONNECT_S = 15.0
 _WATCH_S = 300
 _CONNECTIONS = 64
 _MANAGER = "sim"
-NOT_FOUND, CONFLICT = str(HTTPStatus.NOT_FOUND.value), str(HTTPStatus.CONFLICT.value)
+NOT_FOUND, CONFLICT, FORBIDDEN = (str(each.value) for each in (HTTPStatus(404), HTTPStatus(409), HTTPStatus(403)))
 """Values of ``Refused.code``."""
+MERGE_PATCH, JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
 
 
 @dataclass(frozen=True, slots=True)
-class ApiAccess:
-    """A port instead of an address: the rig talks to no API server that is not on loopback."""
+class Context:
+    """Always named: sim never uses a kubeconfig's current context. ``kubeconfig`` None: where kubectl looks."""
 
-    port: int
-    authority: Path
-    certificate: Path
-    key: Path
+    name: str
+    kubeconfig: Path | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    content: bytes
+    headers: Mapping[str, str]
 
     @property
-    def url(self) -> str:
-        return f"https://{LOOPBACK}:{self.port}"
+    def text(self) -> str:
+        return self.content.decode(errors="replace")
+
+    def json(self) -> Any:
+        return json.loads(self.content)
 
 
 class KubernetesApi:
     """Safe to share between threads. Raises Unreachable without an answer, and Refused with the server's own words."""
 
-    def __init__(self, access: ApiAccess) -> None:
-        self.access = access
-        self._session = requests.Session()
-        self._session.trust_env = False  # no proxy, and no other authority
-        self._session.verify = str(access.authority)
-        self._session.cert = (str(access.certificate), str(access.key))
-        self._session.mount("https://", HTTPAdapter(pool_maxsize=_CONNECTIONS))
+    def __init__(self, context: Context) -> None:
+        self.context = context
+        self._lock = threading.Lock()
+        self._client: Any = None
+
+    @property
+    def client(self) -> Any:
+        """The official ``ApiClient``. Raises BadInput when the kubeconfig has no usable context of that name."""
+        with self._lock:
+            self._client = self._client or _client_of(self.context)
+        return self._client
+
+    @property
+    def server(self) -> str:
+        return str(self.client.configuration.host)
+
+    def login(self) -> dict[str, str]:
+        """The header with a token, renewed if need be; none where a certificate says who we are."""
+        tokens = self.client.configuration.auth_settings().values()
+        return next(({"authorization": token["value"]} for token in tokens if token["value"]), {})
+
+    def disconnect(self) -> None:
+        """The next request opens a new connection."""
+        self.client.rest_client.close()
 
     def get(self, resource: Resource, namespace: str, name: str) -> Object | None:
         try:
@@ -82,7 +111,7 @@ class KubernetesApi:
 
     def patch(self, resource: Resource, namespace: str, name: str, change: Object, subresource: str = "") -> Object:
         """A JSON merge patch: lists are replaced whole, and None removes a field."""
-        headers = {"Content-Type": "application/merge-patch+json"}
+        headers = {"Content-Type": MERGE_PATCH}
         return self._json("PATCH", resource.path(namespace, name, subresource), change, headers=headers)
 
     def delete(self, resource: Resource, namespace: str, name: str, options: Object | None = None) -> None:
@@ -93,17 +122,15 @@ class KubernetesApi:
             if error.code != NOT_FOUND:
                 raise
 
-    def watch(self, resource: Resource, version: str) -> Iterator[tuple[str, Object]]:
+    def watch(self, resource: Resource, version: str, namespace: str = "") -> Iterator[tuple[str, Object]]:
         """The kind of each change after ``version`` and its object, for some minutes."""
         parameters = {"watch": "true", "resourceVersion": version, "timeoutSeconds": str(_WATCH_S)}
-        with self.request("GET", resource.path(), parameters=parameters, stream=True) as answer:
-            try:
-                for line in answer.iter_lines(chunk_size=None, delimiter=b"\n"):
-                    if line:
-                        event = json.loads(line)
-                        yield event["type"], event["object"]
-            except (requests.RequestException, ValueError) as error:
-                raise Unreachable(f"The watch of {resource.plural} broke off.", evidence=str(error)[:300]) from error
+        path, rest = resource.path(namespace), b""
+        with self._answering(), closing(self._send("GET", path, None, parameters, {}, _WATCH_S + _TIMEOUT_S)) as answer:
+            for chunk in answer.stream(None):
+                *lines, rest = (rest + chunk).split(b"\n")
+                for event in map(json.loads, filter(None, lines)):
+                    yield event["type"], event["object"]
 
     def request(
         self,
@@ -113,29 +140,46 @@ class KubernetesApi:
         *,
         parameters: Mapping[str, str] | None = None,
         headers: Mapping[str, str] | None = None,
-        stream: bool = False,
-    ) -> requests.Response:
-        try:
-            answer = self._session.request(
-                method,
-                f"{self.access.url}{path}",
-                data=None if body is None else json.dumps(body, ensure_ascii=False).encode(),
-                params=parameters,
-                headers={"Content-Type": "application/json", **(headers or {})},
-                timeout=(_TIMEOUT_S, _TIMEOUT_S + (_WATCH_S if stream else 0)),
-                stream=stream,
-            )
-        except OSError as error:  # also the errors of requests, and a certificate that was removed with its cluster
-            raise Unreachable(
-                f"The API server at {self.access.url} did not answer.",
-                evidence=str(error)[:300],
-                next_step="sim cluster status",
-            ) from error
-        if not answer.ok:
-            raise Refused(
-                f"The API server refused {method} {path}.", str(answer.status_code), evidence=_message_of(answer)
-            )
+        timeout_s: float = _TIMEOUT_S,
+    ) -> Answer:
+        with self._answering():
+            answer = self._send(method, path, body, parameters or {}, headers or {}, timeout_s)
+            return Answer(answer.data, answer.headers)
+
+    def _send(  # noqa: PLR0917 - the parts of a request
+        self,
+        method: str,
+        path: str,
+        body: Any,
+        parameters: Mapping[str, str],
+        headers: Mapping[str, str],
+        timeout_s: float,
+    ) -> BaseHTTPResponse:
+        # Not the client's typed calls: they know no custom kinds, and their models cost more than the requests.
+        answer: BaseHTTPResponse = self.client.rest_client.pool_manager.request(
+            method,
+            f"{self.server}{path}?{urlencode(parameters)}".removesuffix("?"),
+            body=None if body is None else json.dumps(body, ensure_ascii=False).encode(),
+            headers={"Content-Type": "application/json", "User-Agent": _MANAGER, **self.login(), **headers},
+            timeout=Timeout(connect=_CONNECT_S, read=timeout_s),
+            retries=False,
+            preload_content=False,
+        )
+        if answer.status >= HTTPStatus.MULTIPLE_CHOICES:
+            what = f"The API server refused {method} {path}."
+            raise Refused(what, str(answer.status), evidence=message_of(answer.data))
         return answer
+
+    @contextmanager
+    def _answering(self) -> Iterator[None]:
+        try:
+            yield
+        except (HTTPError, OSError) as error:
+            raise Unreachable(
+                f"The API server at {self.server} did not answer.",
+                evidence=str(error)[:300],
+                next_step=f"kubectl --context {self.context.name} version; for sim's own cluster, sim cluster status",
+            ) from error
 
     def _json(self, method: str, path: str, body: Any = None, **options: Any) -> Object:
         found: Object = self.request(method, path, body, **options).json()
@@ -146,7 +190,26 @@ def _typed(resource: Resource, found: Object) -> Object:
     return {"apiVersion": resource.api_version, "kind": resource.kind, **found}
 
 
-def _message_of(answer: requests.Response) -> str:
+def message_of(body: bytes) -> str:
     with suppress(ValueError, KeyError, TypeError):
-        return str(answer.json()["message"])
-    return answer.text[:500]
+        return str(json.loads(body)["message"])
+    return body[:500].decode(errors="replace")
+
+
+def _client_of(context: Context) -> Any:
+    from kubernetes import client, config  # noqa: PLC0415 - it takes a second to load
+
+    configuration = client.Configuration()
+    file = str(context.kubeconfig or os.environ.get("KUBECONFIG") or Path.home() / ".kube" / "config")
+    try:
+        config.load_kube_config(file, context.name, configuration, persist_config=False)
+    except Exception as error:  # also whatever its YAML reader and the user's login program raise
+        raise BadInput(
+            f"The context {context.name!r} of {file} cannot be used.",
+            evidence=str(error).partition("\n")[0][:300],
+            next_step="kubectl config get-contexts",
+        ) from error
+    if urlsplit(configuration.host).hostname == LOOPBACK:
+        configuration.proxy = None
+    configuration.connection_pool_maxsize = _CONNECTIONS
+    return client.ApiClient(configuration)

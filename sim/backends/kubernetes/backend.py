@@ -77,10 +77,10 @@ class Kubernetes(Backend):
     def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
         """The platform that ``sim up --on kubernetes`` has raised."""
         from sim.backends.kubernetes.cluster import resolve_cluster_id
-        from sim.backends.kubernetes.lifecycle import open_cluster
+        from sim.backends.kubernetes.lifecycle import open_with_real_nodes
         from sim.backends.kubernetes.platform.raising import saved_platform
 
-        running = open_cluster(resolve_cluster_id(name))
+        running = open_with_real_nodes(resolve_cluster_id(name), say)
         cluster = running.cluster
         topology = parse_topology(cluster.topology, f"the topology of cluster {cluster.id}")
         return FoundStack(cluster.id, TopologyFile(cluster.topology, topology), saved_platform(running).state.plan)
@@ -95,7 +95,7 @@ class Kubernetes(Backend):
         running = open_cluster(found.name)
         if missing := agent_unready(running.cluster):
             again = f"sim cluster up --stack {found.name}"
-            raise RigError(f"Cluster {found.name} has no working nodes.", evidence=missing, next_step=again)
+            raise RigError(f"Cluster {found.name} has no working agent.", evidence=missing, next_step=again)
         with state.ownership(found.name):
             stack = open_platform(connect(), running)
             heal_platform(stack)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,15 +11,18 @@ from pydantic import TypeAdapter, ValidationError
 
 from sim.backends.containers import cluster_state, labels, state
 from sim.backends.images.server_versions import ServerVersions
-from sim.backends.kubernetes.api import ApiAccess
+from sim.backends.kubernetes.api import Context
 from sim.errors import BadInput, RigError
+from sim.topology.plan.model import LOOPBACK
 
 DEFAULT_ID = "cluster"
 CLUSTER_DOMAIN = "cluster.local"
 SERVICE_SUBNET = "10.96.0.0/16"
-"""These addresses exist only in the pods' own packet filters, so they collide with nothing on the machine."""
-FIRST_POD_HOST = 10
-"""Addresses below this one in the subnet are for the machine (1) and the cluster's own servers."""
+"""These addresses exist only in the nodes' packet filters, so they collide with nothing on the machine."""
+INNER_API_PORT = 6443
+DNS_ADDRESS = "10.96.0.10"
+MACHINE_HOST, API_HOST, FIRST_NODE_HOST, FIRST_POD_HOST = 1, 2, 11, 32
+"""Places in a cluster's subnet. The control plane's other programs follow the API server."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +39,18 @@ class Cluster:
     control_plane_image: str
     server_versions: ServerVersions | None = None
     """None for a cluster that was made before there was a choice."""
+    node_image: str = ""
+    """Empty for an API server alone, and for a cluster whose nodes were stand-ins; see :mod:`.nodes.migration`."""
+
+    def address(self, host: int) -> str:
+        return str(ipaddress.ip_network(self.subnet)[host])
+
+    def node_address(self, node: str) -> str:
+        return self.address(FIRST_NODE_HOST + list(self.nodes).index(node))
+
+    @property
+    def server(self) -> str:
+        return f"https://{LOOPBACK}:{self.api_port}"
 
     @property
     def folder(self) -> Path:
@@ -54,9 +70,10 @@ class Cluster:
         return self.folder / "pki"
 
     @property
-    def access(self) -> ApiAccess:
-        """The administrator's."""
-        return ApiAccess(self.api_port, self.pki / "ca.crt", self.pki / "admin.crt", self.pki / "admin.key")
+    def context(self) -> Context:
+        """The administrator's, in a file of sim's own: users change the other one."""
+        own = self.pki / "admin.conf"
+        return Context(f"sim-{self.id}", own if own.is_file() else self.kubeconfig)
 
     def labels(self) -> dict[str, str]:
         """Everything in the engine that has these is removed with the cluster."""

@@ -1,21 +1,27 @@
-"""What ``sim verify`` needs of a cluster beyond the Kubernetes API. Its steps know nothing else of the nodes."""
+"""What ``sim verify`` needs of a cluster beyond the Kubernetes API. Its steps do not know who made it."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Protocol
 
 from sim.backends.control import HostLoad
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.resources import Object
-from sim.backends.probing.model import Answer, Question
+from sim.backends.images.reference import repository_of, short_reference
+from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of, uid_of
+from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 STAND_IN = "sim/stand-in"
-"""An image that every cluster runs: it answers 200 on its container's ports, and ignores its command."""
+"""An image that sim's own clusters run: it answers 200 on its container's ports, and ignores its command."""
+
+
+def is_stand_in(reference: str) -> bool:
+    """With any tag, because a kustomization that replaces only the name keeps the tag."""
+    return repository_of(short_reference(reference)) == STAND_IN
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,40 +34,65 @@ class Provided:
     reason: str = ""
 
 
-class PodProber(Protocol):
-    """Sends packets from inside pods, which are named ``namespace/name``. A dead prober is a result, not an error."""
+class Activity(StrEnum):
+    """What sim does in a cluster. Each needs rights of its own."""
 
-    def probe(self, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
-        """All at once; the answers are in order."""
-        ...
+    OBSERVE = "watch workloads and run sim's own pods"
+    PROBE = "probe from inside pods"
+    LEDGERS = "log in to the servers"
+    KILL = "kill a container"
+    DELETE = "delete a pod"
+    ROLL_OUT = "restart a rollout"
+    DRAIN = "drain a node"
+    LOAD = "send load from pods"
+    COMMANDS = "run commands in pods"
 
-    def resolve(self, pod: str, name: str, timeout_s: float) -> Answer:
-        """Ask the cluster's DNS for a fully qualified name; the addresses are the evidence."""
-        ...
+
+@dataclass(frozen=True, slots=True)
+class Undo:
+    """A JSON patch that takes a fault back. Its tests make it fail where somebody has changed the same thing since."""
+
+    what: str
+    path: str
+    patch: Sequence[Object]
 
 
 class DrilledCluster(Protocol):
-    """A cluster that belongs to one verification: its nodes may be tainted and drained."""
+    """``shared``: others use it too. Then sim deploys nothing, and drills what runs there a few workloads at a time.
 
-    @property
-    def api(self) -> KubernetesApi:
-        """With the administrator's rights."""
+    ``namespaces`` are those that sim may see, where ``""`` is all; ``home`` has sim's own pods. ``left_out``: what may
+    not be done here, each with the reason.
+    """
+
+    api: KubernetesApi
+    shared: bool
+    namespaces: Sequence[str]
+    home: str
+    probe_image: str
+    left_out: Mapping[Activity, str]
+
+    def create(self, resource: Resource, new: Object) -> Object:
+        """An object of sim's own, which does not outlast the verification."""
         ...
 
     def image_for(self, reference: str) -> Provided | None:
         """None if nothing can run for it. Raises RigError when an image that had to be built could not be."""
         ...
 
-    def endpoint(self, address: str, port: int) -> Endpoint:
-        """Where this process reaches a port of a pod's address. It comes from the node, which no policy blocks."""
+    def endpoint(self, address: str, port: int) -> Endpoint | None:
+        """Where this process reaches a pod's port without the API server in between; None if it does not."""
         ...
 
-    def kill(self, pod: Object, container: str) -> None:
-        """Send SIGKILL to a container. Raises RigError."""
+    def may_drain(self, node: str) -> bool: ...
+
+    def remember(self, undo: Undo) -> None:
+        """Before its fault: it is applied even if this process dies."""
         ...
 
-    def prober(self, pods: Sequence[Object]) -> AbstractContextManager[PodProber]:
-        """For these running pods, once the policies that the API server has are in force. Raises RigError."""
+    def forget(self, undo: Undo) -> None: ...
+
+    def require_leave(self) -> None:
+        """Raises RigError once the drills have to stop."""
         ...
 
     def host(self) -> HostLoad | None:
@@ -69,5 +100,27 @@ class DrilledCluster(Protocol):
         ...
 
     def cpu_s(self, pod: Object) -> float:
-        """The CPU time of the pod's running containers."""
+        """The pod's CPU time on that machine."""
         ...
+
+
+def apply_undo(api: KubernetesApi, undo: Undo) -> bool:
+    """False where the object is gone or was changed since. Raises SimError."""
+    try:
+        api.request("PATCH", undo.path, list(undo.patch), headers={"Content-Type": JSON_PATCH})
+    except Refused as error:
+        if error.code not in {NOT_FOUND, "422"}:
+            raise
+        return False
+    return True
+
+
+def undo_of(resource: Resource, found: Object, what: str, field: str, values: tuple[object, object]) -> Undo:
+    """``field`` is a JSON pointer; ``values`` are the one before the fault (None: absent) and the fault's."""
+    before, during = values
+    back = {"op": "remove"} if before is None else {"op": "replace", "value": before}
+    tests = [
+        {"op": "test", "path": path, "value": value}
+        for path, value in (("/metadata/uid", uid_of(found)), (field, during))
+    ]
+    return Undo(what, resource.path(namespace_of(found), name_of(found)), [*tests, back | {"path": field}])

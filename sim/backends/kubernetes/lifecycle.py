@@ -13,7 +13,7 @@ from docker.errors import DockerException
 from requests.exceptions import RequestException
 
 from sim.backends.containers import cluster_state, state
-from sim.backends.containers.engine import engine_message
+from sim.backends.containers.engine import connect, engine_message
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.subnets import choose_subnet, create_pod_network
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
@@ -25,12 +25,18 @@ from sim.backends.kubernetes.control_plane.certificates import write_credentials
 from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.control_plane.prerequisites import (
     COMPONENT,
+    NODE_COMPONENT,
     cluster_images,
     free_api_port,
     require_local_engine,
 )
 from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLERS, ETCD
-from sim.backends.kubernetes.readiness import api_unready, cluster_unready
+from sim.backends.kubernetes.nodes.containers import Nodes
+from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
+from sim.backends.kubernetes.nodes.power import is_off
+from sim.backends.kubernetes.nodes.readiness import cluster_unready, not_back, ready_at
+from sim.backends.kubernetes.readiness import api_unready
+from sim.backends.kubernetes.resources import NODES
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.status import program_states
 from sim.clock import SystemClock
@@ -83,7 +89,8 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
             with _engine_errors(spec.name):
                 cluster = _create(client, spec, images)
                 ControlPlane(client, cluster).create()
-                running = RunningCluster(cluster, KubernetesApi(cluster.access))
+                Nodes(client, cluster).create()
+                running = RunningCluster(cluster, KubernetesApi(cluster.context))
                 _start(client, running, progress)
             yield running
         finally:
@@ -97,21 +104,32 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
 def open_cluster(cluster_id: str = DEFAULT_ID) -> RunningCluster:
     """A cluster that was started before. Raises BadInput when there is none of that id."""
     cluster = load_cluster(cluster_id)
-    return RunningCluster(cluster, KubernetesApi(cluster.access), keep=True)
+    return RunningCluster(cluster, KubernetesApi(cluster.context), keep=True)
 
 
 def resume_cluster(client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
-    """Start whatever has stopped of the control plane and the agent. Nodes that are switched off stay off."""
+    """Start whatever has stopped of the control plane, the nodes and the agent. Nodes without power stay off."""
     with _engine_errors(running.cluster.id):
-        states = program_states(client, running.cluster)
+        if not running.cluster.node_image:
+            running.cluster = migrate(client, running.cluster, progress)
+            running.api = KubernetesApi(running.cluster.context)
+        states = {**program_states(client, running.cluster), **Nodes(client, running.cluster).states()}
         missing = [name for name, found in states.items() if found == "missing"]
         if missing:
             raise RigError(
-                f"Cluster {running.cluster.id} has lost containers of its control plane: {', '.join(missing)}.",
+                f"Cluster {running.cluster.id} has lost containers: {', '.join(missing)}.",
                 next_step=f"sim cluster down --stack {running.cluster.id}, then sim cluster up",
             )
         if set(states.values()) != {"running"}:
             _start(client, running, progress)
+
+
+def open_with_real_nodes(cluster_id: str, progress: Progress) -> RunningCluster:
+    """As :func:`open_cluster`; one whose nodes were stand-ins is migrated first."""
+    running = open_cluster(cluster_id)
+    if not running.cluster.node_image:
+        resume_cluster(connect(), running, progress)
+    return running
 
 
 def _reclaim(client: docker.DockerClient, name: str) -> None:
@@ -145,6 +163,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
             tools_image=images["network-tools"].reference,
             control_plane_image=images[COMPONENT].reference,
             server_versions=chosen_versions(),
+            node_image=images[NODE_COMPONENT].reference,
         )
         try:
             create_pod_network(client, cluster.network, subnet, cluster.labels())
@@ -162,14 +181,18 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     cluster, plane = running.cluster, ControlPlane(client, running.cluster)
     progress("starting etcd and the API server")
     plane.start((ETCD, API_SERVER))
+    if is_migrating(cluster):
+        _wait(cluster, lambda: api_unready(running.api))
+        finish_migration(client, running)
     agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
     clock = SystemClock()
-    checked_s = clock.now_s()
+    checked_s, nodes, powered = clock.now_s(), Nodes(client, cluster), list[str]()
 
     def unless_exited(missing: str | None, programs: tuple[str, ...]) -> str | None:
         nonlocal checked_s
         if clock.now_s() - checked_s > _EXIT_CHECK_S:
             plane.require_not_exited(programs)
+            nodes.require_not_exited(powered)
             checked_s = clock.now_s()
         if agent is not None:
             require_not_exited(cluster, agent)
@@ -178,6 +201,14 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     # The controller manager exits when it starts before the API server has created its roles.
     _wait(cluster, lambda: unless_exited(api_unready(running.api), (ETCD, API_SERVER)))
     progress("starting the controllers and the nodes")
+    powered += (node for node in cluster.nodes if not is_off(running.api.get(NODES, "", node)))
+    states = nodes.states()
+    returning = {
+        node: at for node, at in ready_at(running.api).items() if node in powered and states[node] != "running"
+    }
+    nodes.start(powered)
+    # A kubelet begins as not ready, and the controller manager would evict its pods, with their emptyDirs.
+    _wait(cluster, lambda: unless_exited(not_back(running.api, returning), (ETCD, API_SERVER)))
     plane.start(CONTROLLERS)
     _wait(cluster, lambda: unless_exited(agent_unready(cluster), CONTROLLERS))
     _wait(cluster, lambda: unless_exited(cluster_unready(running.api, cluster.nodes), CONTROLLERS))

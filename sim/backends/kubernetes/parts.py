@@ -1,12 +1,14 @@
-"""What a run's record says of a cluster: the control plane that ran, and what stood in for the rest."""
+"""What a run's record says of a cluster: the programs that ran, and what stood in for the operators."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from sim import __version__
 from sim.backends.images.ensure import resolve_present
-from sim.backends.kubernetes.control_plane.prerequisites import COMPONENT
+from sim.backends.kubernetes.control_plane.prerequisites import COMPONENT, NODE_COMPONENT
+from sim.backends.kubernetes.protocol import REAL_CONTROLLERS
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 
@@ -14,16 +16,23 @@ if TYPE_CHECKING:
     import docker
 
 _STAND_INS = {
-    "kubelet": ("the nodes' kubelets", "pods run as containers of this machine's engine"),
-    "pod-network": ("the network plug-in and kube-proxy", "policies and Service addresses are rules in each pod"),
     "operators": ("the operators", "their images cannot be had"),
     "argocd": ("Argo CD", "its image cannot be had"),
+    "gatekeeper": ("Gatekeeper", "it is built on request: sim images ensure gatekeeper"),
+    "external-secrets": ("the External Secrets Operator", "it is built on request: sim images ensure external-secrets"),
 }
-"""The names of ``Scenario.stand_ins`` → what the agent stands in for, and why."""
+"""Names of ``Scenario.stand_ins`` → what the agent stands in for, and why."""
+_OF_THE_NODES = {
+    "kubelet": "the kubelet and containerd, in a container for each node",
+    "pod-network": "kube-proxy, CoreDNS and kube-router's policy controller",
+}
 
 
 def cluster_parts(client: docker.DockerClient) -> tuple[ResolvedImage, ...]:
-    return (*resolve_present((COMPONENT,), client=client).values(), *stand_ins())
+    present = dict(resolve_present((COMPONENT, NODE_COMPONENT, *REAL_CONTROLLERS), client=client))
+    node = present.pop(NODE_COMPONENT, None)
+    of_nodes = [replace(node, component=name, reason=reason) for name, reason in _OF_THE_NODES.items()] if node else []
+    return (*present.values(), *of_nodes, *(each for each in stand_ins() if each.component not in present))
 
 
 def stand_ins() -> tuple[ResolvedImage, ...]:

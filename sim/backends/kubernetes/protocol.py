@@ -11,6 +11,9 @@ from typing import Protocol
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import Object
 
+REAL_CONTROLLERS = ("gatekeeper", "external-secrets")
+"""Those that sim can build."""
+
 
 class ClusterUnderTest(Protocol):
     """The scenarios of a run share it, so each removes what it creates."""
@@ -36,6 +39,18 @@ class ClusterUnderTest(Protocol):
 
     def powered_off(self, *nodes: str) -> AbstractContextManager[None]:
         """For the duration of the block, the nodes' containers are dead and the nodes report nothing."""
+        ...
+
+    def real_controller(self, name: str) -> AbstractContextManager[bool]:
+        """That program runs for the duration of the block. False if its image has not been built: nothing changes."""
+        ...
+
+    def keys_out_of_date(self, external: Object) -> list[str] | None:
+        """Where the ExternalSecret's Secret is not what its template makes of the store. None without a Secret."""
+        ...
+
+    def store_secret(self, key: str, property_: str, value: str) -> None:
+        """Changes one value of the store that ExternalSecrets read."""
         ...
 
     def overlay(self, environment: str) -> Path:

@@ -32,6 +32,10 @@ def namespace_of(found: Object) -> str:
     return str(found["metadata"].get("namespace", ""))
 
 
+def uid_of(found: Object) -> str:
+    return str(found["metadata"]["uid"])
+
+
 API_SERVICES = Resource("apiregistration.k8s.io/v1", "apiservices", "APIService")
 CLAIMS = Resource("v1", "persistentvolumeclaims", "PersistentVolumeClaim")
 CONFIG_MAPS = Resource("v1", "configmaps", "ConfigMap")
@@ -46,6 +50,7 @@ NETWORK_POLICIES = Resource("networking.k8s.io/v1", "networkpolicies", "NetworkP
 NODES = Resource("v1", "nodes", "Node")
 PODS = Resource("v1", "pods", "Pod")
 SECRETS = Resource("v1", "secrets", "Secret")
+SERVICE_ACCOUNTS = Resource("v1", "serviceaccounts", "ServiceAccount")
 SERVICES = Resource("v1", "services", "Service")
 STATEFUL_SETS = Resource("apps/v1", "statefulsets", "StatefulSet")
 VOLUMES = Resource("v1", "persistentvolumes", "PersistentVolume")

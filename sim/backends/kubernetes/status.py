@@ -75,7 +75,7 @@ def cluster_status(client: docker.DockerClient, running: RunningCluster) -> Clus
         cluster=cluster.id,
         state="ready" if healthy else "degraded",
         version=version,
-        server=cluster.access.url,
+        server=cluster.server,
         kubeconfig=str(cluster.kubeconfig),
         programs=programs,
         agent_pid=cluster_state.agent_pid(cluster.id),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -13,12 +13,18 @@ from subprocess import CompletedProcess
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.host import describe
+from sim.backends.images.ensure import resolve_present
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.manifests import Manifests, read_manifests
+from sim.backends.kubernetes.nodes.power import set_power
+from sim.backends.kubernetes.operators.external_secrets import target_secret
+from sim.backends.kubernetes.operators.objects import secret_values
+from sim.backends.kubernetes.operators.real import installed
+from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NAMESPACE
+from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
 from sim.backends.kubernetes.parts import cluster_parts
 from sim.backends.kubernetes.platform.control import ClusterControl
-from sim.backends.kubernetes.power import set_power
-from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of
+from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
 from sim.backends.reset_report import Reset, Restored
@@ -65,9 +71,28 @@ class ClusterAccess:
     def powered_off(self, *nodes: str) -> Iterator[None]:
         with ExitStack() as undo:
             for node in nodes:
-                undo.callback(set_power, self.api, node, on=True)
-                set_power(self.api, node, on=False)
+                undo.callback(set_power, self.running, node, on=True)
+                set_power(self.running, node, on=False)
             yield
+
+    @contextmanager
+    def real_controller(self, name: str) -> Iterator[bool]:
+        client = connect()
+        image = resolve_present((name,), client=client).get(name)
+        with installed(client, self.running, image) if image else nullcontext():
+            yield image is not None
+
+    def keys_out_of_date(self, external: Object) -> list[str] | None:
+        made = self.api.get(SECRETS, namespace_of(external), external["spec"]["target"].get("name", name_of(external)))
+        if made is None:
+            return None
+        keys = {each["remoteRef"]["key"] for each in external["spec"]["data"]}
+        wanted = secret_values(target_secret(external, {key: stored_secrets(self.api, key) for key in keys}))
+        found = secret_values(made)
+        return sorted(key for key in wanted.keys() | found.keys() if wanted.get(key) != found.get(key))
+
+    def store_secret(self, key: str, property_: str, value: str) -> None:
+        self.api.patch(SECRETS, STORE_NAMESPACE, entry_name(key), {"stringData": {property_: value}})
 
     def overlay(self, environment: str) -> Path:
         return self._tree / self._layout.overlays[environment]

@@ -18,7 +18,7 @@ from sim.run.verify.context import Verification
 
 def accepted(context: Verification) -> Iterator[Result]:
     answers, why_not, needed = None, "no API server was asked (--no-server)", False
-    live = context.steps[-1].number > Step.DOCUMENTED.number
+    live = context.steps[-1].number > Step.DOCUMENTED.number and context.options.shared is None
     if context.server is not False and context.manifests.read:
         try:
             answers = _ask(context, live=live)
@@ -49,14 +49,17 @@ def _rule(rule: audit.Rule) -> Rule:
 
 
 def _ask(context: Verification, *, live: bool) -> ServerAnswers:
-    """On the cluster that the later steps need anyway, else on an API server alone. Raises SimError."""
+    """On the new cluster that later steps need anyway, else on an API server alone: a dry run creates namespaces.
+
+    Raises SimError.
+    """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
     from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
-    from sim.run.verify.cluster import empty_cluster  # noqa: PLC0415
+    from sim.run.verify.cluster import drilled_cluster  # noqa: PLC0415
 
     if live:
-        api = context.once(empty_cluster).api
+        api = context.once(drilled_cluster).api
         context.say("asking the API server about every object")
         return dry_run(api, context.manifests)
     with bare_api_server(connect(), context.say if context.server else None) as api:

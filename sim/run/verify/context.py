@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from sim.checks.verify.result import Replacement, Step
 from sim.errors import SimError
@@ -14,18 +14,27 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.topology.model import EnvironmentName, Topology
 
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.shared.cluster import Remit
+
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class LiveOptions:
-    """The options of the steps that run on a cluster. ``images`` maps a workload or an image to the image to run."""
+    """The options of the steps that run on a cluster. ``images`` maps a workload or an image to the image to run.
+
+    ``shared``: what may be done in the user's own cluster; None for one that sim starts. ``workers``: how many pods
+    send the HTTP load; with 0 this process does.
+    """
 
     seed: int = 0
     url: str = ""
     locustfile: Path | None = None
     keep: bool = False
     images: Mapping[str, str] = field(default_factory=dict)
+    workers: int = 0
+    shared: Remit | None = None
 
 
 @dataclass

@@ -1,8 +1,4 @@
-"""Generates a cluster's keys, certificates and kubeconfig files. They are valid for this cluster alone.
-
-There are two authorities. ``ca`` is the cluster's. ``agent-ca`` has signed only the certificates with which the API
-server calls the agent, so no user of the cluster can call the agent directly and bypass RBAC.
-"""
+"""Generates a cluster's keys, certificates and kubeconfig files. They are valid for this cluster alone."""
 
 from __future__ import annotations
 
@@ -13,6 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import cast
 
 import yaml
 from cryptography import x509
@@ -20,13 +17,16 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.cluster import API_HOST, CLUSTER_DOMAIN, INNER_API_PORT, SERVICE_SUBNET, Cluster
 from sim.topology.plan.model import LOOPBACK
 
-METRICS_SERVICE, METRICS_NAMESPACE = "sim-metrics", "kube-system"
+METRICS_SERVER, METRICS_NAMESPACE = "metrics-server", "kube-system"
 """The API server expects this Service's name in the certificate of the metrics API."""
+POLICIES_USER, DNS_USER = "sim:network-policies", "sim:coredns"
 FRONT_PROXY = "front-proxy"
 
+_ADMINISTRATORS = "system:masters"
+_API_SERVICE = "kubernetes.default.svc"
 _VALID = timedelta(days=3650)
 _CLOCK_ERROR = timedelta(days=1)
 _AUTHORITY_USAGE = x509.KeyUsage(
@@ -53,28 +53,70 @@ class _Identity:
 
 
 def write_credentials(cluster: Cluster) -> None:
-    """Fill ``cluster.pki`` and write ``cluster.kubeconfig``; readable only by the owner."""
-    authority, agent_authority = _authority(f"sim-{cluster.id}"), _authority(f"sim-{cluster.id}-agent")
-    admin = _client(authority, "admin", group="system:masters")
+    """Fill ``cluster.pki``, readable only by the owner. An authority and a kubeconfig that are there stay."""
+    cluster.pki.mkdir(mode=0o700, exist_ok=True)
+    authority = _saved_authority(cluster) or _authority(f"sim-{cluster.id}")
+    # No user of the cluster can have this authority sign anything, and then claim to be somebody else.
+    front_authority = _authority(f"sim-{cluster.id}-{FRONT_PROXY}")
+    inside = (cluster.address(API_HOST), str(ipaddress.ip_network(SERVICE_SUBNET)[1])) if cluster.subnet else ()
+    api_names = ("localhost", "kubernetes", "kubernetes.default", _API_SERVICE, f"{_API_SERVICE}.{CLUSTER_DOMAIN}")
     identities = {
         "ca": authority,
-        "agent-ca": agent_authority,
-        "admin": admin,
-        "kube-apiserver": _server(authority, "kube-apiserver", "localhost"),
-        "agent": _server(authority, "agent", f"{METRICS_SERVICE}.{METRICS_NAMESPACE}.svc"),
-        "kubelet-client": _client(agent_authority, "kube-apiserver-kubelet-client"),
-        FRONT_PROXY: _client(agent_authority, FRONT_PROXY),
+        "kube-apiserver": _server(authority, (LOOPBACK, *inside), api_names),
+        METRICS_SERVER: _server(authority, (), (f"{METRICS_SERVER}.{METRICS_NAMESPACE}.svc",)),
+        "kubelet-client": _client(authority, "kube-apiserver-kubelet-client", _ADMINISTRATORS),
+        FRONT_PROXY: _client(front_authority, FRONT_PROXY),
     }
-    cluster.pki.mkdir(mode=0o700)
     for name, identity in identities.items():
-        _write(cluster.pki / f"{name}.crt", identity.certificate_pem)
-        if identity is not agent_authority:
-            _write(cluster.pki / f"{name}.key", _key_pem(identity.key))
-    _write(cluster.pki / "service-accounts.key", _key_pem(_new_key()))
-    for program in ("kube-controller-manager", "kube-scheduler"):
-        user = _client(authority, f"system:{program}")
-        _write(cluster.pki / f"{program}.conf", _kubeconfig(cluster, authority, user))
-    _write(cluster.kubeconfig, _kubeconfig(cluster, authority, admin))
+        write_private(cluster.pki / f"{name}.crt", identity.certificate_pem)
+        write_private(cluster.pki / f"{name}.key", _key_pem(identity.key))
+    write_private(cluster.pki / f"{FRONT_PROXY}-ca.crt", front_authority.certificate_pem)
+    if not (cluster.pki / "service-accounts.key").exists():
+        write_private(cluster.pki / "service-accounts.key", _key_pem(_new_key()))
+    users = {
+        program: _client(authority, f"system:{program}") for program in ("kube-controller-manager", "kube-scheduler")
+    }
+    users[METRICS_SERVER] = _client(authority, METRICS_SERVER, _ADMINISTRATORS)
+    for program, user in users.items() if cluster.subnet else ():
+        write_private(cluster.pki / f"{program}.conf", _kubeconfig(cluster, authority, user, _inner_server(cluster)))
+    admin = _kubeconfig(cluster, authority, _client(authority, "admin", _ADMINISTRATORS), cluster.server)
+    write_private(cluster.pki / "admin.conf", admin)
+    if not cluster.kubeconfig.exists():
+        write_private(cluster.kubeconfig, admin)
+
+
+def node_credentials(cluster: Cluster, node: str) -> dict[str, bytes]:
+    """File → content: the kubelet's certificate, and a kubeconfig for each of the node's programs."""
+    authority = _saved_authority(cluster)
+    assert authority is not None  # noqa: S101 - written with the cluster
+    served = _server(authority, (cluster.node_address(node),), (node,))
+    users = {
+        "kubelet": _client(authority, f"system:node:{node}", "system:nodes"),
+        "kube-proxy": _client(authority, "system:kube-proxy"),
+        "policies": _client(authority, POLICIES_USER),
+        "coredns": _client(authority, DNS_USER),
+    }
+    return {
+        "ca.crt": authority.certificate_pem,
+        "kubelet.crt": served.certificate_pem,
+        "kubelet.key": _key_pem(served.key),
+        **{
+            f"{name}.conf": _kubeconfig(cluster, authority, each, _inner_server(cluster))
+            for name, each in users.items()
+        },
+    }
+
+
+def _inner_server(cluster: Cluster) -> str:
+    return f"https://{cluster.address(API_HOST)}:{INNER_API_PORT}"
+
+
+def _saved_authority(cluster: Cluster) -> _Identity | None:
+    if not (cluster.pki / "ca.key").exists():
+        return None
+    key = serialization.load_pem_private_key((cluster.pki / "ca.key").read_bytes(), None)
+    certificate = x509.load_pem_x509_certificate((cluster.pki / "ca.crt").read_bytes())
+    return _Identity(cast("ec.EllipticCurvePrivateKey", key), certificate)
 
 
 def _authority(name: str) -> _Identity:
@@ -85,9 +127,10 @@ def _client(authority: _Identity, user: str, group: str = "") -> _Identity:
     return _issue(authority, _subject(user, group), [x509.ExtendedKeyUsage([ExtendedKeyUsageOID.CLIENT_AUTH])])
 
 
-def _server(authority: _Identity, name: str, host: str) -> _Identity:
-    names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(LOOPBACK)), x509.DNSName(host)])
-    return _issue(authority, _subject(name), [x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), names])
+def _server(authority: _Identity, addresses: Sequence[str], hosts: Sequence[str]) -> _Identity:
+    names = [*(x509.IPAddress(ipaddress.ip_address(each)) for each in addresses), *map(x509.DNSName, hosts)]
+    usage = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])
+    return _issue(authority, _subject(hosts[0]), [usage, x509.SubjectAlternativeName(names)])
 
 
 def _subject(name: str, group: str = "") -> x509.Name:
@@ -125,9 +168,9 @@ def _key_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
     return key.private_bytes(serialization.Encoding.PEM, traditional, serialization.NoEncryption())
 
 
-def _kubeconfig(cluster: Cluster, authority: _Identity, user: _Identity) -> bytes:
+def _kubeconfig(cluster: Cluster, authority: _Identity, user: _Identity, url: str) -> bytes:
     name = f"sim-{cluster.id}"
-    server = {"server": cluster.access.url, "certificate-authority-data": _encoded(authority.certificate_pem)}
+    server = {"server": url, "certificate-authority-data": _encoded(authority.certificate_pem)}
     login = {"client-certificate-data": _encoded(user.certificate_pem), "client-key-data": _encoded(_key_pem(user.key))}
     config = {
         "apiVersion": "v1",
@@ -144,6 +187,6 @@ def _encoded(content: bytes) -> str:
     return base64.b64encode(content).decode()
 
 
-def _write(path: Path, content: bytes) -> None:
-    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+def write_private(path: Path, content: bytes) -> None:
+    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
         file.write(content)

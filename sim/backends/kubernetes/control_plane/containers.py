@@ -1,4 +1,4 @@
-"""Runs the control plane's four programs, each in a container of its own."""
+"""Runs the control plane's programs, each in a container of its own."""
 
 from __future__ import annotations
 
@@ -11,10 +11,20 @@ import docker
 
 from sim.backends.containers import labels
 from sim.backends.containers.log_excerpt import log_excerpt
-from sim.backends.kubernetes.cluster import Cluster
-from sim.backends.kubernetes.control_plane.programs import API_SERVER, ETCD, ETCD_PATH, PKI_PATH, PROGRAMS, command
+from sim.backends.kubernetes.cluster import INNER_API_PORT, Cluster
+from sim.backends.kubernetes.control_plane.certificates import METRICS_SERVER
+from sim.backends.kubernetes.control_plane.programs import (
+    API_SERVER,
+    ETCD,
+    ETCD_PATH,
+    PKI_PATH,
+    PROGRAMS,
+    address_of,
+    command,
+)
 from sim.backends.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
 from sim.errors import RigError
+from sim.topology.plan.model import LOOPBACK
 
 _LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
 _LOG_LINES = 200
@@ -67,14 +77,23 @@ class ControlPlane:
     def _create(self, program: str) -> None:
         keys = docker.types.Mount(PKI_PATH, str(self._cluster.pki), type="bind", read_only=True)
         data = docker.types.Mount(ETCD_PATH, self._volume)
-        placement: dict[str, Any] = {"network_mode": "host", "working_dir": PKI_PATH, "mounts": [keys]}
+        cluster, api = self._cluster, self._client.api
+        placement: dict[str, Any] = {
+            "working_dir": PKI_PATH,
+            "mounts": [keys, data] if program == API_SERVER else [keys],
+        }
         if program == ETCD:
             placement = {"network_mode": "none", "working_dir": ETCD_PATH, "mounts": [data]}
-        elif program == API_SERVER:
-            placement["mounts"] = [keys, data]
+        elif not cluster.subnet:
+            placement["network_mode"] = "host"
+        else:
+            endpoint = api.create_endpoint_config(ipv4_address=address_of(program, cluster))
+            placement |= {"network": cluster.network, "networking_config": {cluster.network: endpoint}}
+            if program == API_SERVER:
+                placement["ports"] = {f"{INNER_API_PORT}/tcp": (LOOPBACK, cluster.api_port)}
         self._client.containers.create(
-            self._cluster.control_plane_image,
-            command(program, self._cluster.api_port),
+            cluster.node_image if program == METRICS_SERVER else cluster.control_plane_image,
+            command(program, cluster),
             name=self.container(program),
             labels=self._cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: program},
             user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys

@@ -6,7 +6,7 @@ import fcntl
 import platform
 import random
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -19,8 +19,8 @@ from sim.topology.resolved_image import ResolvedImage
 if TYPE_CHECKING:
     import docker
 
-COMPONENT = "kubernetes"
-_COMPONENTS = (COMPONENT, "pause", "network-tools")
+COMPONENT, NODE_COMPONENT = "kubernetes", "kubernetes-node"
+_COMPONENTS = (COMPONENT, NODE_COMPONENT, "pause", "network-tools")
 # Below the ports that the kernel gives to outgoing connections, one of which could take it before the API server does.
 _API_PORTS = range(20_000, 30_000)
 _PORT_ATTEMPTS = 100
@@ -44,16 +44,18 @@ def require_local_engine(client: docker.DockerClient) -> None:
     )
 
 
-def cluster_images(client: docker.DockerClient, say: Callable[[str], None]) -> Mapping[str, ResolvedImage]:
+def cluster_images(
+    client: docker.DockerClient, say: Callable[[str], None], components: Sequence[str] = _COMPONENTS
+) -> Mapping[str, ResolvedImage]:
     """By component; built when missing. Raises RigError."""
-    present = resolve_present(_COMPONENTS, client=client)
-    if len(present) == len(_COMPONENTS):
+    present = resolve_present(components, client=client)
+    if len(present) == len(components):
         return present
     cache_folder().mkdir(parents=True, exist_ok=True)
     # Of two clusters that start at once, the second waits and finds the image.
     with (cache_folder() / f"{COMPONENT}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        return ensure_images(_COMPONENTS, say=say, client=client)
+        return ensure_images(components, say=say, client=client)
 
 
 def free_api_port() -> int:

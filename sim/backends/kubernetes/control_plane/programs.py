@@ -1,18 +1,19 @@
-"""The command lines of etcd, the API server, the controller manager and the scheduler. Pure."""
+"""The command lines of etcd, the API server, the controller manager, the scheduler and metrics-server. Pure."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN, SERVICE_SUBNET
+from sim.backends.kubernetes.cluster import API_HOST, CLUSTER_DOMAIN, INNER_API_PORT, SERVICE_SUBNET, Cluster
 from sim.backends.kubernetes.control_plane import settings
-from sim.backends.kubernetes.control_plane.certificates import FRONT_PROXY
+from sim.backends.kubernetes.control_plane.certificates import FRONT_PROXY, METRICS_SERVER
 from sim.topology.plan.model import LOOPBACK
 
 ETCD, API_SERVER = "etcd", "kube-apiserver"
-CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
+CONTROLLERS = ("kube-controller-manager", "kube-scheduler", METRICS_SERVER)
 PROGRAMS = (ETCD, API_SERVER, *CONTROLLERS)
 
+METRICS_PORT = 4443
 PKI_PATH = "/pki"
 """The working directory of all programs but etcd."""
 ETCD_PATH = "/etcd"
@@ -22,10 +23,16 @@ ETCD_PATH = "/etcd"
 _CLIENT_SOCKET, _PEER_SOCKET = "client:0", "peer:0"
 
 
-def command(program: str, api_port: int) -> list[str]:
+def address_of(program: str, cluster: Cluster) -> str:
+    """In the cluster's network; etcd has none."""
+    return cluster.address(API_HOST + PROGRAMS.index(program) - PROGRAMS.index(API_SERVER))
+
+
+def command(program: str, cluster: Cluster) -> list[str]:
     flags = {
         ETCD: _etcd(),
-        API_SERVER: _api_server(api_port),
+        API_SERVER: _api_server() | (_with_nodes(cluster) if cluster.subnet else _alone(cluster.api_port)),
+        METRICS_SERVER: _metrics_server(),
         "kube-controller-manager": _controller(program) | _controller_manager(),
         "kube-scheduler": _controller(program),
     }[program]
@@ -51,13 +58,42 @@ def _etcd() -> Mapping[str, str]:
     }
 
 
-def _api_server(port: int) -> Mapping[str, str]:
+def _alone(port: int) -> dict[str, str]:
     return {
-        "etcd-servers": f"unix://{ETCD_PATH}/{_CLIENT_SOCKET}",
         "bind-address": LOOPBACK,
         "advertise-address": LOOPBACK,
         "secure-port": str(port),
         "endpoint-reconciler-type": "none",  # a loopback address cannot be an endpoint
+    }
+
+
+def _with_nodes(cluster: Cluster) -> dict[str, str]:
+    return {
+        "advertise-address": address_of(API_SERVER, cluster),
+        "secure-port": str(INNER_API_PORT),
+        "enable-aggregator-routing": "true",  # its container has no Service addresses
+        # A tag means what the local engine has under it now, not what a node has pulled before.
+        "enable-admission-plugins": "NodeRestriction,AlwaysPullImages",
+        "feature-gates": "MutatingAdmissionPolicy=true",
+        "runtime-config": "admissionregistration.k8s.io/v1beta1=true",
+    }
+
+
+def _metrics_server() -> dict[str, str]:
+    kubeconfigs = ("kubeconfig", "authentication-kubeconfig", "authorization-kubeconfig")
+    return dict.fromkeys(kubeconfigs, f"{METRICS_SERVER}.conf") | {
+        "secure-port": str(METRICS_PORT),
+        "tls-cert-file": f"{METRICS_SERVER}.crt",
+        "tls-private-key-file": f"{METRICS_SERVER}.key",
+        "kubelet-preferred-address-types": "InternalIP",
+        "metric-resolution": f"{settings.METRICS_WINDOW_S}s",
+        "kubelet-request-timeout": f"{settings.METRICS_WINDOW_S // 2}s",
+    }
+
+
+def _api_server() -> dict[str, str]:
+    return {
+        "etcd-servers": f"unix://{ETCD_PATH}/{_CLIENT_SOCKET}",
         "service-cluster-ip-range": SERVICE_SUBNET,
         "tls-cert-file": "kube-apiserver.crt",
         "tls-private-key-file": "kube-apiserver.key",
@@ -74,7 +110,7 @@ def _api_server(port: int) -> Mapping[str, str]:
         "kubelet-preferred-address-types": "InternalIP",
         "proxy-client-cert-file": f"{FRONT_PROXY}.crt",
         "proxy-client-key-file": f"{FRONT_PROXY}.key",
-        "requestheader-client-ca-file": "agent-ca.crt",
+        "requestheader-client-ca-file": f"{FRONT_PROXY}-ca.crt",
         "requestheader-allowed-names": FRONT_PROXY,
         "requestheader-username-headers": "X-Remote-User",
         "requestheader-group-headers": "X-Remote-Group",

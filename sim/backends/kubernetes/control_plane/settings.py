@@ -12,20 +12,21 @@ AUTOSCALER_CPU_INITIALIZATION_S = 300
 AUTOSCALER_INITIAL_READINESS_S = 30
 """A pod that turns unready this soon after its start counts as never having been ready. As the default."""
 
-METRICS_WINDOW_S = 5
-"""The time over which the metrics API averages CPU usage. metrics-server's manifests: 15."""
-
+METRICS_WINDOW_S = 10
+"""How often metrics-server asks the kubelets; it allows no less. Its manifests: 15."""
+LONGEST_BACK_OFF_S = 5
+"""The longest pause before a kubelet restarts a container that keeps ending. Default: 300."""
 NODE_MONITOR_PERIOD_S = 2
 """How often the nodes' Leases are checked. Default: 5."""
 
 NODE_GRACE_S = 22
 """How long a node may be silent before it is unreachable. Default: 50.
 
-The agent renews a Lease every few seconds, so a machine that stalls for 15 s loses no node.
+A kubelet here renews its Lease every 5 s, so a machine that stalls for 15 s loses no node.
 """
 
 DEFAULT_TOLERATION_S = 5
 """How long a pod without a toleration of its own stays on a node that is not ready or unreachable. Default: 300."""
 
 SYSTEM_CPU_SHARES = 16 * 1024
-"""For the control plane and DNS, which a real cluster gives CPU of their own. A pod's container has 1024."""
+"""For the control plane, which a real cluster gives CPU of its own. A node has 1024."""

@@ -50,7 +50,7 @@ def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | 
         present = resolve_present((COMPONENT,), client=client)
         if not present and build is None:
             raise RigError("The control plane's image is not present.", next_step="--server builds it")
-        image = (cluster_images(client, build) if build and not present else present)[COMPONENT].reference
+        image = (cluster_images(client, build, (COMPONENT,)) if build and not present else present)[COMPONENT].reference
         with watched_ownership(name) as watchdog:
             try:
                 cluster = Cluster(name, "", free_api_port(), {}, "", "", "", image)
@@ -65,7 +65,7 @@ def bare_api_server(client: docker.DockerClient, build: Callable[[str], None] | 
 
 def _start(client: docker.DockerClient, cluster: Cluster) -> KubernetesApi:
     write_credentials(cluster)
-    plane, api = ControlPlane(client, cluster), KubernetesApi(cluster.access)
+    plane, api = ControlPlane(client, cluster), KubernetesApi(cluster.context)
     plane.create(_PROGRAMS)
     plane.start(_PROGRAMS)
 

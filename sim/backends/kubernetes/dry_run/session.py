@@ -10,7 +10,6 @@ from typing import TypeVar
 
 from sim.backends.kubernetes.api import CONFLICT, KubernetesApi
 from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.dry_run.connections import Connections
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers
@@ -36,7 +35,6 @@ class Session:
     def __init__(self, api: KubernetesApi) -> None:
         self.api = api
         self._applier = Applier(api, MANAGER)
-        self._connections = Connections(api.access)
         self._refusals: list[Answer] = []
         self._warnings: list[Answer] = []
         self._unchecked: dict[ObjectId, str] = {}
@@ -63,7 +61,7 @@ class Session:
             list(pool.map(action, items))
         finally:
             pool.shutdown(cancel_futures=True)  # after Ctrl-C, thousands may be waiting
-            self._connections.close()
+            self.api.disconnect()
 
     def serves(self, wanted: Object) -> bool:
         try:
@@ -128,14 +126,15 @@ class Session:
         try:
             if update:
                 parameters["force"] = "true"
-                warnings = self._connections.send("PATCH", self.path(wanted), wanted, parameters, _APPLY)
+                headers = {"Content-Type": _APPLY}
+                answer = self.api.request("PATCH", self.path(wanted), wanted, parameters=parameters, headers=headers)
             else:
-                warnings = self._connections.send("POST", self.path(wanted, named=False), wanted, parameters, _JSON)
+                answer = self.api.request("POST", self.path(wanted, named=False), wanted, parameters=parameters)
         except Refused as error:
             if error.code == CONFLICT and "already exists" in error.evidence:
                 return []  # it has passed validation and admission, which come first
             raise
-        return [re.sub(r"\\(.)", r"\1", each) for each in _WARNING.findall(warnings)]
+        return [re.sub(r"\\(.)", r"\1", each) for each in _WARNING.findall(answer.headers.get("Warning", ""))]
 
 
 def sendable(data: Object) -> Object:

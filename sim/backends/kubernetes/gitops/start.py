@@ -9,6 +9,7 @@ from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.gitops.application import APPLICATIONS, DEFINITION, NAMESPACE
 from sim.backends.kubernetes.gitops.syncing import Syncer
+from sim.backends.kubernetes.operators.kinds import DEFINITIONS, is_stand_in
 from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of, namespace_of
 from sim.clock import SystemClock
 from sim.errors import Refused, SimError
@@ -21,7 +22,8 @@ _log = logging.getLogger(__name__)
 
 
 def start_gitops(context: AgentContext) -> None:
-    Applier(context.api, "sim").apply(DEFINITION)
+    if _stands_in(context):
+        Applier(context.api, "sim").apply(DEFINITION)
     context.api.apply(NAMESPACES, {"metadata": {"name": NAMESPACE}})
     poll(
         lambda: context.api.items(APPLICATIONS),
@@ -34,6 +36,10 @@ def start_gitops(context: AgentContext) -> None:
     Controller("gitops", applications.reconcile, [applications.store], resync_s=_POLL_S).start(context.stopping)
 
 
+def _stands_in(context: AgentContext) -> bool:
+    return is_stand_in(context.api.get(DEFINITIONS, "", name_of(DEFINITION)))
+
+
 class _Applications:
     def __init__(self, context: AgentContext) -> None:
         self._context = context
@@ -42,7 +48,7 @@ class _Applications:
 
     def reconcile(self) -> None:
         # The watch may lag behind the status written a moment ago, and a sync would then be made twice.
-        listed = self._context.api.items(APPLICATIONS) if self.store.objects() else []
+        listed = self._context.api.items(APPLICATIONS) if self.store.objects() and _stands_in(self._context) else []
         current = {application["metadata"]["uid"]: application for application in listed}
         for uid in self._syncers.keys() - current.keys():
             self._syncers.pop(uid).close()

@@ -1,20 +1,28 @@
-"""A stand-in for the External Secrets Operator. Every SecretStore that is named is the one of ``secret_store``."""
+"""A stand-in for the External Secrets Operator. Every SecretStore that is named is the one of ``secret_store``.
+
+Beside the real operator it only supplies those SecretStores that nobody has made.
+"""
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 
 from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.operators import secret_store
-from sim.backends.kubernetes.operators.kinds import EXTERNAL_SECRETS
+from sim.backends.kubernetes.operators.kinds import EXTERNAL_SECRETS, STAND_IN
 from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
-from sim.backends.kubernetes.resources import SECRETS, Object, name_of
-from sim.errors import BadInput
+from sim.backends.kubernetes.resources import SECRETS, Object, Resource, name_of, namespace_of
+from sim.errors import BadInput, Refused
 
 _ACTION = re.compile(r"\{\{\s*(?:\.(?P<key>\w+)|`(?P<raw>[^`]*)`)\s*\}\}|\{\{")
+SECRET_STORES = Resource(EXTERNAL_SECRETS.api_version, "secretstores", "SecretStore")
+_Entries = Mapping[str, Mapping[str, str]]
 _WHOLE_ENTRY = "value"
 """The property that is read where a reference names none."""
 
@@ -26,17 +34,38 @@ def external_secrets_controller(context: AgentContext) -> Controller:
         cached = secret_values(secrets.get(secret_store.NAMESPACE, secret_store.entry_name(key)))
         return cached if properties <= set(cached) else secret_store.stored_secrets(context.api, key, properties)
 
-    def outcome_of(external: Object) -> Outcome:
+    def entries_of(external: Object) -> _Entries:
         references = _references(external).values()
-        entries = {key: read(key, {name for of, name in references if of == key}) for key in dict(references)}
-        return Outcome([target_secret(external, entries)], ready=True, message="The Secret is synced")
+        return {key: read(key, {name for of, name in references if of == key}) for key in dict(references)}
 
-    return Controller(
-        "external secrets",
-        lambda: reconciler.reconcile(EXTERNAL_SECRETS, outcome_of),
-        [context.cache.store(EXTERNAL_SECRETS), secrets],
-        gather_s=0.2,
-    )
+    def outcome_of(external: Object) -> Outcome:
+        return Outcome([target_secret(external, entries_of(external))], ready=True, message="The Secret is synced")
+
+    def reconcile() -> None:
+        reconciler.reconcile(EXTERNAL_SECRETS, outcome_of)
+        externals = context.cache.store(EXTERNAL_SECRETS).objects()
+        if externals and not reconciler.objects(EXTERNAL_SECRETS):
+            _supply_stores(context.api, externals, entries_of)
+
+    return Controller("external secrets", reconcile, [context.cache.store(EXTERNAL_SECRETS), secrets], gather_s=0.2)
+
+
+def _supply_stores(api: KubernetesApi, externals: Sequence[Object], entries_of: Callable[[Object], _Entries]) -> None:
+    """With the operator's provider ``fake``, which has its entries in the object."""
+    stores: dict[tuple[str, str], dict[str, Mapping[str, str]]] = {}
+    for external in externals:
+        named = external["spec"].get("secretStoreRef", {})
+        if named.get("name") and named.get("kind", SECRET_STORES.kind) == SECRET_STORES.kind:
+            stores.setdefault((namespace_of(external), named["name"]), {}).update(entries_of(external))
+    for (namespace, name), entries in stores.items():
+        there = api.get(SECRET_STORES, namespace, name)
+        if there is None or STAND_IN in there["metadata"].get("annotations", {}):
+            data = [
+                {"key": key, "value": json.dumps(values, sort_keys=True)} for key, values in sorted(entries.items())
+            ]
+            metadata = {"name": name, "namespace": namespace, "annotations": {STAND_IN: "the vault"}}
+            with suppress(Refused):  # its namespace is being deleted
+                api.apply(SECRET_STORES, {"metadata": metadata, "spec": {"provider": {"fake": {"data": data}}}})
 
 
 def target_secret(external: Object, entries: Mapping[str, Mapping[str, str]]) -> Object:

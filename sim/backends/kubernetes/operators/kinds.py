@@ -159,6 +159,16 @@ CUSTOM_KINDS: Mapping[Resource, CustomKind] = {
 }
 
 
+def definition_name(resource: Resource) -> str:
+    return f"{resource.plural}.{resource.api_version.partition('/')[0]}"
+
+
+def is_stand_in(defined: Object | None) -> bool:
+    """Whether nobody but sim has written this definition's schema. A real operator's installation does."""
+    writers = defined["metadata"].get("managedFields", ()) if defined else ()
+    return all(each["manager"] == "sim" for each in writers if "f:versions" in each["fieldsV1"].get("f:spec", {}))
+
+
 def definition(resource: Resource, kind: CustomKind) -> Object:
     """The CustomResourceDefinition. ``kubectl get`` shows the condition Ready and its message."""
     group, _, version = resource.api_version.partition("/")

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
 from sim.backends.containers.secrets import generate
-from sim.backends.kubernetes import naming
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.operators.kinds import RABBITMQ_CLUSTERS
@@ -37,6 +36,7 @@ from sim.backends.kubernetes.resources import (
     name_of,
     namespace_of,
 )
+from sim.backends.kubernetes.streams import execute
 from sim.errors import Refused
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
 from sim.servers.rabbitmq.plan import HUNG_IMPORT
@@ -97,13 +97,10 @@ class _Operator:
 
     def _grow(self, cluster: Object, pods: Sequence[Object]) -> None:
         """A queue that was declared before all nodes had joined has no replica on the later ones."""
-        engine = self._context.engine.api
-        container = naming.container_name(self._context.cluster.id, pods[0], CONTAINER)
         for pod in pods:
             command = ["rabbitmq-queues", "grow", node_name(cluster, name_of(pod)), "all", "--errors-only", "--silent"]
-            execution = engine.exec_create(container, command)
-            output = engine.exec_start(execution).decode(errors="replace")
-            if engine.exec_inspect(execution)["ExitCode"] or "error" in output:
+            code, output = execute(self._context.api, pods[0], CONTAINER, command)
+            if code or "error" in output:
                 evidence = f"{' '.join(command)}: {output.strip()[-300:]}"
                 raise Refused(f"Not every queue got a replica on {name_of(pod)}.", "grow", evidence=evidence)
 

@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, STAND_IN, ignored_fields
+from sim.backends.kubernetes.operators.kinds import (
+    CUSTOM_KINDS,
+    DEFINITIONS,
+    STAND_IN,
+    definition_name,
+    ignored_fields,
+    is_stand_in,
+)
 from sim.backends.kubernetes.resources import (
     CONFIG_MAPS,
     DEPLOYMENTS,
     NAMESPACES,
+    PODS,
     SECRETS,
     SERVICES,
     STATEFUL_SETS,
@@ -24,6 +33,7 @@ from sim.backends.kubernetes.resources import (
 from sim.errors import BadInput, Refused
 
 _RESOURCES = {each.kind: each for each in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)}
+_REFRESHED = "sim.local/refreshed"
 _INVALID = frozenset({"400", "422"})
 """Refusals that last until the custom resource changes."""
 
@@ -44,7 +54,18 @@ class Reconciler:
     def __init__(self, api: KubernetesApi, cache: Cache) -> None:
         self._api = api
         self._cache = cache
+        self._definitions = cache.store(DEFINITIONS)
+        cache.store(PODS)
         self._applied: dict[tuple[str, str, str], tuple[Object, str]] = {}
+
+    def objects(self, resource: Resource) -> list[Object]:
+        """None once the real operator has defined the kind: it does the work then."""
+        self._definitions.synced.wait()
+        return (
+            self._cache.store(resource).objects()
+            if is_stand_in(self._definitions.get("", definition_name(resource)))
+            else []
+        )
 
     def apply(self, wanted: Object) -> None:
         """Sends nothing while neither ``wanted`` nor the live object has changed since the last time."""
@@ -52,6 +73,16 @@ class Reconciler:
         live, key = self._cache.store(resource).get(namespace, name), (resource.kind, namespace, name)
         if live is None or self._applied.get(key) != (wanted, live["metadata"]["resourceVersion"]):
             self._applied[key] = wanted, self._api.apply(resource, wanted)["metadata"]["resourceVersion"]
+            if live is not None and resource is SECRETS and live.get("data") != wanted.get("data"):
+                self._refresh_mounts(namespace, name, self._applied[key][1])
+
+    def _refresh_mounts(self, namespace: str, secret: str, version: str) -> None:
+        """A kubelet looks at a mounted Secret once a minute, or when the pod changes. Routes cannot wait that long."""
+        for pod in self._cache.store(PODS).objects():
+            mounted = (volume.get("secret", {}).get("secretName") for volume in pod["spec"].get("volumes", ()))
+            if namespace_of(pod) == namespace and secret in mounted:
+                with suppress(Refused):  # it has ended meanwhile
+                    self._api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": {_REFRESHED: version}}})
 
     def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
         """For each object of that kind. One that is wrong says so in its status, and holds up no other.
@@ -59,7 +90,7 @@ class Reconciler:
         ``outcome_of`` raises BadInput for what it cannot do. A passing refusal is raised last, so the loop retries.
         """
         refusal = None
-        for owner in self._cache.store(resource).objects():
+        for owner in self.objects(resource):
             if "deletionTimestamp" in owner["metadata"]:
                 continue
             try:

@@ -6,7 +6,7 @@ from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.operators.certificates import certificates_controller
 from sim.backends.kubernetes.operators.external_secrets import external_secrets_controller
-from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, DEFINITIONS, definition
+from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, DEFINITIONS, definition, definition_name, is_stand_in
 from sim.backends.kubernetes.operators.monitoring import monitoring_controller
 from sim.backends.kubernetes.operators.rabbitmq import rabbitmq_controller
 from sim.backends.kubernetes.operators.traefik import traefik_controller
@@ -20,7 +20,7 @@ _DEADLINE_S = 120.0
 
 def start_operators(context: AgentContext) -> None:
     """Returns once the API server serves the custom kinds."""
-    _define_kinds(context.api)
+    define_kinds(context.api)
     for controller in (
         external_secrets_controller(context),
         certificates_controller(context),
@@ -31,8 +31,11 @@ def start_operators(context: AgentContext) -> None:
         controller.start(context.stopping)
 
 
-def _define_kinds(api: KubernetesApi) -> None:
-    names = {name_of(api.apply(DEFINITIONS, definition(resource, kind))) for resource, kind in CUSTOM_KINDS.items()}
+def define_kinds(api: KubernetesApi) -> None:
+    kinds = {
+        of: kind for of, kind in CUSTOM_KINDS.items() if is_stand_in(api.get(DEFINITIONS, "", definition_name(of)))
+    }
+    names = {name_of(api.apply(DEFINITIONS, definition(resource, kind))) for resource, kind in kinds.items()}
 
     def missing() -> str | None:
         established = {

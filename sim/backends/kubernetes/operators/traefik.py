@@ -1,11 +1,12 @@
 """The ingress controller: real Traefik, installed as by its chart once there is an IngressRoute.
 
-Pods do not reach the Kubernetes API here, so this stand-in for Traefik's own provider writes the routes into a file.
+This stand-in for Traefik's own provider writes the routes into a file.
 """
 
 from __future__ import annotations
 
 from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.cluster import MACHINE_HOST
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, INGRESS_ROUTES, MIDDLEWARES, STAND_IN, TLS_OPTIONS
 from sim.backends.kubernetes.operators.objects import documented_image, ready_replicas, secret
@@ -33,6 +34,7 @@ _ARGUMENTS = (
     "--ping.entryPoint=metrics",
     "--metrics.prometheus.entryPoint=metrics",
     "--accessLog.format=json",
+    *(f"--accessLog.fields.headers.names.{name}=keep" for name in ("Traceparent", "User-Agent")),
     "--log.format=json",
     "--log.level=INFO",
     f"--providers.file.directory={_FOLDER}",
@@ -43,10 +45,10 @@ _ARGUMENTS = (
 
 def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
     reconciler, store = Reconciler(context.api, context.cache), context.cache.store
-    name, namespace = traefik_location(topology)
+    (name, namespace), machine = traefik_location(topology), context.cluster.address(MACHINE_HOST)
 
     def reconcile() -> None:
-        routes, deployment = store(INGRESS_ROUTES).objects(), store(DEPLOYMENTS).get(namespace, name)
+        routes, deployment = reconciler.objects(INGRESS_ROUTES), store(DEPLOYMENTS).get(namespace, name)
         if not routes and (deployment is None or STAND_IN not in deployment["metadata"].get("annotations", {})):
             return
         routing = Routing(
@@ -56,7 +58,7 @@ def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
             store(SERVICES).get,
             store(SECRETS).get,
         )
-        for wanted in traefik_objects(name, namespace, dynamic_configuration(routes, routing)):
+        for wanted in traefik_objects(name, namespace, dynamic_configuration(routes, routing), machine):
             reconciler.apply(wanted)
         waiting = None if ready_replicas(deployment) else f"No pod of {namespace}/{name} is ready."
 
@@ -76,14 +78,18 @@ def traefik_location(topology: Topology) -> tuple[str, str]:
     return (ingress.controller, ingress.namespace) if ingress else (KIND, KIND)
 
 
-def traefik_objects(name: str, namespace: str, dynamic: Object) -> list[Object]:
-    """The Deployment names no number of replicas, so that it can be scaled."""
+def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: str) -> list[Object]:
+    """The Deployment names no number of replicas, so that it can be scaled.
+
+    From the address ``load_balancer`` it takes a client's address in a PROXY header.
+    """
+    trusting = [f"--entryPoints.{each}.proxyProtocol.trustedIPs={load_balancer}/32" for each in _SERVICE_PORTS]
     labels, selector = operator_labels(name, "ingress"), {NAME: name}
     ping = {"httpGet": {"path": PING_PATH, "port": "metrics"}, "timeoutSeconds": 5}
     container = {
         "name": KIND,
         "image": documented_image(KIND),
-        "command": ["traefik", *_ARGUMENTS],
+        "command": ["traefik", *_ARGUMENTS, *trusting],
         "ports": [{"name": port, "containerPort": number} for port, number in _PORTS.items()],
         "readinessProbe": {**ping, "periodSeconds": 2},
         "securityContext": container_security(read_only_root=True),

@@ -1,131 +1,145 @@
-"""What faults and scenarios do to the platform's containers when they belong to a cluster's pods."""
+"""What faults and scenarios do to the platform's containers on sim's own nodes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
-from typing import Any, NoReturn
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn
 
-import docker
-from docker.errors import DockerException, NotFound
-from docker.models.containers import Container
-
-from sim.backends.containers.engine import no_answer
-from sim.backends.containers.network_namespaces import NetworkNamespaces
 from sim.backends.containers.pod_containers import PodSettings
 from sim.backends.containers.pod_network import EnginePodNetwork
+from sim.backends.containers.pod_termination import LONGEST_WAIT_S
 from sim.backends.containers.pods import PodEngine
-from sim.backends.kubernetes import naming
+from sim.backends.control import ServerState, Usage
+from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.platform.network import probed_network
-from sim.backends.kubernetes.platform.pods import ServerPods
-from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, name_of, namespace_of
+from sim.backends.kubernetes.platform.view import PodView, main_status
+from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.support.waiting import wait_until
+from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import Plan
 from sim.topology.policy.objects import Pod
 
+if TYPE_CHECKING:
+    import docker
+
 _RESTARTED_S = 120.0
-_PERIOD_US = 100_000
-_NO_QUOTA = -1
 _ENDING_SIGNALS = frozenset({"SIGKILL", "SIGTERM"})
+_EXIT_OF_SIGKILL = 137
 
 
-class ClusterControl(PodEngine):
-    """A node restarts a container that has ended, so ``kill`` and ``stop`` tell it to wait for ``start``."""
+class ClusterControl(PodView, PodEngine):
+    """A kubelet restarts a container that has ended, so after ``kill`` and ``stop`` its node waits for ``start``."""
 
     def __init__(
         self, client: docker.DockerClient, running: RunningCluster, plan: Plan, secrets: Mapping[str, str]
     ) -> None:
-        super().__init__(client, plan, PodSettings(running.cluster.id, secrets))
+        PodView.__init__(self, running.api, plan)
+        PodEngine.__init__(self, client, plan, PodSettings(running.cluster.id, secrets))
         self._running = running
+        self._nodes = NodePods(client, running.cluster)
+        self._namespaces = self._nodes.namespaces(self.pods.of)
         self._held: set[str] = set()
-        self.pods = ServerPods(running.api, plan)
-        self._namespaces = NetworkNamespaces(client, self.stack_id, running.cluster.tools_image, lambda pause: pause)
+        self._killed: set[str] = set()
 
-    def _container(self, server: str) -> Container:
-        pod = self.pods.of(server)
-        try:
-            name = naming.container_name(self.stack_id, pod, pod["spec"]["containers"][0]["name"])
-            return self._client.containers.get(name)
-        except NotFound:
-            raise Unreachable(f"{server} has no container.", next_step=f"kubectl describe pod {name_of(pod)}") from None
-        except (DockerException, OSError) as error:
-            raise no_answer(error) from error
+    def _main(self, server: str, *, fresh: bool = True) -> tuple[Object, Object]:
+        pod = self.pods.of(server, fresh=fresh)
+        return pod, main_status(pod)
 
-    def _log(self, server: str, **options: Any) -> bytes:
-        """A restart makes a new container, and drills also read what a server wrote before they killed it."""
-        current, earlier = self._container(server), b""
-        with suppress(NotFound):
-            earlier = self._client.api.logs(f"{current.name}{naming.PREVIOUS}", **options)
-        return earlier + bytes(current.logs(**options))
+    def state(self, server: str) -> ServerState:
+        """The kernel knows of an end seconds before the API does, and of freezing and changed limits at all."""
+        reported = super().state(server)
+        if reported.state != "running":
+            return reported
+        pod, status = self._main(server, fresh=False)
+        group = self._nodes.group(pod, status)
+        if not (pid := group.pid()):
+            code = _EXIT_OF_SIGKILL if container_id(status) in self._killed else None
+            return replace(reported, state="exited", exit_code=code)
+        limits, state = group.limits(), "paused" if group.is_frozen() else "running"
+        return replace(
+            reported, state=state, pid=pid, memory_limit_bytes=limits.memory_bytes, cpu_limit_cores=limits.cpu_cores
+        )
+
+    def usage(self, server: str) -> Usage:
+        """The CPU time is the pod's, which goes on counting when its container is replaced."""
+        pod, status = self._main(server, fresh=False)
+        whole, own = self._nodes.group(pod).usage(), self._nodes.group(pod, status).usage()
+        if whole is None:
+            raise RigError(f"The pod of {server} has no control group.", next_step="sim cluster status")
+        return replace(own or Usage(0, 0), cpu_s=whole.cpu_s)
+
+    def files(self, server: str) -> Path | None:
+        return self._nodes.files(*self._main(server))
 
     def endpoints(self, server: str) -> Mapping[int, Endpoint]:
-        """Nothing is published: this machine is the node, and reaches the pod's own address."""
+        """Nothing is published: this machine reaches the pod's own address."""
         address = self.pods.of(server)["status"].get("podIP")
         if not address:
             raise Unreachable(f"The pod of {server} has no address yet.")
         return {port.number: Endpoint(address, port.number) for port in self._plan.server(server).ports}
 
-    def states(self) -> Mapping[str, str]:
-        return {server.name: self.state(server.name).state for server in self._plan.servers}
-
     def kill(self, server: str, signal: str = "SIGKILL") -> None:
+        pod, status = self._main(server)
         if signal in _ENDING_SIGNALS:
-            self._hold(server, "true")
-        super().kill(server, signal)
+            self._held.add(server)
+        self._nodes.signal(pod, status, signal, hold=signal in _ENDING_SIGNALS)
+        if signal == "SIGKILL":
+            self._killed.add(container_id(status))
+            self._has_ended(server, _RESTARTED_S)
 
     def stop(self, server: str) -> None:
-        self._hold(server, "true")
-        super().stop(server)
+        if self.state(server).state not in {"running", "paused"}:
+            return
+        grace_s = self._plan.server(server).stop_grace_s
+        self.kill(server, "SIGTERM")
+        if self._has_ended(server, min(grace_s, LONGEST_WAIT_S)):
+            return
+        if grace_s > LONGEST_WAIT_S:
+            raise RigError(f"{server} has not ended {LONGEST_WAIT_S:g} s after its stop signal.")
+        self.kill(server)
+
+    def _has_ended(self, server: str, deadline_s: float) -> bool:
+        group = self._nodes.group(*self._main(server, fresh=False))
+        return poll(lambda: not group.pid(), SystemClock(), deadline_s=deadline_s, poll_s=0.02)
 
     def start(self, server: str) -> None:
-        self._hold(server, None)
+        self._release(server)
         wait_until(
             lambda: None if (state := self.state(server).state) == "running" else f"its container is {state}",
-            f"The node has restarted {server}",
+            f"The kubelet has restarted {server}",
             SystemClock(),
             deadline_s=_RESTARTED_S,
             next_step="sim cluster status",
         )
 
+    def pause(self, server: str) -> None:
+        self._nodes.freeze(*self._main(server), frozen=True)
+
+    def unpause(self, server: str) -> None:
+        self._nodes.freeze(*self._main(server), frozen=False)
+
     def limit(self, server: str, *, memory_bytes: int | None = None, cpu_cores: float | None = None) -> None:
-        """The engine changes a CPU limit only in the form in which the node has set it."""
-        if memory_bytes is not None:
-            super().limit(server, memory_bytes=memory_bytes)
-        if cpu_cores is not None:
-            self._act(server, "update", cpu_period=_PERIOD_US, cpu_quota=round(cpu_cores * _PERIOD_US) or _NO_QUOTA)
+        self._nodes.limit(*self._main(server), memory_bytes, cpu_cores)
 
     def release(self) -> None:
-        """Also lets the nodes restart what is still held, as after a kill that the engine refused."""
+        """Also lets the kubelets restart what is still held, as after a kill that a node refused."""
         super().release()
         for server in tuple(self._held):
             with suppress(SimError):
-                self._hold(server, None)
+                self._release(server)
 
-    def _hold(self, server: str, value: str | None) -> None:
-        pod = self.pods.of(server)
-        change = {"metadata": {"annotations": {naming.HOLD: value}}}
-        self._running.api.patch(PODS, namespace_of(pod), name_of(pod), change)
-        (self._held.add if value else self._held.discard)(server)
-
-    def resolve(self, server: str, name: str) -> tuple[str, ...]:
-        """A Service's own address is replaced by those of the ready pods to which it leads."""
-        api, found = self._running.api, set(super().resolve(server, name))
-        for service in [each for each in api.items(SERVICES) if each["spec"].get("clusterIP") in found]:
-            selector = f"kubernetes.io/service-name={name_of(service)}"
-            slices = api.items(ENDPOINT_SLICES, namespace_of(service), labelSelector=selector)
-            endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
-            if ready := {endpoint["addresses"][0] for endpoint in endpoints if endpoint["conditions"].get("ready")}:
-                found = found - {service["spec"]["clusterIP"]} | ready
-        return tuple(sorted(found))
+    def _release(self, server: str) -> None:
+        self._nodes.release(*self._main(server))
+        self._held.discard(server)
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
-        pause = naming.pause_name(self.stack_id, self.pods.of(server))
-        self._namespaces.forget([pause])  # it is another process after its node had no power
-        return self._namespaces.run(pause, argv, stdin)
+        return self._namespaces.run(server, argv, stdin)
 
     def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[EnginePodNetwork]:
         return probed_network(self._client, self._running, self._plan, self.pods.all(), extra_pods)

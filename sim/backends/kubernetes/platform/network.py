@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from sim.backends.containers.network_namespaces import NetworkNamespaces
 from sim.backends.containers.pod_network import EnginePodNetwork
 from sim.backends.containers.policy_enforcement import PolicyEnforcer
-from sim.backends.kubernetes import naming
-from sim.backends.kubernetes.network.in_force import policies_in_force
+from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.policies import filtered_pods, wait_until_in_force
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
@@ -24,6 +24,7 @@ from sim.support.waiting import wait_until
 from sim.topology.plan.cluster import cluster_of, with_pods
 from sim.topology.plan.model import Plan
 from sim.topology.plan.policies import one_way
+from sim.topology.policy.counters import Counters, Tally
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.nftables import Established
 from sim.topology.policy.objects import Cluster, Direction, Pod
@@ -35,13 +36,20 @@ _DEADLINE_S = 120.0
 
 
 class _ThroughApi(PolicyEnforcer):
-    """Reads the pods' rules as for any stack, and leaves writing them to the cluster's network."""
+    """Changes policies in the API server, and waits until the nodes have followed."""
 
     def __init__(
-        self, networks: NetworkNamespaces, cluster: Cluster, pods: Mapping[str, str], running: RunningCluster
+        self,
+        client: docker.DockerClient,
+        running: RunningCluster,
+        networks: NetworkNamespaces,
+        cluster: Cluster,
+        pods: Mapping[str, Object],
     ) -> None:
-        super().__init__(networks, cluster, pods)
+        super().__init__(networks, cluster, {name: name for name in pods})
+        self._client = client
         self._running = running
+        self._in_cluster = {name: f"{namespace_of(pod)}/{name_of(pod)}" for name, pod in pods.items()}
         self._originals: dict[tuple[str, str], Object | None] = {}
 
     def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
@@ -63,11 +71,17 @@ class _ThroughApi(PolicyEnforcer):
         other = next(one for one in Direction if one is not direction)
         self.enforce(self.cluster.with_policies(one_way(self.cluster.policies, other)))
 
+    def counters(self) -> Mapping[str, Counters]:
+        """Empty ones for the pods that are filtered: kube-router's start again with each change of any pod."""
+        filtered = filtered_pods(self._client, self._running)
+        return {name: Counters({}, {}, Tally()) for name, pod in self._in_cluster.items() if pod in filtered}
+
     def put_back(self) -> None:
         """Restore the changed policies as the API server had them."""
         for key, original in self._originals.items():
             self._put(key, original)
-        self._wait_until_in_force()
+        if self._originals:
+            self._wait_until_in_force()
 
     def _put(self, key: tuple[str, str], policy: Object | None) -> None:
         api, (namespace, name) = self._running.api, key
@@ -82,14 +96,7 @@ class _ThroughApi(PolicyEnforcer):
             api.request("PUT", NETWORK_POLICIES.path(namespace, name), {**there, "spec": policy["spec"]})
 
     def _wait_until_in_force(self) -> None:
-        api, cluster = self._running.api, self._running.cluster
-        wait_until(
-            lambda: None if policies_in_force(api, cluster) else "the pods have the rules of other policies",
-            "The network policies are in force",
-            SystemClock(),
-            deadline_s=_DEADLINE_S,
-            next_step="sim cluster status",
-        )
+        wait_until_in_force(self._client, self._running)
 
 
 @contextmanager
@@ -102,12 +109,13 @@ def probed_network(
         added = [_add(running, pod, undo) for pod in extra]
         started = {pod.full_name: _once_ready(running, made) for pod, made in zip(extra, added, strict=True)}
         started |= {f"{server.namespace}/{server.name}": pods[server.name] for server in plan.pods}
-        pauses = {name: naming.pause_name(cluster.id, pod) for name, pod in started.items()}
         placed = [replace(pod, addresses=(started[pod.full_name]["status"]["podIP"],)) for pod in extra]
-        namespaces = NetworkNamespaces(client, cluster.id, cluster.tools_image, lambda pause: pause)
-        enforcer = _ThroughApi(namespaces, with_pods(cluster_of(with_addresses(plan, pods)), placed), pauses, running)
+        namespaces = NodePods(client, cluster).namespaces(started.__getitem__)
+        expected = with_pods(cluster_of(with_addresses(plan, pods)), placed)
+        enforcer = _ThroughApi(client, running, namespaces, expected, started)
         undo.callback(enforcer.put_back)
-        network = EnginePodNetwork(namespaces, enforcer, pauses)
+        wait_until_in_force(client, running)
+        network = EnginePodNetwork(namespaces, enforcer, {name: name for name in started})
         undo.callback(network.close)
         yield network
 
@@ -151,7 +159,7 @@ def _once_ready(running: RunningCluster, pod: Object) -> Object:
 
 
 def _remove(running: RunningCluster, pod: Object) -> None:
-    """Waits for its end, which rewrites the rules of its peers and sets their counters back."""
+    """Waits for its end, since the next scenario may want its name."""
     running.api.delete(PODS, namespace_of(pod), name_of(pod))
     wait_until(
         lambda: "it is terminating" if running.api.get(PODS, namespace_of(pod), name_of(pod)) else None,

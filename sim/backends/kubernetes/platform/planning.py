@@ -6,6 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from sim.backends.images.golden import image_id
+from sim.backends.images.layers import exported
 from sim.backends.kubernetes.documented_images import resolve_documented
 from sim.backends.kubernetes.parts import cluster_parts
 from sim.backends.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
@@ -64,6 +66,9 @@ def prepare_plan(
         found = resolve_documented(client, document.topology, images[component].reference, say)
         images[component] = replace(found, component=component) if found else images[component]
     images |= real_services(client, document.topology, options, planned, say)
+    for component in {server.image.component for server in planned.servers} & images.keys():
+        if found_id := image_id(client, images[component].reference):
+            exported(client, found_id)  # now, while no pod competes for the cores
     plan_on = planner(document, options, images)
     return lambda subnet: replace(_on_a_cluster(plan_on(subnet)), cluster_parts=cluster_parts(client))
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Unreachable
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.plan.pod_labels import APP, NAME
@@ -21,7 +21,8 @@ _FRESH_S = 0.5
 class ServerPods:
     """A server keeps its pod for as long as that exists, ready or not; then it gets another of its workload."""
 
-    def __init__(self, api: KubernetesApi, plan: Plan) -> None:
+    def __init__(self, api: KubernetesApi, plan: Plan, namespaces: Sequence[str] = ("",)) -> None:
+        self.namespaces = namespaces
         self._api = api
         self._plan = plan
         self._lock = threading.Lock()
@@ -31,16 +32,17 @@ class ServerPods:
     def all(self) -> Mapping[str, Object]:
         """Server → its pod right now; servers without one are left out."""
         with self._lock:
-            self._pods = assigned(self._plan.pods, self._api.items(PODS), self._pods)
+            pods = [pod for namespace in self.namespaces for pod in self._api.items(PODS, namespace)]
+            self._pods = assigned(self._plan.pods, pods, self._pods)
             return self._pods
 
-    def of(self, server: str) -> Object:
+    def of(self, server: str, *, fresh: bool = False) -> Object:
         """Raises Unreachable when the server has no pod."""
         last = self._pods.get(server)
-        if last is not None and time.monotonic() - self._seen_s.get(server, -math.inf) < _FRESH_S:
+        if last is not None and not fresh and time.monotonic() - self._seen_s.get(server, -math.inf) < _FRESH_S:
             return last
         pod = self._api.get(PODS, namespace_of(last), name_of(last)) if last else None
-        if last is None or pod is None or _uid(pod) != _uid(last) or not _lasting(pod):
+        if last is None or pod is None or uid_of(pod) != uid_of(last) or not _lasting(pod):
             pod = self.all().get(server)
         if pod is None:
             namespace = self._plan.server(server).namespace
@@ -52,11 +54,11 @@ class ServerPods:
 
 def assigned(servers: Sequence[ServerSpec], pods: Sequence[Object], before: Mapping[str, Object]) -> dict[str, Object]:
     """Ready pods are given out first. A StatefulSet's pod goes to the server with its ordinal."""
-    free = {_uid(pod): pod for pod in sorted(filter(_lasting, pods), key=_preference)}
-    found = {name: free.pop(_uid(pod)) for name, pod in before.items() if _uid(pod) in free}
+    free = {uid_of(pod): pod for pod in sorted(filter(_lasting, pods), key=_preference)}
+    found = {name: free.pop(uid_of(pod)) for name, pod in before.items() if uid_of(pod) in free}
     for server in servers:
         if server.name not in found and (pod := next((p for p in free.values() if _can_be(p, server)), None)):
-            found[server.name] = free.pop(_uid(pod))
+            found[server.name] = free.pop(uid_of(pod))
     return found
 
 
@@ -74,7 +76,3 @@ def _lasting(pod: Object) -> bool:
 
 def _preference(pod: Object) -> tuple[bool, str]:
     return not has_condition(pod, "Ready"), name_of(pod)
-
-
-def _uid(pod: Object) -> str:
-    return str(pod["metadata"]["uid"])

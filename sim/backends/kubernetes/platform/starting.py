@@ -21,7 +21,9 @@ _POLL_S = 1.0
 _STALLED_S = 300.0
 """Without any pod becoming ready. All pods start at once, so the whole may take far longer on a small machine."""
 _MOST_RESTARTS = 5
-_HOPELESS = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"})
+_HOPELESS = frozenset({"ErrImagePull", "ImagePullBackOff", "InvalidImageName"})
+_TIMED_OUT = "timeout"
+"""In the message of a pull that the kubelet will try again."""
 _SHOWN_EVENTS = 6
 _SHOWN_LOG_LINES = 15
 
@@ -90,7 +92,8 @@ def _waiting(container: Object) -> Mapping[str, str]:
 
 def _is_hopeless(pod: Object) -> bool:
     return any(
-        _waiting(each).get("reason") in _HOPELESS or (each["restartCount"] >= _MOST_RESTARTS and not each["ready"])
+        (_waiting(each).get("reason") in _HOPELESS and _TIMED_OUT not in _waiting(each).get("message", ""))
+        or (each["restartCount"] >= _MOST_RESTARTS and not each["ready"])
         for each in _containers(pod)
     )
 

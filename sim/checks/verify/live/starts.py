@@ -101,9 +101,10 @@ def _started(seen: Observation, subjects: Subjects) -> Result:
         return NOT_STARTED.unknown(seen.target, message, **details)
     what = "Completed" if workload.runs_to_completion else f"{counted(detail['wanted'], 'pod')} Ready"
     restarts = f", with {counted(detail['restarts'], 'restart')}" if detail["restarts"] else ""
-    message = f"{what} after {detail['after_s']:.0f} s{restarts}."
+    if detail["after_s"] is None:  # somebody else had applied it
+        return NOT_STARTED.passed(seen.target, f"{what}{restarts}.", **details)
     details["numbers"] = {"ready_s": detail["after_s"]}
-    return NOT_STARTED.passed(seen.target, message, **details)
+    return NOT_STARTED.passed(seen.target, f"{what} after {detail['after_s']:.0f} s{restarts}.", **details)
 
 
 def _crashed_first(seen: Observation, subjects: Subjects) -> Result:

@@ -25,9 +25,9 @@ _NOT_APPLIED = {
     "CronJob": "it would start at a time of its own",
     "Application": "it would deploy what Git has, not these files",
     "ApplicationSet": "it would deploy what Git has, not these files",
-    "ValidatingWebhookConfiguration": "the API server here calls no webhooks",
-    "MutatingWebhookConfiguration": "the API server here calls no webhooks",
-    "APIService": "the API server here reaches no pods",
+    "ValidatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
+    "MutatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
+    "APIService": "a stand-in may run in place of its server",
     "StorageClass": "claims get volumes of the cluster's default class",
     "PersistentVolume": "claims get volumes of the cluster's default class",
 }
@@ -127,7 +127,7 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
             continue  # the API server says what is wrong with that
         spec["image"] = image if provided else STAND_IN
         if _below(spec, "securityContext").pop("privileged", False):
-            adapted.note(workload.id, "privileged dropped: the nodes are this machine")
+            adapted.note(workload.id, "privileged dropped: the nodes run on this machine")
         if provided is None:
             adapted.replacements.append(Replacement(str(workload.id), image, STAND_IN, Fidelity.STAND_IN, _NO_IMAGE))
             _declare_ports(spec, inventory, workload, container)

@@ -1,33 +1,29 @@
-"""Two pods of sim's own, in a namespace of their own: they show that probes can see both open and closed."""
+"""Two pods of sim's own: they show that probes can see both open and closed, and what closed looks like here."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
-from functools import partial
+from collections.abc import Sequence
 
-from sim.backends.kubernetes.drilled import STAND_IN, PodProber
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, Object, name_of, namespace_of
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.prober import PodProber, full_name
+from sim.backends.kubernetes.probing.relay import ready_pod
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, name_of
 from sim.backends.probing.model import Answer, Edge, Question, Reach
 from sim.checks.verify.live import operations as ops
-from sim.errors import Refused, SimError
-from sim.manifests.render.kustomize.exporters import NOBODY
-from sim.manifests.render.kustomize.objects import container_security, pod_security
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
-from sim.run.verify.live.view import is_ready
-from sim.support.waiting import poll, wait_until
+from sim.support.waiting import poll
 from sim.topology.policy.objects import Protocol
 
 PROBE_TIMEOUT_S = 1.0
 SECOND_TIMEOUT_S = 4.0
-_NAMESPACE = "sim-verify"
+REJECTED = frozenset({Reach.REFUSED, Reach.NO_ROUTE})
+"""How a denied connection ends where the network rejects it, as that of k3s does, instead of dropping it."""
+_STRANGER, _CANARY = "stranger", "canary"
 _PORT = 8080
-_DEADLINE_S = 90.0
-
-
-def full_name(pod: Object) -> str:
-    return f"{namespace_of(pod)}/{name_of(pod)}"
+_FOLLOWED_S = 30.0
+# The kernel completes a handshake by itself, so nothing has to accept.
+_LISTEN = f"import signal, socket; server = socket.create_server(('', {_PORT}), backlog=4096); signal.pause()"
 
 
 def probe_twice(prober: PodProber, edges: Sequence[Edge]) -> list[Answer]:
@@ -38,55 +34,33 @@ def probe_twice(prober: PodProber, edges: Sequence[Edge]) -> list[Answer]:
     return [answers[edge] for edge in edges]
 
 
-@contextmanager
-def canary_pods(platform: Deployed) -> Iterator[tuple[Object, Object]]:
-    """The first also stands for any pod of the cluster that the manifests know nothing of."""
-    api, clock = platform.cluster.api, platform.recorder.clock
-    api.apply(NAMESPACES, {"metadata": {"name": _NAMESPACE}})
-    try:
-        for name in ("stranger", "canary"):
-            # Refused until the namespace has its ServiceAccount.
-            poll(partial(api.create, PODS, _pod(name)), clock, deadline_s=_DEADLINE_S, retry=Refused)
-        wait_until(
-            lambda: ", ".join(name_of(pod) for pod in api.items(PODS, _NAMESPACE) if not is_ready(pod)) or None,
-            "sim's own two pods are ready",
-            clock,
-            deadline_s=_DEADLINE_S,
-            poll_s=0.25,
-            next_step="sim doctor",
+def canary_pods(platform: Deployed) -> tuple[Object, Object]:
+    """On sim's own cluster the first also stands for any pod that the manifests know nothing of."""
+    cluster = platform.cluster
+    for role in (_STRANGER, _CANARY):
+        spec = own_pods.python_spec(cluster.probe_image, _LISTEN)
+        cluster.create(PODS, {"metadata": own_pods.named(role, cluster.home), "spec": spec})
+    return ready_pod(cluster, _STRANGER), ready_pod(cluster, _CANARY)
+
+
+def try_canary(platform: Deployed, recorder: Recorder, prober: PodProber, source: Object, target: Object) -> Reach:
+    """One edge while a policy allows it, and after that policy allows nothing. Returns how it ended then."""
+    cluster, edge = platform.cluster, Edge(full_name(source), full_name(target), Protocol.TCP, _PORT)
+
+    def once(*, connected: bool) -> Reach:
+        return poll(
+            lambda: prober.probe([Question(edge)], PROBE_TIMEOUT_S)[0].reach,
+            recorder.clock,
+            deadline_s=_FOLLOWED_S,
+            satisfied=lambda reach: (reach is Reach.CONNECTED) == connected,
         )
-        canary, stranger = sorted(api.items(PODS, _NAMESPACE), key=name_of)
-        yield stranger, canary
-    finally:
-        with suppress(SimError):
-            api.delete(NAMESPACES, "", _NAMESPACE)
 
-
-def _pod(name: str) -> Object:
-    container = {
-        "name": name,
-        "image": STAND_IN,
-        "ports": [{"containerPort": _PORT}],
-        "readinessProbe": {"tcpSocket": {"port": _PORT}, "periodSeconds": 1},
-        "securityContext": container_security(read_only_root=True),
-    }
-    spec = {"automountServiceAccountToken": False, "securityContext": pod_security(NOBODY), "containers": [container]}
-    return {"metadata": {"name": name, "namespace": _NAMESPACE}, "spec": spec}
-
-
-def try_canary(platform: Deployed, recorder: Recorder, prober: PodProber, source: Object, target: Object) -> None:
-    """One edge, before and after a policy closes it."""
-    edge = Edge(full_name(source), full_name(target), Protocol.TCP, _PORT)
-    before = probe_twice(prober, [edge])[0].reach
-    closing = {"podSelector": {}, "policyTypes": ["Ingress"]}
-    platform.cluster.api.create(
-        NETWORK_POLICIES, {"metadata": {"name": "closed", "namespace": _NAMESPACE}, "spec": closing}
-    )
-    after = poll(
-        lambda: prober.probe([Question(edge)], PROBE_TIMEOUT_S)[0].reach,
-        recorder.clock,
-        deadline_s=_DEADLINE_S / 3,
-        satisfied=lambda reach: reach is not Reach.CONNECTED,
-    )
+    policy = cluster.create(NETWORK_POLICIES, own_pods.way_in(cluster.home, _CANARY, _STRANGER))
+    before = once(connected=True)
+    cluster.api.patch(NETWORK_POLICIES, cluster.home, name_of(policy), {"spec": {"ingress": None}})
+    seen = once(connected=False)
+    after = Reach.DROPPED if seen in REJECTED else seen  # its port is known to be open
     worked = (before, after) == (Reach.CONNECTED, Reach.DROPPED)
-    recorder.record(ops.CANARY, "canary", outcome_of(worked), actor="prober", before=before.value, after=after.value)
+    detail = {"before": before.value, "after": after.value, "closed_as": seen.value}
+    recorder.record(ops.CANARY, "canary", outcome_of(worked), actor="prober", **detail)
+    return seen

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from sim.backends.kubernetes.resources import Object, name_of
-from sim.run.verify.live.view import is_ending, is_ready, uid_of
+from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.run.verify.live.view import is_ending, is_ready
 
 _WAITING_FOR_GOOD = frozenset(
     {"CreateContainerConfigError", "CreateContainerError", "InvalidImageName", "ErrImagePull", "ImagePullBackOff"}

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import math
 import os
-import socket
-import struct
 import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
@@ -13,15 +11,16 @@ from typing import Any
 
 from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
+from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import PODS
+from sim.backends.kubernetes.resources import PODS, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.causes import Cause, cause_of
 from sim.run.verify.live.recording import Recorder
-from sim.run.verify.live.view import Backend, View, uid_of
+from sim.run.verify.live.view import View
 from sim.verdict import Fidelity, furthest
 
 _POLL_S = 0.25
@@ -30,9 +29,7 @@ _QUIET_S = 120.0
 _CONFIRMED_S = 15.0
 """For how long a cause must stay: operators make Secrets late, and the scheduler tries again only after 10 s."""
 _MOST_PATIENCE = 3.0
-_CONNECT_TIMEOUT_S = 1.0
 _LOG_LINES = 8
-_RESET_ON_CLOSE = struct.pack("ii", 1, 0)
 
 
 @dataclass(slots=True)
@@ -40,11 +37,13 @@ class Deployed:
     """``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adapting.Adapted`."""
 
     cluster: DrilledCluster
+    relay: Relay
     view: View
     recorder: Recorder
     inventory: Inventory
     provided: Mapping[ObjectId, Mapping[str, Provided | None]]
     say: Callable[[str], None]
+    absent: tuple[ObjectId, ...] = ()
 
     @property
     def workloads(self) -> list[Workload]:
@@ -64,16 +63,6 @@ class Deployed:
 
     def fidelity(self, workload: Workload) -> Fidelity:
         return furthest(each.fidelity if each else Fidelity.STAND_IN for each in self.provided[workload.id].values())
-
-    def refusal(self, backend: Backend) -> str:
-        """Why that port takes no connection; empty if it does."""
-        endpoint = self.cluster.endpoint(backend.address, backend.port)
-        try:
-            with socket.create_connection((endpoint.host, endpoint.port), _CONNECT_TIMEOUT_S) as connection:
-                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_ON_CLOSE)
-        except OSError as error:
-            return error.strerror or str(error)
-        return ""
 
     def cause(self, workload: Workload) -> Cause:
         view = self.view
@@ -113,11 +102,15 @@ class Deployed:
                 answer = self.cluster.api.request("GET", PODS.path(namespace, pod, "log"), parameters=asked)
             except Refused:
                 continue
-            return answer.content.decode(errors="replace").strip()
+            return answer.text.strip()
         return ""
 
     def wait_for(
-        self, workloads: Collection[Workload], has_arrived: Callable[[Workload], bool], doing: str
+        self,
+        workloads: Collection[Workload],
+        has_arrived: Callable[[Workload], bool],
+        doing: str,
+        check: Callable[[], None] = lambda: None,
     ) -> dict[ObjectId, Cause]:
         """Waits until each has arrived, or waiting is of no use. Returns the causes of the others.
 
@@ -127,6 +120,8 @@ class Deployed:
         waited_s = arrived_s = hopeful_s = 0.0
         arrived_at_s, said = time.time(), 0
         while True:
+            self.cluster.require_leave()
+            check()
             before, waiting = len(waiting), [each for each in waiting if not has_arrived(each)]
             if not waiting:
                 return {}

@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
 from sim.backends.kubernetes.api import NOT_FOUND
-from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of
+from sim.backends.kubernetes.drilled import Undo, apply_undo, undo_of
+from sim.backends.kubernetes.probing import killing
+from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused, SimError
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.deployed import Deployed
-from sim.run.verify.live.view import CONTROLLERS, controller_of, has_ended, is_ending, uid_of
+from sim.run.verify.live.view import CONTROLLERS, View, controller_of, has_ended, is_ending
 from sim.support.waiting import poll
 
-_RESTARTED = "kubectl.kubernetes.io/restartedAt"
+_AT_ONCE = 16
+RESTARTED = "kubectl.kubernetes.io/restartedAt"
 _ASK_AGAIN_S = 1.0
 _BLOCKED_S = 10.0
 """A budget that refuses for this long, while every pod is ready, refuses for good."""
@@ -27,6 +32,7 @@ class Hit:
     """A disruption of one workload.
 
     ``is_over``: whether the pods that were hit have been replaced or restarted. ``refusal``: why it did not take place.
+    ``undo``: for one that does not end by itself.
     """
 
     began_s: float
@@ -34,6 +40,7 @@ class Hit:
     is_over: Callable[[], bool]
     refusal: str = ""
     by_budget: bool = False
+    undo: Undo | None = None
 
 
 Hits = Mapping[ObjectId, Hit]
@@ -43,31 +50,35 @@ def kill(platform: Deployed, workloads: Sequence[Workload]) -> Hits:
     """SIGKILL for the server's container in the first pod of each."""
     containers = {each.workload.id: each.container.name for each in reversed(platform.real_servers())}
 
-    def hit(workload: Workload, pod: Object) -> Callable[[], bool]:
-        container = containers[workload.id]
+    def hit(workload: Workload, pod: Object) -> Hit:
+        container, cluster = containers[workload.id], platform.cluster
 
         def restarts(pods: Sequence[Object]) -> int:
             same = (each for each in pods if uid_of(each) == uid_of(pod))
             states = (state for each in same for state in each["status"]["containerStatuses"])
             return sum(state["restartCount"] for state in states if state["name"] == container)
 
-        platform.cluster.kill(pod, container)
-        return lambda: restarts(platform.view.pods(workload)) > restarts([pod])
+        ago_s = killing.kill(cluster.api, pod, container, cluster.probe_image)
+        began_s = platform.recorder.clock.now_s() - ago_s
+        return Hit(
+            began_s, f"{name_of(pod)} was killed", lambda: restarts(platform.view.pods(workload)) > restarts([pod])
+        )
 
-    return _each_first_pod(platform, workloads, hit, "was killed")
+    return _each_first_pod(platform, workloads, hit)
 
 
 def delete(platform: Deployed, workloads: Sequence[Workload]) -> Hits:
-    def hit(workload: Workload, pod: Object) -> Callable[[], bool]:
-        platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod))
-        return _are_gone(platform, workload, [pod])
+    def hit(workload: Workload, pod: Object) -> Hit:
+        began_s = platform.recorder.clock.now_s()
+        platform.cluster.api.delete(PODS, namespace_of(pod), name_of(pod), {"preconditions": {"uid": uid_of(pod)}})
+        return Hit(began_s, f"{name_of(pod)} was deleted", _are_gone(platform, workload, [pod]))
 
-    return _each_first_pod(platform, workloads, hit, "was deleted")
+    return _each_first_pod(platform, workloads, hit)
 
 
-def can_roll_out(platform: Deployed, workload: Workload) -> bool:
+def can_roll_out(view: View, workload: Workload) -> bool:
     """Whether a new template replaces all its pods."""
-    spec = platform.view.controller(workload).get("spec", {})
+    spec = view.controller(workload).get("spec", {})
     strategy = spec.get("updateStrategy", {})
     held = (
         spec.get("paused") or strategy.get("type") == "OnDelete" or strategy.get("rollingUpdate", {}).get("partition")
@@ -78,39 +89,37 @@ def can_roll_out(platform: Deployed, workload: Workload) -> bool:
 def roll_out(platform: Deployed, workloads: Sequence[Workload]) -> Hits:
     """As ``kubectl rollout restart``."""
 
-    def hit(workload: Workload, _pod: Object) -> Callable[[], bool]:
-        old = platform.view.pods(workload)
-        _annotate(platform, workload, "sim verify")
-        return _are_gone(platform, workload, [pod for pod in old if not has_ended(pod)])
+    def hit(workload: Workload, pod: Object) -> Hit:
+        live, began_s = platform.view.controller(workload), platform.recorder.clock.now_s()
+        old = [each for each in platform.view.pods(workload) if not has_ended(each)]
+        now = f"{datetime.now(UTC):%FT%TZ}"
+        undo = rollout_undo(live, now)
+        platform.cluster.remember(undo)
+        change = {"spec": {"template": {"metadata": {"annotations": {RESTARTED: now}}}}}
+        platform.cluster.api.patch(CONTROLLERS[live["kind"]], workload.namespace, name_of(live), change)
+        evidence = f"{name_of(pod)} and the other pods were to be replaced"
+        return Hit(began_s, evidence, _are_gone(platform, workload, old), undo=undo)
 
-    return _each_first_pod(platform, workloads, hit, "and the other pods were to be replaced")
-
-
-def roll_back(platform: Deployed, workload: Workload) -> None:
-    _annotate(platform, workload, None)
-
-
-def _annotate(platform: Deployed, workload: Workload, value: str | None) -> None:
-    kind, name = controller_of(workload)
-    change = {"spec": {"template": {"metadata": {"annotations": {_RESTARTED: value}}}}}
-    platform.cluster.api.patch(CONTROLLERS[kind], workload.namespace, name, change)
+    return _each_first_pod(platform, workloads, hit)
 
 
-def _each_first_pod(
-    platform: Deployed, workloads: Sequence[Workload], hit: Callable[[Workload, Object], Callable[[], bool]], what: str
-) -> Hits:
-    hits = {}
-    for workload in workloads:
+def rollout_undo(controller: Object, restarted_at: str) -> Undo:
+    before = (controller["spec"]["template"]["metadata"].get("annotations") or {}).get(RESTARTED)
+    field = f"/spec/template/metadata/annotations/{RESTARTED.replace('/', '~1')}"
+    what = f"{controller['kind']} {name_of(controller)} gets its earlier template back"
+    return undo_of(CONTROLLERS[controller["kind"]], controller, what, field, (before, restarted_at))
+
+
+def _each_first_pod(platform: Deployed, workloads: Sequence[Workload], hit: Callable[[Workload, Object], Hit]) -> Hits:
+    def try_one(workload: Workload) -> Hit:
         began_s, pods = platform.recorder.clock.now_s(), platform.view.ready_pods(workload)
-        refusal = "it had no ready pod"
         try:
-            if pods:
-                hits[workload.id] = Hit(began_s, f"{name_of(pods[0])} {what}", hit(workload, pods[0]))
-                continue
+            return hit(workload, pods[0]) if pods else Hit(began_s, "", lambda: True, "it had no ready pod")
         except SimError as error:
-            refusal = f"{error.what} {error.evidence}"
-        hits[workload.id] = Hit(began_s, "", lambda: True, refusal)
-    return hits
+            return Hit(began_s, "", lambda: True, f"{error.what} {error.evidence}")
+
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return dict(zip((each.id for each in workloads), pool.map(try_one, workloads), strict=True))
 
 
 def _are_gone(platform: Deployed, workload: Workload, pods: Sequence[Object]) -> Callable[[], bool]:
@@ -118,11 +127,13 @@ def _are_gone(platform: Deployed, workload: Workload, pods: Sequence[Object]) ->
     return lambda: uids.isdisjoint(map(uid_of, platform.view.pods(workload)))
 
 
-def busiest_node(platform: Deployed, workloads: Sequence[Workload]) -> tuple[str, list[Workload]]:
+def busiest_node(
+    view: View, workloads: Sequence[Workload], may_drain: Callable[[str], bool]
+) -> tuple[str, list[Workload]]:
     """The node with pods of the most workloads, and those workloads."""
     on_node: dict[str, list[Workload]] = {}
     for workload in workloads:
-        for node in {pod["spec"]["nodeName"] for pod in platform.view.ready_pods(workload)}:
+        for node in filter(may_drain, {pod["spec"]["nodeName"] for pod in view.ready_pods(workload)}):
             on_node.setdefault(node, []).append(workload)
     return max(sorted(on_node.items()), key=lambda each: len(each[1]), default=("", []))
 
@@ -142,11 +153,20 @@ def drain(platform: Deployed, workloads: Sequence[Workload], node: str) -> Hits:
 
 @contextmanager
 def _cordoned(platform: Deployed, node: str) -> Iterator[None]:
-    platform.cluster.api.patch(NODES, "", node, {"spec": {"unschedulable": True}})
+    """A node that somebody else has cordoned stays so."""
+    cluster = platform.cluster
+    (live,) = cluster.api.items(NODES, fieldSelector=f"metadata.name={node}")
+    if live["spec"].get("unschedulable"):
+        yield
+        return
+    undo = undo_of(NODES, live, f"{node} is uncordoned", "/spec/unschedulable", (None, True))
+    cluster.remember(undo)
     try:
+        cluster.api.patch(NODES, "", node, {"spec": {"unschedulable": True}})
         yield
     finally:
-        platform.cluster.api.patch(NODES, "", node, {"spec": {"unschedulable": None}})
+        apply_undo(cluster.api, undo)
+        cluster.forget(undo)
 
 
 @dataclass(slots=True)

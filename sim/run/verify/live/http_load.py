@@ -1,8 +1,7 @@
-"""HTTP load on one of the user's Services: GET requests at a fixed rate, or the users of a Locust file."""
+"""HTTP load on one of the user's Services: GET requests at a fixed rate, or a Locust file's users."""
 
 from __future__ import annotations
 
-import csv
 import random
 import subprocess
 import sys
@@ -25,6 +24,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.locust_pods import USERS, load_from_pods, locust_figures
 from sim.run.verify.live.recording import Recorder
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import http_request
@@ -33,7 +33,6 @@ from sim.support.pipes import child_environment
 _RATE_PER_S, _WARM_UP_S, _MEASURED_S = 40.0, 2.0, 10.0
 _CONNECTIONS = 40
 _REQUEST_TIMEOUT_S = 2.0
-_LOCUST_USERS = 20
 _LOCUST_ENDS_S = 90.0
 
 
@@ -84,10 +83,14 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions) -
         recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, stand_in=True)
         return
     platform.say(f"sending requests to {target.service.id.name}")
-    endpoints = [platform.cluster.endpoint(each.address, each.port) for each in backends]
+    endpoints = [found for each in backends if (found := platform.cluster.endpoint(each.address, each.port))]
     outside_share = platform.measure_outside_load(platform.workloads)  # a request may pass through any of them
     try:
-        if options.locustfile:
+        if options.workers or not endpoints:
+            address = platform.view.address_of(target.service) or backends[0].address
+            port = target.port.number if address != backends[0].address else backends[0].port
+            detail = load_from_pods(platform.cluster, f"http://{address}:{port}", (target.host, target.path), options)
+        elif options.locustfile:
             detail = _locust(options.locustfile, f"http://{endpoints[0]}{target.path.rstrip('/')}")
         else:
             detail = _fixed_rate(recorder, target, endpoints, options.seed)
@@ -123,7 +126,7 @@ def _get(target: Target, endpoints: Sequence[Endpoint], number: int) -> str:
 def _locust(file: Path, host: str) -> dict[str, Any]:
     """The real program, which ends by itself even if this process is killed. Raises RigError."""
     with tempfile.TemporaryDirectory() as folder:
-        users = ("--users", str(_LOCUST_USERS), "--spawn-rate", str(_LOCUST_USERS), "--run-time", f"{_MEASURED_S:.0f}s")
+        users = ("--users", str(USERS), "--spawn-rate", str(USERS), "--run-time", f"{_MEASURED_S:.0f}s")
         quiet = ("--headless", "--only-summary", "--loglevel", "WARNING", "--csv", f"{folder}/load")
         command = [sys.executable, "-m", "locust", "--locustfile", str(file.resolve()), "--host", host, *users, *quiet]
         environment = child_environment() | {"no_proxy": "*", "NO_PROXY": "*"}
@@ -133,19 +136,7 @@ def _locust(file: Path, host: str) -> dict[str, Any]:
             )
         except subprocess.TimeoutExpired:
             raise RigError(f"Locust had not ended after {_LOCUST_ENDS_S:g} s.") from None
-        rows, failures = (_rows(Path(folder, f"load_{name}.csv")) for name in ("stats", "failures"))
-    total = next((row for row in rows if row["Name"] == "Aggregated" and int(row["Request Count"])), None)
-    if total is None:
-        raise RigError("Locust sent no request.", evidence=done.stderr.decode(errors="replace")[-400:])
-    return {
-        "how": f"{_LOCUST_USERS} users of {file.name} on one pod",
-        "duration_s": int(total["Request Count"]) / (float(total["Requests/s"]) or 1.0),
-        "acknowledged": int(total["Request Count"]) - int(total["Failure Count"]),
-        "failed": int(total["Failure Count"]),
-        "p99_s": float(total["99%"]) / 1000,
-        "message": next((f"{row['Name']}: {row['Error']}" for row in failures), ""),
-    }
-
-
-def _rows(path: Path) -> list[dict[str, str]]:
-    return list(csv.DictReader(path.read_text(encoding="utf-8").splitlines())) if path.exists() else []
+        files = (Path(folder, f"load_{name}.csv") for name in ("stats", "failures"))
+        stats, failures = (file.read_text(encoding="utf-8") if file.exists() else "" for file in files)
+    how = f"{USERS} users of {file.name} on one pod"
+    return locust_figures(stats, failures, how, done.stderr.decode(errors="replace"))

@@ -5,26 +5,30 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sim.backends.kubernetes.drilled import PodProber
-from sim.backends.kubernetes.network.policies import namespace_from, pod_of, policy_of
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, name_of
+from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.policies import namespace_from, pod_of, policy_of
+from sim.backends.kubernetes.probing.own_pods import is_own
+from sim.backends.kubernetes.probing.prober import PodProber, full_name, probing_from
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, namespace_of
+from sim.backends.kubernetes.shared.consent import NEVER, label_of
 from sim.backends.probing.model import Answer, Edge, Question, Reach
 from sim.checks.verify.documented.pairing import pair_workloads
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.isolated import judge_isolated
+from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.needs import judge_needs
-from sim.checks.verify.result import Result
+from sim.checks.verify.result import Result, Step
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.run.verify.context import Verification
 from sim.run.verify.live.buckets import try_buckets
-from sim.run.verify.live.canary import PROBE_TIMEOUT_S, canary_pods, full_name, probe_twice, try_canary
+from sim.run.verify.live.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.needs import try_host_names
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.starting import deployed
-from sim.run.verify.live.view import has_ended, is_ending, is_ready
+from sim.run.verify.live.view import View, has_ended, is_ending, is_ready
 from sim.topology.policy.objects import Cluster, Protocol
 from sim.topology.policy.verdict import Oracle, oracle_of
 
@@ -32,22 +36,31 @@ from sim.topology.policy.verdict import Oracle, oracle_of
 def isolated(context: Verification) -> Iterator[Result]:
     platform = context.once(deployed)
     recorder = platform.recorder.of(ops.ISOLATED)
-    platform.say("trying the buckets")
-    try_buckets(platform, recorder)
-    yield from judge_buckets(recorder.observations(ops.STARTS, ops.ISOLATED), context.inventory, context.topology)
+    cluster = platform.cluster
+    if why := cluster.left_out.get(Activity.LEDGERS):
+        yield left_out(Step.ISOLATED, "the buckets", why)
+    else:
+        platform.say("trying the buckets")
+        try_buckets(platform, recorder)
+        yield from judge_buckets(recorder.observations(ops.STARTS, ops.ISOLATED), platform.inventory, context.topology)
+    if why := cluster.left_out.get(Activity.PROBE):
+        yield left_out(Step.ISOLATED, "the connections between pods", why)
+        return
+    if cluster.shared:
+        yield left_out(Step.ISOLATED, "connections from other namespaces", "sim's pods are in one of the platform's")
 
     platform.say("probing between the pods")
-    with canary_pods(platform) as (stranger, canary):
-        # A pod that is not ready has its address and its policies too, and may be unready because of them.
-        pods = {str(each.id): pod for each in platform.workloads if (pod := _probed_pod(platform, each))}
-        with platform.cluster.prober([*pods.values(), stranger, canary]) as prober:
-            try_canary(platform, recorder, prober, stranger, canary)
-            policies = _Policies(platform, [*pods.values(), stranger])
-            _probe_all(platform, recorder, prober, pods | {ops.STRANGER: stranger}, policies)
-            try_host_names(platform, recorder, prober, pods, context.inventory.hosts)
+    stranger, canary = canary_pods(platform)
+    # A pod that is not ready has its address and its policies too, and may be unready because of them.
+    pods = {str(each.id): pod for each in platform.workloads if (pod := probed_pod(platform.view, each))}
+    with probing_from(cluster.api, [*pods.values(), stranger], cluster.probe_image, also_to=[canary]) as prober:
+        closed_as = try_canary(platform, recorder, prober, stranger, canary)
+        sources = pods if cluster.shared else pods | {ops.STRANGER: stranger}
+        _probe_all(platform, recorder, prober, sources, rejects=closed_as in REJECTED)
+        try_host_names(platform, recorder, prober, pods, platform.inventory.hosts)
     seen = recorder.observations(ops.ISOLATED)
-    yield from judge_isolated(seen, context.inventory, context.topology, _parts(context))
-    yield from judge_needs(seen, context.inventory)
+    yield from judge_isolated(seen, platform.inventory, context.topology, _parts(context))
+    yield from judge_needs(seen, platform.inventory)
 
 
 def _parts(context: Verification) -> dict[str, str]:
@@ -57,9 +70,9 @@ def _parts(context: Verification) -> dict[str, str]:
     return {str(pair.found.workload.id): pair.documented.workload.name for pair in pairs}
 
 
-def _probed_pod(platform: Deployed, workload: Workload) -> Object | None:
+def probed_pod(view: View, workload: Workload) -> Object | None:
     """One for all: they have the same labels."""
-    pods = [] if workload.runs_to_completion else platform.view.pods(workload)
+    pods = [] if workload.runs_to_completion else [pod for pod in view.pods(workload) if label_of(pod) != NEVER]
     placed = [pod for pod in pods if pod["status"].get("podIP") and not is_ending(pod) and not has_ended(pod)]
     return max(placed, key=is_ready, default=None)
 
@@ -68,11 +81,16 @@ class _Policies:
     """What the API server's policies say of these pods."""
 
     def __init__(self, platform: Deployed, pods: Sequence[Object]) -> None:
-        api = platform.cluster.api
+        api, namespaces = platform.cluster.api, sorted(set(map(namespace_of, pods)))
         cluster = Cluster(
-            tuple(map(namespace_from, api.items(NAMESPACES))),
-            tuple(replace(pod_of(pod, pod["status"]["podIP"]), name=name_of(pod)) for pod in pods),
-            tuple(policy_of(each)[0] for each in api.items(NETWORK_POLICIES)),
+            tuple(namespace_from(found) for name in namespaces if (found := api.get(NAMESPACES, "", name))),
+            tuple(pod_of(pod, pod["status"]["podIP"]) for pod in pods),
+            tuple(
+                policy_of(each)[0]
+                for name in namespaces
+                for each in api.items(NETWORK_POLICIES, name)
+                if not is_own(each)
+            ),
         )
         self._together = oracle_of(cluster)
         self._alone: dict[str, Oracle] = {
@@ -96,8 +114,10 @@ class _Policies:
 
 
 def _probe_all(
-    platform: Deployed, recorder: Recorder, prober: PodProber, pods: Mapping[str, Object], policies: _Policies
+    platform: Deployed, recorder: Recorder, prober: PodProber, pods: Mapping[str, Object], *, rejects: bool
 ) -> None:
+    """``rejects``: the network answers what it denies, so a refusal by a port that is open is a policy's."""
+    policies = _Policies(platform, list(pods.values()))
     edges = {
         Edge(full_name(pods[source]), full_name(pods[str(target.id)]), Protocol.TCP, port): (source, str(target.id))
         for target in platform.workloads
@@ -111,8 +131,18 @@ def _probe_all(
     )
     doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
     answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
+    inside = sorted({replace(edge, source=edge.target) for edge in edges}) if rejects else []
+    is_open = {
+        (e.target, e.port)
+        for e, a in zip(inside, probe_twice(prober, inside), strict=True)
+        if a.reach is Reach.CONNECTED
+    }
     for edge, (source, target) in edges.items():
         reach = answers[edge].reach
+        if rejects and reach in REJECTED:
+            if (edge.target, edge.port) not in is_open:
+                continue  # nothing listens there, so nothing tells whose refusal it is
+            reach = Reach.DROPPED
         detail = {"source": source, "port": edge.port, "reach": reach.value, **policies.said_of(edge)}
         recorder.record(ops.PROBE, target, outcome_of(reach is not Reach.PROBER_FAILED), actor="prober", **detail)
 

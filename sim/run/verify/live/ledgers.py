@@ -23,8 +23,8 @@ _RETRY_S = 1.0
 _CONTROL = "control"
 
 
-def open_ledger(platform: Deployed, server: Server, name: str, pod: str = "") -> LedgerStore:
-    return ledger_store(server, route_to(platform, server, pod), name, platform.recorder.clock)
+def open_ledger(platform: Deployed, server: Server, name: str, pod: str = "", *, direct: bool = False) -> LedgerStore:
+    return ledger_store(server, route_to(platform, server, pod, direct=direct), name, platform.recorder.clock)
 
 
 def first_write(platform: Deployed, store: LedgerStore) -> str:

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN
-from sim.backends.kubernetes.drilled import PodProber
+from sim.backends.kubernetes.probing.prober import PodProber, full_name
 from sim.backends.kubernetes.resources import PODS, SERVICES, Object, namespace_of
 from sim.backends.probing.model import Answer, Edge, Reach
 from sim.checks.verify.live import operations as ops
 from sim.manifests.discover.model import HostReference
-from sim.run.verify.live.canary import PROBE_TIMEOUT_S, SECOND_TIMEOUT_S, full_name, probe_twice
+from sim.run.verify.live.canary import PROBE_TIMEOUT_S, SECOND_TIMEOUT_S, probe_twice
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.topology.policy.objects import Protocol
@@ -28,12 +28,14 @@ def try_host_names(
 ) -> None:
     """``pods``: workload → its pod. Names outside the cluster are not looked up, nor its addresses connected to."""
     api, resolver = platform.cluster.api, _Resolver(prober)
-    inside = {each["spec"].get("clusterIP") for each in api.items(SERVICES)}
-    inside |= {each["status"].get("podIP") for each in api.items(PODS)}
+    seen = platform.cluster.namespaces
+    inside = {each["spec"].get("clusterIP") for name in seen for each in api.items(SERVICES, name)}
+    inside |= {each["status"].get("podIP") for name in seen for each in api.items(PODS, name)}
     running = {each.id for each in platform.running()}
     asked = []
     for number, host in enumerate(hosts):
-        if host.in_cluster and (pod := pods.get(str(host.workload.id))):
+        is_hidden = platform.cluster.shared and host.service and host.service.id.created_in not in seen
+        if host.in_cluster and not is_hidden and (pod := pods.get(str(host.workload.id))):
             name = resolver.resolve(pod, host.host)
             addresses = inside.intersection(name.evidence.split()) if name.reach is Reach.CONNECTED else ()
             edges = [Edge(full_name(pod), each, Protocol.TCP, port) for each in addresses for port in _ports(host)]

@@ -8,11 +8,13 @@ from contextlib import closing, suppress
 from dataclasses import replace
 
 from sim.actions.load.writing import Entries, writing
+from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.fast import judge_fast
-from sim.checks.verify.result import Result
+from sim.checks.verify.live.left_out import left_out
+from sim.checks.verify.result import Result, Step
 from sim.errors import SimError
 from sim.history import History, Outcome, only
 from sim.manifests.discover.model import Server
@@ -34,7 +36,9 @@ def fast_enough(context: Verification) -> Iterator[Result]:
     platform = context.once(deployed)
     recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
     measured: dict[str, str] = {}
-    for server in platform.real_servers():
+    if platform.cluster.shared:
+        yield left_out(Step.FAST, "the servers' rates", "they would be those of the API server's port-forward")
+    for server in () if platform.cluster.shared else platform.real_servers():
         subject, settings = str(server.workload.id), _settings(server)
         if server.workload.id not in running:
             recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
@@ -42,9 +46,12 @@ def fast_enough(context: Verification) -> Iterator[Result]:
             recorder.record(ops.RATE, subject, Outcome.OK, same_as=measured[settings])
         elif _measure(platform, recorder, server):
             measured[settings] = subject
-    if context.options.url:
+    if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
+        yield left_out(Step.FAST, "the HTTP load", why, on_purpose=False)
+    elif context.options.url:
         load_service(platform, recorder, context.options)
-    yield from judge_fast(recorder.observations(ops.FAST), context.inventory, context.topology)
+    if (seen := recorder.observations(ops.FAST)) or not platform.cluster.shared:
+        yield from judge_fast(seen, platform.inventory, context.topology)
 
 
 def _settings(server: Server) -> str:
@@ -60,14 +67,14 @@ def _settings(server: Server) -> str:
 def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
     subject, clock = str(server.workload.id), recorder.clock
     platform.say(f"writing to {server.workload.name}")
-    with closing(open_ledger(platform, server, _LEDGER)) as store:
+    with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
         if refusal := first_write(platform, store):
             recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
             return False
         aside, restarts = replace(recorder, history=History()), _restarts(platform, server)
         entries = Entries(ledger_ops.WRITE, subject, _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
         outside_share = platform.measure_outside_load([server.workload])
-        with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER)) as progress:
+        with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
             clock.sleep_s(_WARM_UP_S + _MEASURED_S)
         from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
         # With those that were under way at the end: the slowest would otherwise be left out.

@@ -8,13 +8,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from sim.actions.load.pacing import Progress
-from sim.backends.kubernetes.resources import name_of
+from sim.backends.kubernetes.resources import name_of, uid_of
 from sim.checks.verify.live import operations as ops
+from sim.errors import SimError
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
-from sim.run.verify.live.view import is_ending, is_ready, uid_of
+from sim.run.verify.live.view import is_ending, is_ready
 
 _EVERY_S = 0.25
 
@@ -41,15 +42,26 @@ def sampling(
         if port is None:
             return "" if platform.view.ready_pods(workload) else "no pod is ready"
         own = set(map(name_of, platform.view.pods(workload)))
-        backends = [each for each in platform.view.backends(*port) if each.pod in own]
-        return platform.refusal(backends[turn % len(backends)]) if backends else "the Service has no endpoint"
+        every = platform.view.backends(*port)
+        backends = [each for each in every if each.pod in own]
+        if not backends:
+            return "the Service has no endpoint"
+        # A stand-in has no hook that delays its end until kube-proxy has noticed, which the real program may have.
+        if backends == every and not platform.has_stand_in(workload) and (address := platform.view.address_of(port[0])):
+            return platform.relay.refusal(address, port[1].number)
+        backend = backends[turn % len(backends)]
+        return platform.relay.refusal(backend.address, backend.port)
 
     def sample() -> None:
         for turn in itertools.count():
             began_s, pods = recorder.clock.now_s(), platform.view.pods(workload)
             were_ready.update(uid_of(pod) for pod in pods if is_ready(pod))
             left = sum(uid_of(pod) in were_ready and not is_ending(pod) for pod in pods)
-            refused = refusal(turn)
+            try:
+                refused = refusal(turn)
+            except SimError as error:
+                progress.failure = error.what
+                return
             detail = {"latency_s": round(recorder.clock.now_s() - began_s, 6), "left": left}
             recorder.record(ops.SAMPLE, str(workload.id), outcome_of(not refused), actor="client", **detail)
             if not refused:

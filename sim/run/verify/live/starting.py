@@ -1,4 +1,4 @@
-"""Step 3: applies the manifests, waits for each workload, and tries each port of each Service."""
+"""Step 3: applies the manifests or finds their workloads, waits for each, and tries each port of each Service."""
 
 from __future__ import annotations
 
@@ -11,24 +11,27 @@ from functools import partial
 from sim.backends.kubernetes.api import NOT_FOUND
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.drilled import DrilledCluster, Provided
-from sim.backends.kubernetes.resources import NAMESPACES, NODES, SECRETS, Object, name_of, namespace_of
+from sim.backends.kubernetes.drilled import Activity, DrilledCluster, Provided
+from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
+from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.starts import judge_starts
-from sim.checks.verify.result import Result
+from sim.checks.verify.result import Result, Step
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.objects import ObjectId
-from sim.run.verify.cluster import empty_cluster
+from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
 from sim.run.verify.live.adapting import Supply, adapt, wanted_image
 from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.finding import find_workloads, secrets_of
 from sim.run.verify.live.recording import Recorder, outcome_of
-from sim.run.verify.live.view import Backend, View
+from sim.run.verify.live.view import View
 from sim.support.waiting import poll
 
 _AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
@@ -36,29 +39,52 @@ _STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0
 _ESTABLISHED_S = 10.0
 
 
-def starts(context: Verification) -> Iterable[Result]:
+def starts(context: Verification) -> Iterator[Result]:
     platform = context.once(deployed)
-    return judge_starts(platform.recorder.observations(ops.STARTS), context.inventory)
+    if remit := context.options.shared:
+        yield from (left_out(Step.STARTS, f"the namespace {name}", why) for name, why in remit.consent.refused.items())
+    for known in platform.absent:
+        yield left_out(Step.STARTS, str(known), "it is not deployed in this cluster", on_purpose=False)
+    yield from judge_starts(platform.recorder.observations(ops.STARTS), platform.inventory)
 
 
 @contextmanager
 def deployed(context: Verification) -> Iterator[Deployed]:
-    """For ``context.once``: everything is applied, and each workload is ready or has its cause in the history."""
-    cluster, clock = context.once(empty_cluster), SystemClock()
-    adapted = adapt(context.inventory, _supply(context, cluster))
-    context.replacements += adapted.replacements
-    context.notes += adapted.notes()
+    """For ``context.once``: everything is there, and each workload is ready or has its cause in the history."""
+    cluster, clock = context.once(drilled_cluster), SystemClock()
     with ExitStack() as undo:
         history, stopping = undo.enter_context(closing(History(context.folder / "history.jsonl"))), threading.Event()
         undo.callback(stopping.set)
-        view = View(Cache(cluster.api, stopping))
+        view = View(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
+        cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
         recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS)
-        platform = Deployed(cluster, view, recorder, context.inventory, adapted.provided, context.say)
-        _crowd_one_node(cluster)
-        _Start(context, platform, adapted.objects).run()
+        relay = undo.enter_context(relay_in(cluster))
+        platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say)
+        (_find if cluster.shared else _deploy)(context, platform)
         _try_services(platform)
         yield platform
+
+
+def _deploy(context: Verification, platform: Deployed) -> None:
+    adapted = adapt(context.inventory, _supply(context, platform.cluster))
+    context.replacements += adapted.replacements
+    context.notes += adapted.notes()
+    platform.provided = adapted.provided
+    _crowd_one_node(platform.cluster)
+    _Start(context, platform, adapted.objects).run()
+
+
+def _find(context: Verification, platform: Deployed) -> None:
+    cluster = platform.cluster
+    found = find_workloads(context.inventory, platform.view, cluster.namespaces, context.notes.append)
+    platform.inventory, platform.absent = found.inventory, found.absent
+    platform.provided = {
+        each.id: {container.name: cluster.image_for(container.image) for container in each.containers}
+        for each in found.inventory.workloads
+        if each.id in found.present
+    }
+    _Start(context, platform, {}).see()
 
 
 def _supply(context: Verification, cluster: DrilledCluster) -> Supply:
@@ -95,9 +121,23 @@ class _Start:
         self.context.say(f"applying {len(self.objects)} objects")
         self._create_namespaces()
         self._apply(self.objects.keys() - later)
+        self._admit_relay()
         if later:
             platform.wait_for(self._accepted(servers.values()), self._is_up, "starting the servers")
             self._apply(later)
+        self._settle()
+
+    def see(self) -> None:
+        """What somebody else has applied."""
+        self._admit_relay()
+        self._settle()
+
+    def _admit_relay(self) -> None:
+        for namespace in sorted({each.namespace for each in self.platform.workloads}):
+            admit_clients(self.platform.cluster, namespace)
+
+    def _settle(self) -> None:
+        platform = self.platform
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
         self._read_secrets()
         for workload in self._accepted(platform.workloads):
@@ -153,14 +193,18 @@ class _Start:
         ports = [each.port for each in self.platform.real_servers() if each.workload.id == workload.id]
         for pod in self.platform.view.ready_pods(workload):
             for port in ports:
-                if refusal := self.platform.refusal(Backend(name_of(pod), pod["status"]["podIP"], port)):
+                if refusal := self.platform.relay.refusal(pod["status"]["podIP"], port):
                     return f"the pod is Ready, but port {port} takes no connection: {refusal}"
         return ""
 
     def _read_secrets(self) -> None:
         """Operators have made some since."""
-        namespaces = {each.namespace for each in self.platform.workloads}
-        found = [each for each in self.platform.cluster.api.items(SECRETS) if namespace_of(each) in namespaces]
+        platform, remit = self.platform, self.context.options.shared
+        if remit and (Activity.LEDGERS not in remit.activities or Activity.LEDGERS in platform.cluster.left_out):
+            return
+        found = secrets_of(
+            platform.cluster.api, [pod for each in platform.workloads for pod in platform.view.pods(each)]
+        )
         self.platform.inventory = self.platform.inventory.with_objects(found)
         self.context.secrets |= self.platform.inventory.secrets
         self.platform.recorder = self.platform.recorder.of(ops.STARTS)
@@ -172,6 +216,7 @@ class _Start:
             cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
         states = [each for pod in pods for each in pod["status"].get("containerStatuses", ())]
         ready_s = self.ready_s.get(workload.id, platform.recorder.clock.now_s())
+        applied_s = self.applied_s.get(workload.id)
         if cause is not None:
             detail = platform.described(workload, cause)
         elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
@@ -184,7 +229,7 @@ class _Start:
             outcome_of(cause is None),
             wanted=platform.view.wanted(workload),
             # Nobody looks at a stand-in while the servers start.
-            after_s=round(ready_s - self.applied_s[workload.id], 1) if any(provided.values()) else None,
+            after_s=round(ready_s - applied_s, 1) if applied_s and any(provided.values()) else None,
             restarts=sum(each["restartCount"] for each in states),
             fidelity=platform.fidelity(workload).value,
             stand_ins=[name for name, each in provided.items() if each is None],
@@ -235,5 +280,9 @@ def _try_services(platform: Deployed) -> None:
 
 def _refusal(platform: Deployed, service: Service, port: ServicePort) -> str:
     backends = platform.view.backends(service, port)
-    refusals = (f"port {each.port} of its pod: {refusal}" for each in backends if (refusal := platform.refusal(each)))
+    refusals = (
+        f"port {each.port} of its pod: {refusal}"
+        for each in backends
+        if (refusal := platform.relay.refusal(each.address, each.port))
+    )
     return next(refusals, "") if backends else "it has no endpoint for that port"

@@ -12,7 +12,7 @@ from sim.backends.kubernetes.resources import name_of
 from sim.clock import Clock
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
-from sim.manifests.discover.model import Server, ServerKind, Value
+from sim.manifests.discover.model import Server, ServerKind, Service, ServicePort, Value
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.view import Backend, controller_of
 from sim.servers.endpoint import Endpoint
@@ -47,9 +47,7 @@ def has_one_writer(server: Server) -> bool:
 def backends_of(platform: Deployed, server: Server) -> list[Backend]:
     """The server's pods to which its Service leads now; without a Service, those that are ready."""
     pods = platform.view.pods(server.workload)
-    ports = ((service, port) for service in server.services for port in service.ports if not service.headless)
-    leading = next((each for each in ports if each[1].target_in(server.workload) == server.port), None)
-    if leading:
+    if leading := _service_of(server):
         found = [each for each in platform.view.backends(*leading) if each.pod in set(map(name_of, pods))]
     else:
         ready = platform.view.ready_pods(server.workload)
@@ -57,9 +55,17 @@ def backends_of(platform: Deployed, server: Server) -> list[Backend]:
     return [each for each in found if each.pod.endswith("-0")] if has_one_writer(server) else found
 
 
-def route_to(platform: Deployed, server: Server, pod: str = "") -> Route:
-    """To the backends in turn, beginning with the first, which is the one that drills hit; or only to ``pod``."""
-    turns = itertools.count()
+def _service_of(server: Server) -> tuple[Service, ServicePort] | None:
+    ports = ((service, port) for service in server.services for port in service.ports if not service.headless)
+    return next((each for each in ports if each[1].target_in(server.workload) == server.port), None)
+
+
+def route_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool = False) -> Route:
+    """First to the first backend, which is the one that drills hit, and then through the Service; or only to ``pod``.
+
+    ``direct``: from this process, so that no port-forward slows it.
+    """
+    turns, leading = itertools.count(), _service_of(server)
 
     def route() -> Endpoint:
         found = poll(
@@ -69,8 +75,13 @@ def route_to(platform: Deployed, server: Server, pod: str = "") -> Route:
         )
         if not found:
             raise Unreachable(f"{server.workload.name} has no ready pod.")
-        backend = found[next(turns) % len(found)]
-        return platform.cluster.endpoint(backend.address, backend.port)
+        turn = next(turns)
+        backend = found[turn % len(found)]
+        if direct and (endpoint := platform.cluster.endpoint(backend.address, backend.port)):
+            return endpoint
+        if turn and leading and found == platform.view.backends(*leading):
+            return platform.relay.endpoint(platform.view.address_of(leading[0]), leading[1].number)
+        return platform.relay.endpoint(backend.address, backend.port)
 
     return route
 

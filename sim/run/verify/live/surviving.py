@@ -1,4 +1,4 @@
-"""Step 5: disrupts all workloads at once, four times, while ledgers are written and Services are sampled."""
+"""Step 5: disrupts the workloads in four ways, while ledgers are written and Services are sampled."""
 
 from __future__ import annotations
 
@@ -12,17 +12,20 @@ from typing import TypeVar
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
 from sim.actions.machine_load import OutsideShare
+from sim.backends.kubernetes.drilled import Activity, apply_undo
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.subjects import counted
 from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
-from sim.checks.verify.result import Result
+from sim.checks.verify.result import Result, Step
+from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.context import Verification
-from sim.run.verify.live import disruptions
+from sim.run.verify.live import caution, disruptions
 from sim.run.verify.live.causes import Cause
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.disruptions import Hit, Hits
@@ -37,45 +40,60 @@ _BEFORE, _AFTER = 15, 3
 """How many answers each workload gives before a disruption, and after it has recovered."""
 _BASELINE_S = 60.0
 _AT_ONCE = 16
+_ACTIVITIES = {
+    ops.KILL: Activity.KILL,
+    ops.DRAIN: Activity.DRAIN,
+    ops.DELETE: Activity.DELETE,
+    ops.ROLLOUT: Activity.ROLL_OUT,
+}
 _T = TypeVar("_T")
 _Disruption = Callable[[Deployed, Sequence[Workload]], Hits]
 
 
 def survives(context: Verification) -> Iterator[Result]:
     platform = context.once(deployed)
-    drills = _Drills(platform)
+    remit = context.options.shared
+    drills = _Drills(platform, remit.limits.error_percent if remit else 100.0)
+    for activity in (Activity.LEDGERS, *_ACTIVITIES.values()):
+        if why := platform.cluster.left_out.get(activity):
+            yield left_out(Step.SURVIVES, f"to {activity}", why)
     try:
         drills.run()
     finally:  # also after Ctrl-C or a fault of the rig: the drills that were finished count
         platform.recorder.history.flush()
-        yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), context.inventory)
+        yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
 
 
 @dataclass(slots=True)
 class _Drills:
     platform: Deployed
+    most_error_percent: float
     running: list[Workload] = field(default_factory=list)
     ledgers: dict[ObjectId, Server] = field(default_factory=dict)
 
     def run(self) -> None:
         """A start can take a minute, so no workload is disrupted in a way that would show nothing new."""
         platform = self.platform
+        if platform.cluster.shared:
+            caution.require_health(platform)
         self._prepare()
         servers = {each.workload.id for each in platform.real_servers()}
         self._drill(ops.KILL, [each for each in self._settled() if each.id in servers], disruptions.kill)
 
         evictable = [each for each in self._settled() if each.id.kind != "DaemonSet"]
-        node, on_node = disruptions.busiest_node(platform, evictable)
+        node, on_node = disruptions.busiest_node(platform.view, evictable, platform.cluster.may_drain)
         drained = self._drill(ops.DRAIN, on_node, partial(disruptions.drain, node=node))
 
         # The eviction of a workload's only pod was its deletion.
-        deleted = {each.id for each in on_node if each.replicas == 1 and not drained[each.id].refusal}
+        deleted = {
+            each.id for each in on_node if each.replicas == 1 and each.id in drained and not drained[each.id].refusal
+        }
         self._in_two_turns(ops.DELETE, lambda each: each.id not in deleted, disruptions.delete)
 
         lost = lost_with_its_pod(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
         self._in_two_turns(
             ops.ROLLOUT,
-            lambda each: str(each.id) not in lost and disruptions.can_roll_out(platform, each),
+            lambda each: str(each.id) not in lost and disruptions.can_roll_out(platform.view, each),
             disruptions.roll_out,
         )
         self._settled()
@@ -100,9 +118,12 @@ class _Drills:
     def _prepare(self) -> None:
         platform, recorder = self.platform, self.platform.recorder.of(ops.SURVIVES)
         platform.say("trying the ledgers")
-        self.running = platform.running()
+        spared = [
+            each for each in platform.workloads if platform.cluster.shared and caution.is_spared(platform.view, each)
+        ]
+        self.running = [each for each in platform.running() if each not in spared]
         running = {each.id for each in self.running}
-        for workload in (each for each in platform.workloads if not each.runs_to_completion):
+        for workload in (each for each in platform.workloads if not each.runs_to_completion and each not in spared):
             port = answering_port(platform, workload)
             recorder.record(
                 ops.SUBJECT,
@@ -114,12 +135,24 @@ class _Drills:
                 real_server=any(each.workload.id == workload.id for each in platform.real_servers()),
             )
         first = {each.workload.id: each for each in reversed(platform.real_servers()) if each.workload.id in running}
+        first = {} if Activity.LEDGERS in platform.cluster.left_out else first
         usable = _at_once(partial(try_ledger, platform, recorder), list(first.values()))
         self.ledgers = {known: server for (known, server), works in zip(first.items(), usable, strict=True) if works}
 
     def _drill(self, name: str, workloads: Sequence[Workload], disrupt: _Disruption) -> Hits:
-        if not workloads:
+        platform, hits = self.platform, dict[ObjectId, Hit]()
+        if not workloads or _ACTIVITIES[name] in platform.cluster.left_out:
             return {}
+        if not platform.cluster.shared:
+            return self._hit(name, workloads, disrupt, lambda: None)
+        for batch in caution.in_batches(workloads, len(platform.workloads)):
+            caution.require_health(platform)
+            bystanders = [each for each in platform.workloads if each not in batch]
+            with caution.watching_bystanders(platform, bystanders, self.most_error_percent) as check:
+                hits |= self._hit(name, batch, disrupt, check)
+        return hits
+
+    def _hit(self, name: str, workloads: Sequence[Workload], disrupt: _Disruption, check: Callable[[], None]) -> Hits:
         platform, recorder = self.platform, self.platform.recorder.of(name)
         platform.say(f"{name}: {counted(len(workloads), 'workload')}")
         with ExitStack() as load:
@@ -131,13 +164,18 @@ class _Drills:
                 deadline_s=_BASELINE_S,
             )
             others = {each.id: platform.measure_outside_load([each]) for each in workloads if each.replicas > 1}
+            platform.cluster.require_leave()
             hits = disrupt(platform, workloads)
             recovery = _Recovery(platform, hits, answers, others)
-            causes = platform.wait_for(workloads, recovery.is_done, name)
+            causes = platform.wait_for(workloads, recovery.is_done, name, check)
+            if blind := next((one.failure for each in answers.values() for one in each[:1] if one.failure), ""):
+                raise RigError(f"Stopped: sim's own measurements have failed. {blind}")
         for workload in workloads:
             recovery.record(recorder, workload, causes.get(workload.id))
-            if name == ops.ROLLOUT and workload.id in causes:
-                disruptions.roll_back(platform, workload)
+            if undo := hits[workload.id].undo:
+                if workload.id in causes:
+                    apply_undo(platform.cluster.api, undo)
+                platform.cluster.forget(undo)
         self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
         serving = [each.id for each in workloads if platform.view.ready_pods(each)]
         _at_once(partial(self._inventory, recorder), [self.ledgers[each] for each in serving if each in self.ledgers])

@@ -15,6 +15,7 @@ from sim.backends.kubernetes.resources import (
     EVENTS,
     JOBS,
     PODS,
+    SERVICES,
     STATEFUL_SETS,
     Object,
     name_of,
@@ -44,10 +45,6 @@ def controller_of(workload: Workload) -> tuple[str, str]:
     return workload.id.kind, workload.name
 
 
-def uid_of(found: Object) -> str:
-    return str(found["metadata"]["uid"])
-
-
 def is_ending(pod: Object) -> bool:
     return "deletionTimestamp" in pod["metadata"]
 
@@ -67,7 +64,9 @@ class View:
         cache.store(PODS).on_change(self._forget_pods)
 
     def wait_until_synced(self) -> None:
-        for store in [self._cache.store(each) for each in (PODS, ENDPOINT_SLICES, EVENTS, *CONTROLLERS.values())]:
+        for store in [
+            self._cache.store(each) for each in (PODS, SERVICES, ENDPOINT_SLICES, EVENTS, *CONTROLLERS.values())
+        ]:
             if not store.synced.wait(_SYNCED_S):
                 raise RigError(f"The API server did not list its {store.resource.plural}.", next_step="sim doctor")
 
@@ -107,6 +106,12 @@ class View:
         ):
             return True
         return len(self.ready_pods(workload)) >= self.wanted(workload)
+
+    def address_of(self, service: Service) -> str:
+        """Empty for one that has none."""
+        live = self._cache.store(SERVICES).get(service.id.created_in, service.id.name)
+        address = live["spec"].get("clusterIP", "") if live else ""
+        return "" if address == "None" else str(address)
 
     def backends(self, service: Service, port: ServicePort) -> list[Backend]:
         """As kube-proxy chooses: the ready endpoints, or else those that still serve while they terminate."""

@@ -1,0 +1,125 @@
+"""Builds Go programs for Linux, once for each pinned version; they are kept in the user's cache."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from sim.backends.images.lock import RECIPES, BuildEntry
+from sim.backends.images.recipe import short_key
+from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.tools import run_tool
+from sim.errors import RigError
+from sim.support import conda_forge
+
+Say = Callable[[str], None]
+
+_DEADLINE_S = 3600
+_TOOLCHAINS = {
+    "linux-64": (
+        "linux-64/go-1.26.3-h1a1113d_0.conda",
+        "79ca91d63d14f0eb151a6e3e199b880e277e8485083f7001321b6c3178f877da",
+    )
+}
+# Without debugging data, and with a lazier garbage collector, the compiler needs less time.
+_SETTINGS = {
+    "CGO_ENABLED": "0",
+    "GOOS": "linux",
+    "GOWORK": "off",
+    "GOGC": "400",
+    "GOFLAGS": "-trimpath -buildvcs=false -gcflags=all=-dwarf=false",
+}
+
+
+def module_program(module: str, ldflags: str, name: str, say: Say) -> Path:
+    """The program of a package, ``path@version``. Raises ImageUnavailableError."""
+    kept = conda_forge.cache_folder() / "go" / module.replace("/", "_")
+    if not (kept / name).is_file():
+        go = _own_go() or _fetched_go()
+        say(f"{name}: building {module} with {go}; minutes, once")
+        with _becoming(kept) as folder:
+            # As a dependency of an empty module: "go install" refuses one with replace directives, such as Jaeger's.
+            _run(go, folder, "mod", "init", "build")
+            _run(go, folder, "get", module)
+            _run(go, folder, "build", f"-ldflags=-s -w {ldflags}", "-o", name, module.partition("@")[0])
+    return kept / name
+
+
+def recipe_programs(entry: BuildEntry, say: Say) -> dict[str, Path]:
+    """The entry's ``go_programs`` and ``go_files``, by name. Raises ImageUnavailableError."""
+    own = RECIPES / entry.recipe / "go"
+    inputs = [conda_forge.sha256_of(path) for path in sorted(own.rglob("*")) if path.is_file()]
+    key = short_key([*inputs, str(entry.go_source), *entry.go_programs.values(), *entry.go_files])
+    kept = conda_forge.cache_folder() / "go" / f"{entry.recipe}-{key}"
+    if not kept.is_dir():
+        go = _fetched_go()
+        say(f"{entry.recipe}: compiling {' and '.join(entry.go_programs)}; minutes, once")
+        with _becoming(kept) as folder, tempfile.TemporaryDirectory(dir=folder) as place:
+            source = Path(place)
+            if entry.go_source:
+                _copy(_downloaded(go, entry.go_source, source), source)
+            _copy(own, source)
+            for name, package in entry.go_programs.items():
+                _run(go, source, "build", "-ldflags=-s -w", "-o", str(folder / name), package)
+            for file in entry.go_files:
+                shutil.copy(source / file, folder)
+    return {path.name: path for path in kept.iterdir()}
+
+
+def _downloaded(go: Path, module: str, empty: Path) -> Path:
+    """Go checks it against its checksum database."""
+    _run(go, empty, "mod", "download", module)
+    return Path(_run(go, empty, "list", "-m", "-f", "{{.Dir}}", module).strip())
+
+
+def _copy(source: Path, target: Path) -> None:
+    """Without the modes: Go's own copies are read-only."""
+    for path in (path for path in source.rglob("*") if path.is_file()):
+        copy = target / path.relative_to(source)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, copy)
+
+
+@contextmanager
+def _becoming(kept: Path) -> Iterator[Path]:
+    """A folder that gets this name in one step, so that an interrupted or a second build leaves no half of it."""
+    kept.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=kept.parent, prefix=".building-") as place:
+        folder = Path(place, "result")
+        folder.mkdir()
+        yield folder
+        if not kept.is_dir():
+            folder.rename(kept)
+
+
+def _run(go: Path, folder: Path, *arguments: str) -> str:
+    # A GOROOT of the user's belongs to another toolchain.
+    environment = {name: value for name, value in os.environ.items() if name != "GOROOT"} | _SETTINGS
+    command = [str(go), "-C", str(folder), *arguments]
+    return run_tool(command, _DEADLINE_S, f"go {arguments[0]} failed for {arguments[-1]}", environment)
+
+
+def _own_go() -> Path | None:
+    found = shutil.which("go") or shutil.which("go", path="/usr/local/go/bin")
+    return Path(found) if found else None
+
+
+def _fetched_go() -> Path:
+    """The locked toolchain of conda-forge; on a platform without one, the user's."""
+    if conda_forge.this_platform() not in _TOOLCHAINS:
+        if go := _own_go():
+            return go
+        raise ImageUnavailableError("there is no Go toolchain on this machine (install Go, then ask for it again)")
+    file, sha256 = _TOOLCHAINS[conda_forge.this_platform()]
+    kept = conda_forge.cache_folder() / "programs" / Path(file).stem
+    if not kept.is_dir():
+        try:
+            with _becoming(kept) as folder:
+                conda_forge.unpack(conda_forge.download(file, sha256, folder.parent), folder)
+        except RigError as error:
+            raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
+    return kept / "go" / "bin" / "go"

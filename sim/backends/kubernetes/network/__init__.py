@@ -1,1 +1,0 @@
-"""Stands in for the network plug-in, kube-proxy and the cluster's DNS server."""

@@ -1,0 +1,118 @@
+"""Runs each node as a container of the local engine, without ``--privileged``."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+import docker
+import yaml
+from docker.types import Mount
+
+from sim.backends.containers import labels
+from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.kubernetes.cluster import MACHINE_HOST, SERVICE_SUBNET, Cluster
+from sim.backends.kubernetes.control_plane.certificates import node_credentials, write_private
+from sim.backends.kubernetes.nodes import configuration
+from sim.backends.kubernetes.nodes.registry import socket_folder
+from sim.errors import RigError
+
+DISKS = "/disks"
+"""In every node: one volume with a folder for each PersistentVolume."""
+KUBELET_FOLDER = "/var/lib/kubelet"
+_CORES, _MEMORY_KIB = 32, 128 * 2**20
+_ROLE = "node"
+_LOG_LINES = 200
+
+
+class Nodes:
+    """Raises the engine's own errors."""
+
+    def __init__(self, client: docker.DockerClient, cluster: Cluster) -> None:
+        self._client = client
+        self._cluster = cluster
+
+    def container(self, node: str) -> str:
+        return labels.container_name(self._cluster.id, node)
+
+    def volume(self, name: str) -> str:
+        """Created if it is missing."""
+        full_name = labels.volume_name(self._cluster.id, name)
+        self._client.volumes.create(full_name, labels=self._cluster.labels())
+        return full_name
+
+    def create(self) -> None:
+        socket_folder(self._cluster).mkdir(exist_ok=True)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self._create, self._cluster.nodes))
+
+    def start(self, nodes: Iterable[str]) -> None:
+        """No error for one that runs already."""
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self._client.api.start, map(self.container, nodes)))
+
+    def states(self) -> Mapping[str, str]:
+        """Node → running, exited, …, or missing."""
+        wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={_ROLE}"]}
+        found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
+        return {node: found.get(node, "missing") for node in self._cluster.nodes}
+
+    def require_not_exited(self, nodes: Sequence[str]) -> None:
+        """Raises RigError with the end of the node's log."""
+        for node, state in self.states().items():
+            if node in nodes and state == "exited":
+                log = self._client.api.logs(self.container(node), tail=_LOG_LINES).decode(errors="replace")
+                what = f"{node} of cluster {self._cluster.id} has exited."
+                raise RigError(what, evidence=log_excerpt(log), next_step="sim doctor, then sim cluster up again")
+
+    def run(self, node: str, *argv: str) -> tuple[int, str]:
+        """A command as the node's root: its exit code and output."""
+        api = self._client.api
+        command = api.exec_create(self.container(node), list(argv))
+        output = api.exec_start(command).decode(errors="replace")
+        return int(api.exec_inspect(command)["ExitCode"]), output
+
+    def _create(self, node: str) -> None:
+        cluster, folder = self._cluster, self._cluster.folder / "nodes" / node
+        files = node_credentials(cluster, node) | {
+            "kubelet.yaml": yaml.safe_dump(configuration.kubelet()).encode(),
+            "cni/pods.conflist": json.dumps(configuration.pod_network(cluster)).encode(),
+            "registries/_default/hosts.toml": configuration.REGISTRIES.encode(),
+            "Corefile": configuration.COREFILE.encode(),
+            "pods/coredns.yaml": yaml.safe_dump(configuration.dns_pod()).encode(),
+        }
+        for name, content in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            write_private(folder / name, content)
+        endpoint = self._client.api.create_endpoint_config(ipv4_address=cluster.node_address(node))
+        self._client.containers.create(
+            cluster.node_image,
+            name=self.container(node),
+            hostname=node,
+            labels=cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: node},
+            environment={
+                "ADDRESS": cluster.node_address(node),
+                "MACHINE": cluster.address(MACHINE_HOST),
+                "SERVICES": SERVICE_SUBNET,
+                "ZONE": cluster.nodes[node],
+                "CORES": str(_CORES),
+                "MEMORY_KIB": str(_MEMORY_KIB),
+            },
+            network=cluster.network,
+            networking_config={cluster.network: endpoint},
+            mounts=[
+                Mount(configuration.FOLDER, str(folder), type="bind", read_only=True),
+                Mount("/registry", str(socket_folder(cluster)), type="bind", read_only=True),
+                Mount("/var/lib/containerd", self.volume(f"{node}-images")),
+                Mount(KUBELET_FOLDER, self.volume(f"{node}-kubelet")),
+                Mount(configuration.ADDRESSES, self.volume("addresses")),
+                Mount(DISKS, self.volume("disks")),
+            ],
+            tmpfs={"/run": "exec"},
+            cap_add=["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE", "IPC_LOCK"],
+            security_opt=["seccomp=unconfined", "apparmor=unconfined", "label=disable"],
+            cgroupns="private",
+            userns_mode="host",
+            log_config=docker.types.LogConfig(type="json-file", config={"max-size": "10m", "max-file": "2"}),
+        )

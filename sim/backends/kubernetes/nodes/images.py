@@ -1,0 +1,71 @@
+"""Which image of the local engine a node gets for a reference."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from docker.errors import APIError, DockerException
+from requests.exceptions import RequestException
+
+from sim.backends.containers.engine import no_answer
+from sim.backends.images.layers import exported
+from sim.backends.images.reference import repository_of, short_reference
+from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.documented_images import resolve_documented
+from sim.backends.kubernetes.drilled import STAND_IN
+from sim.backends.kubernetes.nodes.configuration import PAUSE
+from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
+from sim.topology.load import parse_topology
+from sim.topology.resolved_image import ResolvedImage
+
+if TYPE_CHECKING:
+    import docker
+
+
+@dataclass(frozen=True, slots=True)
+class NodeImage:
+    """``manifest`` is a digest in the registry. ``replacement``: what runs in place of an image that sim knows."""
+
+    manifest: str
+    replacement: ResolvedImage | None = None
+
+
+class NodeImages:
+    """Safe to share between threads."""
+
+    def __init__(self, client: docker.DockerClient, cluster: Cluster, say: Callable[[str], None]) -> None:
+        self._client = client
+        self._cluster = cluster
+        self._say = say
+        self._topology = parse_topology(cluster.topology, "the cluster's topology")
+        self._resolved: dict[str, ResolvedImage | None] = {}
+        self._resolving: dict[str, threading.Lock] = {}
+
+    def find(self, reference: str) -> NodeImage | None:
+        """None if the engine does not have it and sim cannot build it. Raises RigError when a build fails."""
+        name = short_reference(reference)
+        if repository_of(name) in {STAND_IN, repository_of(PAUSE)}:
+            return self._local(self._cluster.pause_image)
+        with self._resolving.setdefault(name, threading.Lock()):
+            known = self._resolved.get(name)
+            if name not in self._resolved or (known and self._id(known.reference) is None):
+                known = resolve_documented(self._client, self._topology, reference, self._say, self._cluster)
+                self._resolved[name] = known
+        if known:
+            return self._local(known.reference, known)
+        return self._local(reference) or (self._local(self._cluster.tools_image) if name == PYTHON_IMAGE else None)
+
+    def _local(self, reference: str, replacement: ResolvedImage | None = None) -> NodeImage | None:
+        found = self._id(reference)
+        return NodeImage(exported(self._client, found), replacement) if found else None
+
+    def _id(self, reference: str) -> str | None:
+        try:
+            return str(self._client.api.inspect_image(reference)["Id"])
+        except APIError:  # also a reference that is none
+            return None
+        except (DockerException, RequestException) as error:
+            raise no_answer(error) from error

@@ -1,0 +1,46 @@
+"""Answers the nodes' pulls, and tells each waiting pod in an Event what it gets, or why it gets nothing."""
+
+from __future__ import annotations
+
+import logging
+
+from sim.backends.images.reference import short_reference
+from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.drilled import STAND_IN
+from sim.backends.kubernetes.events import Events
+from sim.backends.kubernetes.nodes.images import NodeImages
+from sim.backends.kubernetes.nodes.registry import DIGEST_TAG, socket_folder, start_registry
+from sim.backends.kubernetes.resources import PODS, Object
+from sim.errors import SimError
+
+_log = logging.getLogger(__name__)
+
+
+def serve_pulls(context: AgentContext, events: Events) -> None:
+    images, pods = NodeImages(context.engine, context.cluster, _log.info), context.cache.store(PODS)
+
+    def tell(reference: str, kind: str, reason: str, message: str) -> None:
+        for pod in pods.objects():
+            if pod["status"].get("phase") == "Pending" and short_reference(reference) in _images_of(pod):
+                events.record(pod, kind, reason, f'Image "{short_reference(reference)}" {message}')
+
+    def manifest_of(reference: str) -> str | None:
+        try:
+            found = images.find(reference)
+        except SimError as error:
+            tell(reference, "Warning", "ImageMissing", f"cannot be had: {error.what} {error.evidence}")
+            raise
+        if found is None:
+            advice = f"docker pull or docker build it, or use the image {STAND_IN}"
+            tell(reference, "Warning", "ImageMissing", f"is not in the local engine: {advice}")
+        elif used := found.replacement:
+            about = f"runs as {used.reference}, {used.software} {used.version}; {used.reason}"
+            tell(reference, "Normal", "ImageReplaced", about.removesuffix("; "))
+        return found.manifest if found else None
+
+    start_registry(socket_folder(context.cluster), manifest_of)
+
+
+def _images_of(pod: Object) -> set[str]:
+    containers = (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
+    return {short_reference(each["image"]).replace(f":{DIGEST_TAG}", "@sha256:") for each in containers}

@@ -1,0 +1,68 @@
+"""Whether sim's own cluster can be used."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.drilled import STAND_IN
+from sim.backends.kubernetes.nodes.power import is_off
+from sim.backends.kubernetes.nodes.system_objects import METRICS_API
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import API_SERVICES, NODES, PODS, SERVICE_ACCOUNTS, Object, name_of
+from sim.errors import Refused
+from sim.topology.plan.cluster import DNS_POD
+
+_NOT_USABLE = frozenset({"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"})
+
+
+def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
+    """What is missing until a pod can be created, is scheduled, finds names, and has metrics."""
+    found = {name_of(node): node for node in api.items(NODES)}
+    powered = [name for name in nodes if not is_off(found.get(name))]
+    if waiting := [name for name in powered if name not in found or not _usable(found[name])]:
+        return f"not Ready: {', '.join(waiting)}"
+    if api.get(SERVICE_ACCOUNTS, DNS_POD.namespace, "default") is None:
+        return "the controller manager has not created the default ServiceAccounts"
+    serving = {name_of(pod) for pod in api.items(PODS, DNS_POD.namespace) if has_condition(pod, "Ready")}
+    if waiting := [name for name in powered if f"coredns-{name}" not in serving]:
+        return f"no DNS on {', '.join(waiting)}"
+    if not has_condition(api.get(API_SERVICES, "", METRICS_API) or {}, "Available"):
+        return "metrics-server does not answer"
+    return _stand_in_unready(api)
+
+
+def ready_at(api: KubernetesApi) -> dict[str, str]:
+    """Node → when its kubelet last reported that it is ready; empty if it is not."""
+    return {
+        name_of(node): each["lastHeartbeatTime"] if each["status"] == "True" else ""
+        for node in api.items(NODES)
+        for each in node["status"].get("conditions", ())
+        if each["type"] == "Ready"
+    }
+
+
+def not_back(api: KubernetesApi, before: Mapping[str, str]) -> str | None:
+    """Which nodes have not reported ready since :func:`ready_at` gave ``before``."""
+    now = ready_at(api)
+    waiting = [node for node, at in before.items() if now.get(node, "") in {"", at}]
+    return f"not back: {', '.join(waiting)}" if waiting else None
+
+
+def _usable(node: Object) -> bool:
+    return has_condition(node, "Ready") and _NOT_USABLE.isdisjoint(
+        each["key"] for each in node["spec"].get("taints", ())
+    )
+
+
+def _stand_in_unready(api: KubernetesApi) -> str | None:
+    pod = {"metadata": {"generateName": "sim-"}, "spec": {"containers": [{"name": "any", "image": STAND_IN}]}}
+    try:
+        admitted = api.request("POST", PODS.path(DNS_POD.namespace), pod, parameters={"dryRun": "All"}).json()
+    except Refused as error:
+        return error.evidence if "sim-stand-in" in error.evidence else None  # else it is a policy of the user's
+    return (
+        None
+        if "command" in admitted["spec"]["containers"][0]
+        else f"the admission policy of {STAND_IN} is not in force"
+    )

@@ -1,0 +1,103 @@
+"""The registry from which nodes pull every image: it answers with what the local engine has under that name.
+
+It listens on a Unix socket that only the nodes have, so no pod can read the engine's images.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import re
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from socketserver import ThreadingUnixStreamServer
+from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+from sim.backends.images.layers import MANIFEST_TYPE, blob_path
+from sim.backends.kubernetes.cluster import Cluster
+from sim.errors import SimError
+
+Manifest = Callable[[str], str | None]
+"""An image's reference → the digest of its manifest; None for an image that cannot be had."""
+
+DIGEST_TAG = "sha256-"
+"""A tag that stands for a digest; see :mod:`.admission`."""
+_PATH = re.compile(r"/v2/(?P<repository>.+)/(?:manifests|blobs)/(?P<name>[^/]+)")
+_log = logging.getLogger(__name__)
+
+
+def socket_folder(cluster: Cluster) -> Path:
+    return cluster.folder / "registry"
+
+
+def start_registry(folder: Path, manifest_of: Manifest) -> ThreadingUnixStreamServer:
+    class Handler(_Handler):
+        find = staticmethod(manifest_of)
+
+    (folder / "socket").unlink(missing_ok=True)
+    opened = os.open(folder, os.O_RDONLY)
+    try:
+        server = _Server(f"/proc/self/fd/{opened}/socket", Handler)  # a socket's path has at most 107 bytes
+    finally:
+        os.close(opened)
+    threading.Thread(target=server.serve_forever, name="registry", daemon=True).start()
+    return server
+
+
+def reference_of(registry: str, repository: str, tag: str) -> str:
+    name = f"{registry}/{repository}" if registry else repository
+    return f"{name}@sha256:{tag.removeprefix(DIGEST_TAG)}" if tag.startswith(DIGEST_TAG) else f"{name}:{tag}"
+
+
+class _Server(ThreadingUnixStreamServer):
+    daemon_threads = True
+    request_queue_size = 256
+
+
+class _Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    find: Manifest
+
+    def do_HEAD(self) -> None:
+        self._answer()
+
+    def do_GET(self) -> None:
+        if path := self._answer():
+            with path.open("rb") as file:
+                self.connection.sendfile(file)
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):  # a node that has lost its power, or its patience
+            super().handle()
+
+    def _answer(self) -> Path | None:
+        """Sends the head, and returns the body."""
+        try:
+            digest = self._digest() or ""
+            path = blob_path(digest)
+            status = HTTPStatus.OK if path else HTTPStatus.NOT_FOUND
+        except SimError as error:
+            _log.warning("%s: %s", self.path, error)
+            digest, path, status = "", None, HTTPStatus.SERVICE_UNAVAILABLE
+        self.send_response(status)
+        self.send_header("Content-Type", MANIFEST_TYPE if "/manifests/" in self.path else "application/octet-stream")
+        self.send_header("Content-Length", str(path.stat().st_size if path else 0))
+        self.send_header("Docker-Content-Digest", digest)
+        self.end_headers()
+        return path
+
+    def _digest(self) -> str | None:
+        url = urlsplit(self.path)
+        asked = _PATH.fullmatch(url.path)
+        if asked is None or ":" in asked["name"]:
+            return asked and asked["name"]
+        registry = parse_qs(url.query).get("ns", [""])[0]  # containerd tells a mirror whom it would have asked
+        return self.find(reference_of(registry, asked["repository"], asked["name"]))
+
+    def log_message(self, *_arguments: Any) -> None:
+        """Each start of a container asks."""

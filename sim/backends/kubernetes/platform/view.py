@@ -1,0 +1,142 @@
+"""Reads a platform's servers through the API alone: states, commands, logs and names. It works on any cluster."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+
+from sim.backends.containers.log_lines import parse_log
+from sim.backends.control import ServerState
+from sim.backends.kubernetes import streams
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.platform.pods import ServerPods
+from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, name_of, namespace_of
+from sim.errors import Refused, RigError, Unreachable
+from sim.manifests.read.values import amount
+from sim.topology.plan.model import Plan
+
+# Values are read from the input: a command line is in the API server's audit log, and in the node's process list.
+_WITH_VARIABLES = 'while IFS= read -r line && [ -n "$line" ]; do export "$line"; done; exec "$@"'
+
+
+def main_container(pod: Object) -> Object:
+    found: Object = pod["spec"]["containers"][0]
+    return found
+
+
+def main_status(pod: Object) -> Object:
+    """Raises Unreachable until the kubelet has reported on the container."""
+    for status in pod["status"].get("containerStatuses", ()):
+        if status["name"] == main_container(pod)["name"]:
+            return dict(status)
+    raise Unreachable(f"{name_of(pod)} has no container.", next_step=f"kubectl describe pod {name_of(pod)}")
+
+
+class PodView:
+    """The reading half of :class:`sim.backends.control.Inspection`. A server is the first container of its pod."""
+
+    def __init__(self, api: KubernetesApi, plan: Plan, namespaces: Sequence[str] = ("",)) -> None:
+        self.api = api
+        self.pods = ServerPods(api, plan, namespaces)
+        self._plan = plan
+
+    def state(self, server: str) -> ServerState:
+        try:
+            pod = self.pods.of(server)
+            status, container = main_status(pod), main_container(pod)
+        except Unreachable:
+            return ServerState("missing")
+        running = status["state"].get("running")
+        ended = {} if running else status["state"].get("terminated") or status["lastState"].get("terminated", {})
+        limits = container.get("resources", {}).get("limits", {})
+        return ServerState(
+            state="running" if running else "exited" if ended else "created",
+            exit_code=ended.get("exitCode"),
+            oom_killed=ended.get("reason") == "OOMKilled",
+            started_at=(running or ended).get("startedAt") or "",
+            memory_limit_bytes=round(amount(limits.get("memory", 0)) or 0),
+            cpu_limit_cores=float(amount(limits.get("cpu", 0)) or 0),
+            command=tuple(container.get("args", ())),
+            image_digest=status.get("imageID", "").rpartition("@")[2],
+        )
+
+    def states(self) -> Mapping[str, str]:
+        return {server.name: self.state(server.name).state for server in self._plan.servers}
+
+    def execute(
+        self, server: str, argv: Sequence[str], environment: Mapping[str, str] | None = None
+    ) -> tuple[int, str]:
+        pod, (command, variables) = self.pods.of(server), _with_variables(argv, environment or {})
+        return streams.execute(self.api, pod, main_container(pod)["name"], command, variables)
+
+    def stream(
+        self, server: str, argv: Sequence[str], environment: Mapping[str, str], stdin: Iterable[bytes] = ()
+    ) -> Iterator[bytes]:
+        pod, (command, variables) = self.pods.of(server), _with_variables(argv, environment)
+        given = (chunk for chunks in ([variables], stdin) for chunk in chunks if chunk)
+        return streams.stream_command(self.api, pod, main_container(pod)["name"], command, given)
+
+    def environment(self, server: str) -> tuple[str, ...]:
+        return tuple(sorted(self.variables(server)))
+
+    def variables(self, server: str) -> dict[str, str]:
+        """As the container has them, with those from Secrets."""
+        code, output = self.execute(server, ("cat", "/proc/self/environ"))
+        if code:
+            raise RigError(f"The environment of {server} cannot be read.", evidence=output[-300:])
+        return {name: value for name, _, value in (each.partition("=") for each in output.split("\0")) if name}
+
+    def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
+        container = main_container(self.pods.of(server))
+        texts = [*self.variables(server).values(), *container.get("command", ()), *container.get("args", ())]
+        return tuple(sorted(name for name, value in values.items() if any(value in text for text in texts)))
+
+    def resolve(self, server: str, name: str) -> tuple[str, ...]:
+        """A Service's own address is replaced by those of the ready pods to which it leads."""
+        code, output = self.execute(server, ("getent", "ahostsv4", name))
+        if code not in {0, 2}:
+            raise RigError(f"{server} cannot resolve names.", evidence=output[-300:])
+        found = {line.split()[0] for line in output.splitlines() if line.strip()}
+        services = (each for namespace in self.pods.namespaces for each in self.api.items(SERVICES, namespace))
+        for service in [each for each in services if each["spec"].get("clusterIP") in found]:
+            selector = f"kubernetes.io/service-name={name_of(service)}"
+            slices = self.api.items(ENDPOINT_SLICES, namespace_of(service), labelSelector=selector)
+            endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
+            if ready := {endpoint["addresses"][0] for endpoint in endpoints if endpoint["conditions"].get("ready")}:
+                found = found - {service["spec"]["clusterIP"]} | ready
+        return tuple(sorted(found))
+
+    def logs(self, server: str, tail: int | str = "all") -> str:
+        try:
+            lines = self._stamped(server, {} if tail == "all" else {"tailLines": str(tail)})
+        except Unreachable as error:
+            return str(error)
+        return "".join(line.partition(" ")[2] + "\n" for line in lines)
+
+    def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
+        began_s = time.time() - time.monotonic()
+        since = datetime.fromtimestamp(max(0, math.floor(began_s + since_s)), UTC)
+        lines = parse_log("\n".join(self._stamped(server, {"sinceTime": f"{since:%FT%TZ}"})), began_s)
+        return tuple(line for line in lines if line[0] >= since_s)
+
+    def _stamped(self, server: str, parameters: Mapping[str, str]) -> list[str]:
+        """A restart makes a new container, and drills also read what a server wrote before they killed it."""
+        pod, texts = self.pods.of(server), []
+        path, asked = PODS.path(namespace_of(pod), name_of(pod), "log"), {"timestamps": "true", **parameters}
+        for previous in ("true", "false"):
+            with suppress(Refused):  # there is no such run
+                which = {"container": main_container(pod)["name"], "previous": previous}
+                texts.append(self.api.request("GET", path, parameters=asked | which).text)
+        # While a container is down, both are the same run. One that was removed has a notice in place of its log.
+        return [line for text in dict.fromkeys(texts) for line in text.splitlines() if line[:1].isdigit()]
+
+
+def _with_variables(argv: Sequence[str], environment: Mapping[str, str]) -> tuple[Sequence[str], bytes]:
+    """The command, and the first bytes of its input."""
+    if not environment:
+        return argv, b""
+    lines = "".join(f"{name}={value}\n" for name, value in environment.items())
+    return ("sh", "-c", _WITH_VARIABLES, "sh", *argv), f"{lines}\n".encode()

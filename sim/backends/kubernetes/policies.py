@@ -1,0 +1,49 @@
+"""Converts the API server's NetworkPolicies, Pods and Namespaces into the values of the rig's policy engine."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.topology.marked_yaml import MarkedDocument
+from sim.topology.policy.fields import Field
+from sim.topology.policy.manifests import read_policy
+from sim.topology.policy.objects import EVERYTHING, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
+from sim.topology.problems import spell_path
+
+
+def policy_of(found: Object) -> tuple[NetworkPolicy, str]:
+    """The policy, and what the engine cannot express in it; empty if nothing.
+
+    Such a policy fails closed: it isolates its pods, all of its namespace if the selector is in doubt, and allows
+    nothing.
+    """
+    metadata = {"name": name_of(found), "namespace": namespace_of(found)}
+    document = MarkedDocument({"metadata": {**metadata}, "spec": {"podSelector": {}, **found.get("spec", {})}})
+    policy = read_policy(Field(document, (), document.data))
+    if not document.problems:
+        return policy, ""
+    doubtful = {problem.path[:2] for problem in document.problems}
+    closed = replace(
+        policy,
+        pod_selector=EVERYTHING if ("spec", "podSelector") in doubtful else policy.pod_selector,
+        policy_types=tuple(Direction) if ("spec", "policyTypes") in doubtful else policy.policy_types,
+        ingress=(),
+        egress=(),
+    )
+    return closed, "; ".join(f"{spell_path(problem.path)}: {problem.message}" for problem in document.problems)
+
+
+def pod_of(found: Object, address: str) -> Pod:
+    spec = found["spec"]
+    sidecars = [one for one in spec.get("initContainers", ()) if one.get("restartPolicy") == "Always"]
+    ports = tuple(
+        PodPort(port["containerPort"], Protocol(port["protocol"]), port.get("name"))
+        for container in (*spec["containers"], *sidecars)
+        for port in container.get("ports", ())
+    )
+    return Pod(name_of(found), namespace_of(found), found["metadata"].get("labels") or {}, (address,), ports)
+
+
+def namespace_from(found: Object) -> Namespace:
+    return Namespace.named(name_of(found), found["metadata"].get("labels"))

@@ -1,0 +1,1 @@
+"""Ports on loopback for the Services of type LoadBalancer and NodePort."""

@@ -1,0 +1,104 @@
+"""The stand-in for a cloud's load balancer and for node ports: a port of 127.0.0.1 for each TCP port of a Service.
+
+The port is the ``nodePort``, unless something else on the machine has it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Mapping
+
+from sim.backends.kubernetes.agent_context import AgentContext
+from sim.backends.kubernetes.api import NOT_FOUND
+from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.events import Events
+from sim.backends.kubernetes.ports.endpoints import service_key, service_ports
+from sim.backends.kubernetes.ports.forwarder import Forwarder
+from sim.backends.kubernetes.ports.local_ports import ANNOTATION_PREFIX, local_port
+from sim.backends.kubernetes.resources import ENDPOINT_SLICES, SERVICES, Object
+from sim.errors import Refused
+from sim.topology.plan.model import LOOPBACK
+
+_LOAD_BALANCER = "LoadBalancer"
+
+_Key = tuple[str, int, int]
+"""The Service's uid, its port and its ``nodePort``, which is 0 if it has none."""
+
+
+def start_load_balancers(context: AgentContext, events: Events) -> None:
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, name="forwarders", daemon=True).start()
+    stores = [context.cache.store(SERVICES), context.cache.store(ENDPOINT_SLICES)]
+    Controller("load balancers", LoadBalancers(context, loop, events).reconcile, stores).start(context.stopping)
+
+
+class LoadBalancers:
+    def __init__(self, context: AgentContext, loop: asyncio.AbstractEventLoop, events: Events) -> None:
+        self._events = events
+        self._context = context
+        self._loop = loop
+        self._forwarders: dict[_Key, Forwarder] = {}
+        self._adopting = True
+        """At first the ports that an earlier agent published come before the node ports, so that clients keep them."""
+
+    def reconcile(self) -> None:
+        store = self._context.cache.store
+        services = store(SERVICES).objects()
+        wanted = {key: service for service in services for key in _exposed(service)}
+        for key in self._forwarders.keys() - wanted.keys():
+            self._forwarders.pop(key).close()
+        ports = {
+            (port.service, port.port): port
+            for port in service_ports(
+                filter(_exposed, services), store(ENDPOINT_SLICES).objects(), self._context.cluster.subnet
+            )
+            if port.protocol == "TCP"
+        }
+        for key, service in wanted.items():
+            port = ports[service_key(service), key[1]]
+            forwarder = self._forwarders.get(key) or Forwarder(self._loop)
+            forwarder.lead_to(port.usable(), sticky=port.sticky)
+            if key not in self._forwarders:
+                self._listen(forwarder, service, key)
+                self._forwarders[key] = forwarder
+        self._adopting = False
+        for service in services:
+            self._publish(service, {key[1]: self._forwarders[key].port for key in _exposed(service)})
+
+    def _listen(self, forwarder: Forwarder, service: Object, key: _Key) -> None:
+        _, port, node_port = key
+        published = local_port(service, port)
+        adopted = (published,) if published and self._adopting else ()
+        forwarder.listen([*adopted, *((node_port,) if node_port else ())])
+        if node_port and forwarder.port not in {node_port, published}:
+            message = f"{LOOPBACK}:{node_port} is in use, so port {port} is at {LOOPBACK}:{forwarder.port}"
+            self._events.record(service, "Warning", "NodePortInUse", message)
+
+    def _publish(self, service: Object, listening: Mapping[int, int]) -> None:
+        annotations = service["metadata"].get("annotations") or {}
+        old = {name: value for name, value in annotations.items() if name.startswith(ANNOTATION_PREFIX)}
+        new = {f"{ANNOTATION_PREFIX}{port}": str(local) for port, local in listening.items()}
+        if old != new:
+            self._patch(service, {"metadata": {"annotations": dict.fromkeys(old) | new}})
+        if service["spec"].get("type") == _LOAD_BALANCER:
+            ports = [{"port": local, "protocol": "TCP"} for local in listening.values()]
+            # Proxy: pods do not reach the Service at this address.
+            ingress = [{"ip": LOOPBACK, "ipMode": "Proxy", "ports": ports}] if ports else None
+            if service.get("status", {}).get("loadBalancer", {}).get("ingress") != ingress:
+                self._patch(service, {"status": {"loadBalancer": {"ingress": ingress}}}, "status")
+
+    def _patch(self, service: Object, change: Object, subresource: str = "") -> None:
+        try:
+            self._context.api.patch(SERVICES, *service_key(service), change, subresource)
+        except Refused as error:
+            if error.code != NOT_FOUND:
+                raise
+
+
+def _exposed(service: Object) -> list[_Key]:
+    spec = service["spec"]
+    if spec.get("type") not in {_LOAD_BALANCER, "NodePort"}:
+        return []
+    uid = service["metadata"]["uid"]
+    return [(uid, port["port"], port.get("nodePort", 0)) for port in spec["ports"] if port["protocol"] == "TCP"]

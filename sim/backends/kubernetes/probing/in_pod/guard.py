@@ -1,0 +1,75 @@
+"""Undoes sim's faults once sim no longer renews its Lease, and then deletes everything that sim has made.
+
+Arguments: the Lease's path, and the names of its two annotations: one says that this program watches, the other has
+what is to be undone and deleted.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import ssl
+import sys
+import time
+from http import HTTPStatus
+from http.client import HTTPException, HTTPSConnection
+from pathlib import Path
+from typing import Any
+
+_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+_POLL_S = 2.0
+_MERGE, _JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
+
+
+def _ask(method: str, path: str, body: object = None, kind: str = "application/json") -> Any:
+    """None where the server refuses for good. Raises OSError for what may pass."""
+    tls = ssl.create_default_context(cafile=_ACCOUNT / "ca.crt")
+    server = os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"])
+    connection = HTTPSConnection(*server, timeout=10, context=tls)
+    try:
+        headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}", "Content-Type": kind}
+        connection.request(method, path, None if body is None else json.dumps(body), headers)
+        answer = connection.getresponse()
+        content = answer.read()
+    finally:
+        connection.close()
+    if answer.status == HTTPStatus.TOO_MANY_REQUESTS or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        raise OSError(f"status {answer.status}")
+    if method != "GET":
+        print(method, path, answer.status, flush=True)  # noqa: T201 - the pod's log
+    return json.loads(content) if answer.status < HTTPStatus.MULTIPLE_CHOICES else None
+
+
+def _heal(path: str, lease: Any, stored: str) -> None:
+    """Taking the Lease first keeps a sim that was only slow from going on."""
+    taking = {
+        "metadata": {"resourceVersion": lease["metadata"]["resourceVersion"]},
+        "spec": {"holderIdentity": "guard"},
+    }
+    if _ask("PATCH", path, taking, _MERGE) is not None:
+        duties = json.loads(lease["metadata"]["annotations"][stored])
+        for undo in reversed(duties["undo"]):
+            _ask("PATCH", undo["path"], undo["patch"], _JSON_PATCH)
+        for owner in (*duties["delete"], path):
+            _ask("DELETE", owner)
+
+
+def main(path: str, watching: str, stored: str) -> None:
+    renewed, seen_s = None, time.monotonic()
+    while True:
+        try:
+            lease = _ask("GET", path)
+            if lease is not None and watching not in lease["metadata"]["annotations"]:
+                _ask("PATCH", path, {"metadata": {"annotations": {watching: "true"}}}, _MERGE)
+            # By this pod's own clock: sim's may be wrong.
+            if lease is None or lease["spec"]["renewTime"] != renewed:
+                renewed, seen_s = lease and lease["spec"]["renewTime"], time.monotonic()
+            elif time.monotonic() - seen_s > lease["spec"]["leaseDurationSeconds"]:
+                _heal(path, lease, stored)
+        except (OSError, HTTPException) as error:
+            print(error, flush=True)  # noqa: T201 - as above
+        time.sleep(_POLL_S)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,75 @@
+"""sim's own pods in a cluster, and the policies that let them work there. Those concern no other pair of pods. Pure."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+
+from sim.backends.kubernetes.probing.containers import PYTHON, restricted
+from sim.backends.kubernetes.resources import Object
+
+ROLE = "sim.local/role"
+"""A label of everything that sim makes in somebody's namespace."""
+CLIENTS = ("relay", "load")
+"""The roles that connect to the platform's pods."""
+_RESOURCES = {"requests": {"cpu": "100m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}}
+
+
+def named(role: str, namespace: str, name: str = "") -> Object:
+    return {"name": name or f"sim-{role}", "namespace": namespace, "labels": {ROLE: role}}
+
+
+def is_own(found: Object) -> bool:
+    return ROLE in (found["metadata"].get("labels") or {})
+
+
+def pod_spec(image: str, command: Sequence[str], **of_container: object) -> Object:
+    """It meets ``restricted``, and states what a quota asks for."""
+    container = {"name": "sim", "image": image, "command": list(command), "resources": _RESOURCES}
+    return {
+        "automountServiceAccountToken": False,
+        "enableServiceLinks": False,
+        "terminationGracePeriodSeconds": 1,
+        "containers": [container | {"securityContext": restricted()} | of_container],
+    }
+
+
+def python_spec(image: str, program: str, *arguments: str) -> Object:
+    return pod_spec(image, [*PYTHON, program.replace("$", "$$"), *arguments])
+
+
+def deployment(role: str, namespace: str, spec: Object) -> Object:
+    """Its pod is replaced when somebody evicts it."""
+    labels = {ROLE: role}
+    template = {"metadata": {"labels": labels}, "spec": spec}
+    return {"metadata": named(role, namespace), "spec": {"selector": {"matchLabels": labels}, "template": template}}
+
+
+def way_out(namespace: str) -> Object:
+    own = {"matchExpressions": [{"key": ROLE, "operator": "Exists"}]}
+    spec = {"podSelector": own, "policyTypes": ["Egress"], "egress": [{}]}
+    return {"metadata": named("policy", namespace, "sim-way-out"), "spec": spec}
+
+
+def way_in(namespace: str, role: str, from_role: str) -> Object:
+    """Between two of sim's own pods."""
+    rule = {"from": [{"podSelector": {"matchLabels": {ROLE: from_role}}}]}
+    spec = {"podSelector": {"matchLabels": {ROLE: role}}, "policyTypes": ["Ingress"], "ingress": [rule]}
+    return {"metadata": named("policy", namespace, f"sim-to-{role}"), "spec": spec}
+
+
+def ways_in(home: str, namespace: str, policies: Iterable[Object]) -> list[Object]:
+    """One for each selector that isolates pods there already: a policy for any other pod would isolate that one."""
+    isolating = (each["spec"] for each in policies if "Ingress" in each["spec"]["policyTypes"] and not is_own(each))
+    selectors = sorted({json.dumps(each.get("podSelector", {}), sort_keys=True) for each in isolating})
+    client = {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": home}},
+        "podSelector": {"matchExpressions": [{"key": ROLE, "operator": "In", "values": list(CLIENTS)}]},
+    }
+    return [
+        {
+            "metadata": named("policy", namespace, f"sim-way-in-{number}"),
+            "spec": {"podSelector": json.loads(each), "policyTypes": ["Ingress"], "ingress": [{"from": [client]}]},
+        }
+        for number, each in enumerate(["{}"] if "{}" in selectors else selectors, 1)
+    ]

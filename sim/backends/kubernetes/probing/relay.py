@@ -1,0 +1,128 @@
+"""sim's connections to pods and Services. Each is opened by a pod of sim's, and reaches that through a port-forward."""
+
+from __future__ import annotations
+
+import queue
+import socket
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+
+from sim.backends.kubernetes import streams
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.containers import source_of
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import DEPLOYMENTS, NETWORK_POLICIES, PODS, Object, name_of
+from sim.clock import SystemClock
+from sim.errors import RigError, SimError
+from sim.servers.endpoint import Endpoint
+from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK
+
+_ROLE = "relay"
+_PORT = 8123
+_READY_S = 180.0
+_ANSWER_S = 30.0
+
+
+def ready_pod(cluster: DrilledCluster, role: str) -> Object:
+    """Waits for the one of sim's pods with that role. Raises RigError with what Kubernetes says of it."""
+
+    def pods() -> list[Object]:
+        found = cluster.api.items(PODS, cluster.home, labelSelector=f"{own_pods.ROLE}={role}")
+        return [pod for pod in found if "deletionTimestamp" not in pod["metadata"]]
+
+    def is_decided(found: list[Object]) -> bool:
+        return any(has_condition(pod, "Ready") or "ImagePullBackOff" in str(pod["status"]) for pod in found)
+
+    found = poll(pods, SystemClock(), deadline_s=_READY_S, satisfied=is_decided, poll_s=0.5)
+    if ready := [pod for pod in found if has_condition(pod, "Ready")]:
+        return ready[0]
+    states = [each["state"] for pod in found for each in pod["status"].get("containerStatuses", ())]
+    raise RigError(
+        f"sim's pod {role} in the namespace {cluster.home} did not start.",
+        evidence=str(states or [each["status"].get("conditions") for each in found] or "no pod was admitted")[:400],
+        next_step=f"kubectl -n {cluster.home} get events; if it is the image, --probe-image with one that has Python",
+    )
+
+
+class Relay:
+    """Safe to share between threads."""
+
+    def __init__(self, cluster: DrilledCluster) -> None:
+        self._cluster = cluster
+        self._pod: Object = {}
+        self._lock = threading.Lock()
+        self._listeners: dict[tuple[str, int], socket.socket] = {}
+        self._idle: queue.SimpleQueue[socket.socket] = queue.SimpleQueue()
+
+    def endpoint(self, address: str, port: int) -> Endpoint:
+        """A port on loopback that leads there. Where the other end takes no connection, this one is closed at once."""
+        with self._lock:
+            if (address, port) not in self._listeners:
+                listener = self._listeners[address, port] = socket.create_server((LOOPBACK, 0), backlog=256)
+                first = f"join {address} {port}\n".encode()
+                threading.Thread(target=self._accept, args=(listener, first), name="relay", daemon=True).start()
+            return Endpoint(LOOPBACK, self._listeners[address, port].getsockname()[1])
+
+    def refusal(self, address: str, port: int) -> str:
+        """Why that port takes no connection; empty if it does. Raises RigError when the relay itself fails."""
+        for _ in range(3):  # a connection that was kept may have ended, and the pod may have been replaced
+            try:
+                line = self._idle.get_nowait()
+            except queue.Empty:
+                line, far = socket.socketpair()
+                line.settimeout(_ANSWER_S)
+                self._forward(far, b"")
+            with suppress(OSError), line.makefile("rb") as answers:
+                line.sendall(f"try {address} {port}\n".encode())
+                if answer := answers.readline():
+                    self._idle.put(line)
+                    return answer.decode().strip()
+            line.close()
+            self.find_pod()
+        raise RigError(f"sim's pod {name_of(self._pod)} does not answer.", next_step="run it again")
+
+    def find_pod(self) -> None:
+        self._pod = ready_pod(self._cluster, _ROLE)
+
+    def _accept(self, listener: socket.socket, first: bytes) -> None:
+        with suppress(OSError):
+            while True:
+                client = listener.accept()[0]
+                client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self._forward(client, first)
+
+    def _forward(self, local: socket.socket, first: bytes) -> None:
+        def forward() -> None:
+            with suppress(SimError):  # the client sees its connection end
+                streams.forward(self._cluster.api, self._pod, _PORT, local, first)
+
+        threading.Thread(target=forward, name="port-forward", daemon=True).start()
+
+    def close(self) -> None:
+        for listener in self._listeners.values():
+            with listener, suppress(OSError):
+                listener.shutdown(socket.SHUT_RDWR)
+        while not self._idle.empty():
+            self._idle.get().close()
+
+
+@contextmanager
+def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
+    """Its objects go with the rest of sim's. It reaches no isolated pod before :func:`admit_clients`."""
+    program = source_of("sim.backends.kubernetes.probing.in_pod.relay")
+    spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT))
+    cluster.create(DEPLOYMENTS, own_pods.deployment(_ROLE, cluster.home, spec))
+    relay = Relay(cluster)
+    try:
+        relay.find_pod()
+        yield relay
+    finally:
+        relay.close()
+
+
+def admit_clients(cluster: DrilledCluster, namespace: str) -> None:
+    for policy in own_pods.ways_in(cluster.home, namespace, cluster.api.items(NETWORK_POLICIES, namespace)):
+        cluster.create(NETWORK_POLICIES, policy)

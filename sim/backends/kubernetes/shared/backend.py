@@ -1,0 +1,75 @@
+"""The documented platform, deployed by its team in a cluster of theirs. sim changes none of its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from sim.backends.capabilities import Capability
+from sim.backends.interface import Backend, FoundStack
+from sim.backends.kubernetes.shared.capabilities import LACKS
+from sim.backends.kubernetes.shared.limits import Limits
+from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
+from sim.backends.stack_under_test import StackUnderTest
+from sim.record import KUBERNETES
+from sim.topology.model import EnvironmentName, Topology
+from sim.topology.plan.model import Plan
+
+if TYPE_CHECKING:
+    from sim.backends.kubernetes.shared.cluster import Remit
+
+
+@dataclass(frozen=True)
+class NamedContext(Backend):
+    environment: EnvironmentName
+    limits: Limits
+    say: Say
+
+    runtime = KUBERNETES
+    noun = "cluster"
+
+    def lacks(self, topology: Topology) -> Mapping[Capability, str]:
+        return LACKS
+
+    def documented(self, file: TopologyFile) -> Plan:
+        """Every server that the platform may have there, with the images that the topology names."""
+        from sim.backends.kubernetes.platform.planning import checked_plan
+        from sim.backends.preparing import planner
+        from sim.manifests.render.documented import documented_images
+
+        options = StackOptions(environment=self.environment)
+        on_a_cluster = checked_plan(file, options)
+        plan = planner(file, options, documented_images(file.topology))(on_a_cluster.subnet)
+        kept = {server.name for server in on_a_cluster.servers}
+        return replace(plan, servers=tuple(each for each in plan.servers if each.name in kept), departures=())
+
+    def remit(self, name: str, plan: Plan) -> Remit:
+        from sim.backends.kubernetes.api import Context, KubernetesApi
+        from sim.backends.kubernetes.shared.cluster import Remit
+        from sim.backends.kubernetes.shared.consent import ask_consent
+        from sim.backends.kubernetes.shared.stack import ACTIVITIES, namespaces_of
+
+        return Remit(
+            ask_consent(KubernetesApi(Context(name)), namespaces_of(plan), ACTIVITIES), ACTIVITIES, self.limits
+        )
+
+    def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
+        """Only reads."""
+        from sim.backends.kubernetes.shared.stack import as_it_runs
+
+        file = read_topology_file(topology_path, say)
+        plan = self.documented(file)
+        remit = self.remit(str(name), plan)
+        for namespace, why in remit.consent.refused.items():
+            say(f"left out: the namespace {namespace}, because {why}")
+        return FoundStack(str(name), file, as_it_runs(plan, remit.consent))
+
+    @contextmanager
+    def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
+        from sim.backends.kubernetes.shared.stack import shared_stack
+
+        with shared_stack(self.remit(found.name, found.plan), found, self.say) as stack:
+            yield stack

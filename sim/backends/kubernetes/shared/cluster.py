@@ -1,0 +1,155 @@
+"""A shared cluster for the time of one command; see :class:`sim.backends.kubernetes.drilled.DrilledCluster`."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+from sim.backends.control import HostLoad
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.drilled import Activity, Provided, Undo, is_stand_in
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.containers import source_of
+from sim.backends.kubernetes.probing.relay import ready_pod
+from sim.backends.kubernetes.resources import (
+    DEPLOYMENTS,
+    LEASES,
+    NETWORK_POLICIES,
+    SERVICE_ACCOUNTS,
+    Object,
+    Resource,
+    name_of,
+)
+from sim.backends.kubernetes.shared import lease, rights
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.backends.kubernetes.shared.limits import Limits
+from sim.clock import SystemClock
+from sim.errors import RigError
+from sim.servers.endpoint import Endpoint
+from sim.support.waiting import wait_until
+
+_GUARD = "guard"
+_WATCHING_S = 60.0
+_ROLES, _BINDINGS, _CLUSTER_ROLES, _CLUSTER_BINDINGS = (
+    Resource(f"{rights.RBAC}/v1", f"{kind.lower()}s", kind)
+    for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Remit:
+    """What is to be done, where, and within which limits."""
+
+    consent: Consent
+    activities: Collection[Activity]
+    limits: Limits
+
+    def does(self, activity: Activity) -> bool:
+        return activity in self.activities and activity not in self.consent.left_out
+
+
+class SharedCluster:
+    def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold) -> None:
+        self.api = api
+        self.shared = True
+        self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
+        self.home = remit.consent.home
+        self.probe_image = remit.limits.probe_image
+        self.left_out: Mapping[Activity, str] = remit.consent.left_out
+        self._plan = remit
+        self._hold = hold
+        self._ends_s = time.monotonic() + 60 * remit.limits.minutes
+
+    def create(self, resource: Resource, new: Object) -> Object:
+        return self._hold.create(resource, new)
+
+    def image_for(self, reference: str) -> Provided | None:
+        return None if is_stand_in(reference) else Provided()
+
+    def endpoint(self, address: str, port: int) -> Endpoint | None:  # noqa: ARG002 - none
+        return None
+
+    def may_drain(self, node: str) -> bool:
+        return node in self._plan.consent.nodes
+
+    def remember(self, undo: Undo) -> None:
+        self.require_leave()
+        self._hold.remember(undo)
+
+    def forget(self, undo: Undo) -> None:
+        self._hold.forget(undo)
+
+    def require_leave(self) -> None:
+        if self._hold.stop_reason:
+            raise RigError(f"Stopped: {self._hold.stop_reason}.")
+        if time.monotonic() > self._ends_s:
+            limit = f"{self._plan.limits.minutes:g} minutes"
+            raise RigError(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
+
+    def host(self) -> HostLoad | None:
+        return None
+
+    def cpu_s(self, pod: Object) -> float:  # noqa: ARG002 - not on this machine
+        return 0.0
+
+
+@contextmanager
+def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None]) -> Iterator[SharedCluster]:
+    """Nothing is done to a workload before the guard watches. At the end, faults are undone and sim's objects gone."""
+    with lease.holding(api, remit.consent, say) as hold:
+        cluster = SharedCluster(api, remit, hold)
+        say(f"starting sim's guard in {cluster.home}")
+        _start_guard(cluster, remit, hold)
+        yield cluster
+        say("removing sim's objects")
+
+
+def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None:
+    home, allowed = cluster.home, list(filter(remit.does, remit.activities))
+    account = name_of(cluster.create(SERVICE_ACCOUNTS, {"metadata": own_pods.named(_GUARD, home)}))
+
+    def binding(role: Object) -> Object:
+        return {
+            "metadata": {
+                key: role["metadata"][key] for key in ("name", "namespace", "labels") if key in role["metadata"]
+            },
+            "roleRef": {"apiGroup": rights.RBAC, "kind": role["kind"], "name": name_of(role)},
+            "subjects": [{"kind": SERVICE_ACCOUNTS.kind, "name": account, "namespace": home}],
+        }
+
+    rules = [
+        *(rule | {"resourceNames": [lease.NAME]} for rule in rights.rules_of(rights.LEASE)),
+        *rights.rules_of(right for each in allowed for right in rights.UNDOING.get(each, ())),
+    ]
+    for namespace in cluster.namespaces:
+        role = cluster.create(_ROLES, {"metadata": own_pods.named(_GUARD, namespace), "rules": rules})
+        cluster.create(_BINDINGS, binding(role))
+    if remit.consent.nodes:
+        name = f"sim-{_GUARD}-{secrets.token_hex(3)}"
+        rules = [
+            {"apiGroups": [""], "resources": ["nodes"], "verbs": ["patch"], "resourceNames": list(remit.consent.nodes)},
+            {"apiGroups": [rights.RBAC], "resources": ["clusterroles"], "verbs": ["delete"], "resourceNames": [name]},
+        ]
+        role = hold.create(
+            _CLUSTER_ROLES, {"metadata": {"name": name, "labels": {own_pods.ROLE: _GUARD}}, "rules": rules}
+        )
+        hold.create(_CLUSTER_BINDINGS, binding(role), owner=role)
+    cluster.create(NETWORK_POLICIES, own_pods.way_out(home))
+    program = source_of("sim.backends.kubernetes.probing.in_pod.guard")
+    spec = own_pods.python_spec(
+        cluster.probe_image, program, LEASES.path(home, lease.NAME), lease.WATCHED, lease.DUTIES
+    )
+    spec |= {"serviceAccountName": account, "automountServiceAccountToken": True}
+    cluster.create(DEPLOYMENTS, own_pods.deployment(_GUARD, home, spec))
+    ready_pod(cluster, _GUARD)
+
+    def unguarded() -> str | None:
+        found = cluster.api.get(LEASES, home, lease.NAME) or {"metadata": {}}
+        return (
+            None if lease.WATCHED in found["metadata"].get("annotations", {}) else "it has not reached the API server"
+        )
+
+    wait_until(unguarded, "sim's guard watches its Lease", SystemClock(), deadline_s=_WATCHING_S, poll_s=0.5)

@@ -1,0 +1,77 @@
+"""What a cluster's owners allow: by labels on namespaces, nodes and workloads, and by the account's rights."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+
+from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, uid_of
+from sim.backends.kubernetes.shared.rights import Right, missing_rights
+from sim.errors import BadInput
+
+LABEL, ALLOWED, NEVER = "sim.local/drills", "allowed", "never"
+"""``allowed`` on a namespace or a node; ``never`` on a pod that is to be spared."""
+_SYSTEM = "kube-"
+
+
+@dataclass(frozen=True, slots=True)
+class Consent:
+    """``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason."""
+
+    context: str
+    server: str
+    namespaces: Mapping[str, str]
+    refused: Mapping[str, str]
+    left_out: Mapping[Activity, str]
+    nodes: tuple[str, ...]
+
+    @property
+    def home(self) -> str:
+        return next(iter(self.namespaces))
+
+    def __str__(self) -> str:
+        named = ", ".join(f"{name} (uid {uid})" for name, uid in self.namespaces.items())
+        return f"context {self.context} at {self.server}: {named}"
+
+
+def label_of(found: Object | None) -> str:
+    return str(((found or {}).get("metadata", {}).get("labels") or {}).get(LABEL, ""))
+
+
+def ask_consent(api: KubernetesApi, namespaces: Iterable[str], activities: Collection[Activity]) -> Consent:
+    """Changes nothing. The first of ``namespaces`` that is allowed gets sim's pods. Raises BadInput if none is."""
+    allowed: dict[str, str] = {}
+    refused: dict[str, str] = {}
+    left_out: dict[Activity, str] = {}
+    for name in dict.fromkeys(namespaces):
+        missing = missing_rights(api, name, (Activity.OBSERVE, *activities))
+        found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
+        if name.startswith(_SYSTEM):
+            refused[name] = "it is one of Kubernetes' own"
+        elif Activity.OBSERVE in missing:
+            refused[name] = _lacking(missing[Activity.OBSERVE])
+        elif found is None or label_of(found) != ALLOWED:
+            refused[name] = f"it has no label {LABEL}={ALLOWED}" if found else "it does not exist"
+        else:
+            allowed[name] = uid_of(found)
+            left_out |= {activity: _lacking(rights) for activity, rights in missing.items()}
+    if not allowed:
+        labelling = f"kubectl --context {shlex.quote(api.context.name)} label namespace NAME {LABEL}={ALLOWED}"
+        raise BadInput(
+            f"sim may work in no namespace of the context {api.context.name}.",
+            evidence="\n".join(f"{name}: {reason}" for name, reason in refused.items()),
+            next_step=f"its owner runs: {labelling}; --print-role prints the rights that sim needs",
+        )
+    drains = Activity.DRAIN in activities and Activity.DRAIN not in left_out
+    nodes = tuple(map(name_of, api.items(NODES, labelSelector=f"{LABEL}={ALLOWED}"))) if drains else ()
+    if drains and not nodes:
+        left_out[Activity.DRAIN] = f"no node has the label {LABEL}={ALLOWED}"
+    return Consent(api.context.name, api.server, allowed, refused, left_out, nodes)
+
+
+def _lacking(rights: list[Right]) -> str:
+    more = f" and {len(rights) - 3} more" if len(rights) > 3 else ""
+    return f"the account may not {', '.join(map(str, rights[:3]))}{more}"

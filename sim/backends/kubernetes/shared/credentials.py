@@ -1,0 +1,69 @@
+"""Finds the plan's secrets in a shared cluster: in the servers' environments, and in what ExternalSecrets have made."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+from sim.backends.kubernetes.operators.kinds import EXTERNAL_SECRETS
+from sim.backends.kubernetes.operators.objects import secret_values
+from sim.backends.kubernetes.platform.view import PodView
+from sim.backends.kubernetes.resources import SECRETS, name_of
+from sim.errors import Refused, RigError, SimError
+from sim.servers.vault.entries import vault_places
+from sim.topology.model import Topology
+from sim.topology.plan.model import PLACEHOLDER, Plan, ServerSpec
+
+_AT_ONCE = 8
+_FIELD = re.compile(r"\{\{ *\.(\w+) *\}\}")
+
+
+class _Found(dict[str, str]):
+    def __missing__(self, name: str) -> str:
+        raise RigError(
+            f"The secret {name} was not found in this cluster.",
+            evidence="no server's environment has it, and no Secret that an ExternalSecret makes",
+        )
+
+
+def find_secrets(view: PodView, plan: Plan, topology: Topology) -> Mapping[str, str]:
+    """Asking for one that was not found raises RigError, so only the scenarios that need it are unknown."""
+
+    def of_server(server: ServerSpec) -> dict[str, str]:
+        named = {name: found[1] for name, text in server.environment.items() if (found := PLACEHOLDER.fullmatch(text))}
+        with suppress(SimError):
+            variables = view.variables(server.name) if named else {}
+            return {secret: variables[name] for name, secret in named.items() if name in variables}
+        return {}
+
+    found = _Found(_of_external_secrets(view, plan, topology))
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        for some in pool.map(of_server, plan.servers):
+            found.update(some)
+    return found
+
+
+def _of_external_secrets(view: PodView, plan: Plan, topology: Topology) -> Iterator[tuple[str, str]]:
+    names = {(place.path, place.name): name for name, place in vault_places(topology, plan.secret_names).items()}
+    for namespace in view.pods.namespaces:
+        with suppress(Refused):  # the cluster has no such kind
+            for external in view.api.items(EXTERNAL_SECRETS, namespace):
+                target = external["spec"].get("target", {})
+                values = secret_values(view.api.get(SECRETS, namespace, target.get("name", name_of(external))))
+                values |= filled_in(target.get("template", {}).get("data", {}), values)
+                for each in external["spec"].get("data", ()):
+                    name = names.get((each["remoteRef"]["key"], each["remoteRef"].get("property")))
+                    if name and each["secretKey"] in values:
+                        yield name, values[each["secretKey"]]
+
+
+def filled_in(templates: Mapping[str, str], values: Mapping[str, str]) -> dict[str, str]:
+    """What each ``{{ .KEY }}`` has become, as the password in a server's configuration file."""
+    found: dict[str, str] = {}
+    for name, template in templates.items():
+        parts = _FIELD.split(template)
+        if match := re.fullmatch("([^\n]+?)".join(map(re.escape, parts[::2])), values.get(name, "")):
+            found.update(zip(parts[1::2], match.groups(), strict=True))
+    return found

@@ -1,0 +1,192 @@
+"""sim's hold on namespaces: a Lease in each, which keeps a second drill out and owns everything that sim makes there.
+
+The first namespace's Lease also stores how to undo the faults. A guard pod does that when sim stops renewing it.
+"""
+
+from __future__ import annotations
+
+import getpass
+import json
+import platform
+import secrets
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import asdict
+from datetime import UTC, datetime
+
+from sim.backends.kubernetes.api import CONFLICT, JSON_PATCH, KubernetesApi
+from sim.backends.kubernetes.drilled import Undo, apply_undo
+from sim.backends.kubernetes.probing.own_pods import named
+from sim.backends.kubernetes.resources import LEASES, NAMESPACES, Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent, label_of
+from sim.clock import SystemClock
+from sim.errors import Refused, RigError, SimError
+from sim.support.waiting import poll
+
+NAME = "sim-drill"
+WATCHED, DUTIES = "sim.local/guarded", "sim.local/undo"
+DURATION_S = 20
+_RENEW_S = 3.0
+_REMOVED_S = 90.0
+
+
+class Hold:
+    """Safe to share between threads. ``stop_reason`` is empty for as long as the drills may go on."""
+
+    def __init__(self, api: KubernetesApi, consent: Consent) -> None:
+        self.stop_reason = ""
+        self._api = api
+        self._consent = consent
+        self._holder = f"{getpass.getuser()}@{platform.node()} {secrets.token_hex(3)}"
+        self._leases: dict[str, Object] = {}
+        self._undos: list[Undo] = []
+        self._beyond: list[str] = []
+        self._lock = threading.Lock()
+
+    def take(self, namespace: str, say: Callable[[str], None]) -> None:
+        """Raises RigError while another drill has it."""
+        if earlier := self._api.get(LEASES, namespace, NAME):
+            _take_over(self._api, earlier, self._consent, say)
+        spec = {"holderIdentity": self._holder, "leaseDurationSeconds": DURATION_S, "renewTime": _now()}
+        metadata = named("lease", namespace, NAME) | {"annotations": {DUTIES: self._duties(namespace)}}
+        try:
+            self._leases[namespace] = self._api.create(LEASES, {"metadata": metadata, "spec": spec})
+        except Refused as error:
+            if error.code == CONFLICT:
+                raise RigError(f"Another drill has just begun in the namespace {namespace}.") from error
+            raise
+        self.renew()
+
+    def create(self, resource: Resource, new: Object, owner: Object | None = None) -> Object:
+        """An object without a namespace needs an ``owner`` of its own kind, or is deleted by its path."""
+        owner = owner or self._leases.get(namespace_of(new))
+        if owner is None:
+            self._beyond.append(resource.path("", name_of(new)))
+            self.renew()
+            return self._api.create(resource, new)
+        reference = {key: owner[key] for key in ("apiVersion", "kind")} | {"name": name_of(owner), "uid": uid_of(owner)}
+        reference["blockOwnerDeletion"] = owner["kind"] == LEASES.kind  # so the next drill finds the names free
+        return self._api.create(resource, new | {"metadata": new["metadata"] | {"ownerReferences": [reference]}})
+
+    def remember(self, undo: Undo) -> None:
+        self._undos.append(undo)
+        self.renew()
+
+    def forget(self, undo: Undo) -> None:
+        with suppress(ValueError):
+            self._undos.remove(undo)
+        with suppress(SimError):  # the next renewal stores it
+            self.renew()
+
+    def renew(self) -> None:
+        """Raises SimError, also when a Lease is no longer ours."""
+        with self._lock:
+            for namespace in list(self._leases):
+                patch = [
+                    {"op": "test", "path": "/spec/holderIdentity", "value": self._holder},
+                    {"op": "replace", "path": "/spec/renewTime", "value": _now()},
+                    {
+                        "op": "add",
+                        "path": f"/metadata/annotations/{DUTIES.replace('/', '~1')}",
+                        "value": self._duties(namespace),
+                    },
+                ]
+                path = LEASES.path(namespace, NAME)
+                self._api.request("PATCH", path, patch, headers={"Content-Type": JSON_PATCH}, timeout_s=DURATION_S / 2)
+
+    def _duties(self, namespace: str) -> str:
+        is_home = namespace == self._consent.home
+        others = [*self._beyond, *(LEASES.path(each, NAME) for each in self._leases if each != namespace)]
+        duties = {"undo": list(map(asdict, self._undos)), "delete": others} if is_home else {"undo": [], "delete": []}
+        return json.dumps(duties | {"namespace_uid": self._consent.namespaces[namespace]})
+
+    def keep(self, ended: threading.Event) -> None:
+        clock = SystemClock()
+        renewed_s = clock.now_s()
+        while not ended.wait(_RENEW_S):
+            try:
+                self.renew()
+                renewed_s = clock.now_s()
+                for name in self._consent.namespaces:
+                    if label_of(self._api.get(NAMESPACES, "", name)) != ALLOWED:
+                        self.stop_reason = f"the namespace {name} has lost its label {LABEL}"
+            except SimError as error:
+                if clock.now_s() - renewed_s > DURATION_S / 2:
+                    self.stop_reason = f"sim's Lease is lost: {error.evidence or error.what}"
+
+    def release(self) -> None:
+        """If an undo fails, the Leases stay, and the guard tries again."""
+        for undo in reversed(self._undos):
+            apply_undo(self._api, undo)
+        for path in self._beyond:
+            with suppress(Refused):
+                self._api.request("DELETE", path)
+        for lease in reversed(self._leases.values()):
+            _delete(self._api, lease)
+
+
+@contextmanager
+def holding(api: KubernetesApi, consent: Consent, say: Callable[[str], None]) -> Iterator[Hold]:
+    hold, ended = Hold(api, consent), threading.Event()
+    keeper = threading.Thread(target=hold.keep, args=(ended,), name="lease", daemon=True)
+    keeper.start()
+    try:
+        for namespace in consent.namespaces:
+            hold.take(namespace, say)
+        yield hold
+    finally:
+        ended.set()
+        hold.release()
+
+
+def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callable[[str], None]) -> None:
+    """Heals what a dead drill has left, if its guard has not."""
+    namespace, holder = namespace_of(lease), lease["spec"].get("holderIdentity")
+    say(f"looking whether the drill of {holder} in {namespace} is still alive")
+
+    def renewed_at() -> object:
+        return (api.get(LEASES, namespace, NAME) or {"spec": {}})["spec"].get("renewTime")
+
+    before = lease["spec"].get("renewTime")
+    latest = poll(renewed_at, SystemClock(), deadline_s=DURATION_S, satisfied=lambda now: now != before, poll_s=1.0)
+    if latest not in {None, before}:
+        raise RigError(
+            f"{holder} is running a drill in the namespace {namespace}.", next_step="wait until it has ended"
+        )
+    duties = json.loads((lease["metadata"].get("annotations") or {}).get(DUTIES, "{}"))
+    if duties.get("namespace_uid") != consent.namespaces[namespace]:
+        raise RigError(
+            f"The Lease {namespace}/{NAME} was written in another cluster or namespace, so it heals nothing.",
+            evidence=f"it names the uid {duties.get('namespace_uid')}, not {consent.namespaces[namespace]}",
+            next_step=f"kubectl --context {consent.context} -n {namespace} delete lease {NAME}",
+        )
+    # Whoever may write this Lease must not be able to have another's account patch things elsewhere.
+    places = [f"/namespaces/{each}/" for each in consent.namespaces]
+    for undo in (Undo(**each) for each in reversed(duties["undo"])):
+        is_ours = (
+            any(place in undo.path for place in places) or undo.path.removeprefix("/api/v1/nodes/") in consent.nodes
+        )
+        if is_ours and ".." not in undo.path and apply_undo(api, undo):
+            say(f"healed: {undo.what}")
+    _delete(api, lease)
+
+
+def _delete(api: KubernetesApi, lease: Object) -> None:
+    """With all that it owns, which is gone when this returns."""
+    namespace = namespace_of(lease)
+    with suppress(Refused):  # another's by now
+        api.delete(
+            LEASES, namespace, NAME, {"propagationPolicy": "Foreground", "preconditions": {"uid": uid_of(lease)}}
+        )
+
+    def is_gone() -> bool:
+        found = api.get(LEASES, namespace, NAME)
+        return found is None or uid_of(found) != uid_of(lease)
+
+    if not poll(is_gone, SystemClock(), deadline_s=_REMOVED_S, poll_s=0.5):
+        raise RigError(f"sim's objects in the namespace {namespace} are still being deleted.")
+
+
+def _now() -> str:
+    return f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"

@@ -1,0 +1,144 @@
+"""The platform in a shared cluster as a :class:`sim.backends.stack_under_test.StackUnderTest`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from typing import NoReturn
+
+from sim.backends.capabilities import Capability
+from sim.backends.containers.host import describe_without_engine
+from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
+from sim.backends.control import HostLoad, Usage, without
+from sim.backends.interface import FoundStack
+from sim.backends.kubernetes.api import Context, KubernetesApi
+from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.platform.network import with_addresses
+from sim.backends.kubernetes.platform.pods import ServerPods
+from sim.backends.kubernetes.platform.view import PodView, main_container
+from sim.backends.kubernetes.probing.relay import Relay, admit_clients, relay_in
+from sim.backends.kubernetes.readiness import has_condition
+from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.shared.capabilities import LACKS
+from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster, shared_cluster
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.backends.kubernetes.shared.credentials import find_secrets
+from sim.backends.preparing import Say
+from sim.clock import SystemClock
+from sim.errors import BadInput, RigError, Unreachable
+from sim.record import Host, ServerRow, StartupSpan
+from sim.servers.clients import LiveServers
+from sim.servers.endpoint import Endpoint
+from sim.support.waiting import poll
+from sim.topology.plan.model import Plan, ServerSpec
+from sim.verdict import Fidelity
+
+_ADMITTED_S = 10.0
+ACTIVITIES = (Activity.OBSERVE, Activity.COMMANDS, Activity.LEDGERS)
+
+
+def namespaces_of(plan: Plan) -> list[str]:
+    """The application's comes first."""
+    return list(dict.fromkeys((plan.namespace, *(server.namespace for server in plan.servers))))
+
+
+def as_it_runs(plan: Plan, consent: Consent) -> Plan:
+    """Only the servers that have a pod where sim may look. Raises BadInput if there is none."""
+    for activity, why in consent.left_out.items():
+        raise BadInput(f"Scenarios have to {activity}, and {why}.", next_step="sim run --print-role")
+    pods = ServerPods(KubernetesApi(Context(consent.context)), plan, tuple(consent.namespaces)).all()
+    if not pods:
+        raise BadInput(
+            f"No server of the environment {plan.environment} runs in {', '.join(consent.namespaces)}.",
+            next_step="another --env or --topology; for any other platform, sim verify --context",
+        )
+    servers = tuple(_with_image(server, pods[server.name]) for server in plan.servers if server.name in pods)
+    return with_addresses(replace(plan, servers=servers), pods)
+
+
+def _with_image(server: ServerSpec, pod: Object) -> ServerSpec:
+    """Only the name is known of what the nodes have pulled."""
+    reference, image = main_container(pod)["image"], server.image
+    if reference == image.reference:
+        return server
+    fidelity = Fidelity.STAND_IN if reference.startswith("sim/") else Fidelity.SAME_SOFTWARE
+    return replace(
+        server, image=replace(image, reference=reference, fidelity=fidelity, reason="the cluster runs another image")
+    )
+
+
+class _Inspection(PodView):
+    def __init__(self, cluster: SharedCluster, relay: Relay, plan: Plan) -> None:
+        super().__init__(cluster.api, plan, cluster.namespaces)
+        self._cluster = cluster
+        self._relay = relay
+
+    def endpoints(self, server: str) -> Mapping[int, Endpoint]:
+        self._cluster.require_leave()
+        address = self.pods.of(server)["status"].get("podIP")
+        if not address:
+            raise Unreachable(f"The pod of {server} has no address yet.")
+        return {port.number: self._relay.endpoint(address, port.number) for port in self._plan.server(server).ports}
+
+    def endpoint(self, server: str, port: str) -> Endpoint:
+        return self.endpoints(server)[self._plan.server(server).port(port).number]
+
+    def ready(self, server: str) -> bool:
+        with suppress(Unreachable):
+            return has_condition(self.pods.of(server), "Ready")
+        return False
+
+    def usage(self, server: str) -> Usage:
+        raise RigError(f"The usage of {server} cannot be read: {LACKS[Capability.USAGE]}.")
+
+    def host(self) -> HostLoad | None:
+        return None
+
+    def release(self) -> None:
+        """Nothing is kept between scenarios."""
+
+
+class SharedStack:
+    def __init__(self, cluster: SharedCluster, relay: Relay, found: FoundStack, consent: Consent) -> None:
+        self.id, self.plan, self._consent = found.name, found.plan, consent
+        view = self._view = _Inspection(cluster, relay, found.plan)
+        self.secrets = find_secrets(view, found.plan, found.file.topology)
+        self.control = without(view, LACKS)
+        self.servers = LiveServers(self.plan, view.endpoint, self.secrets, view.execute, view.stream)
+
+    def rows(self) -> tuple[ServerRow, ...]:
+        def row(server: ServerSpec) -> ServerRow:
+            state, ready = self._view.state(server.name).state, self._view.ready(server.name)
+            return server_row(server, state, dict, lambda: None if ready else "its pod is not Ready")
+
+        with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
+            return tuple(pool.map(row, self.plan.servers))
+
+    def timeline(self) -> tuple[StartupSpan, ...]:
+        return ()
+
+    def logs(self, server: str) -> str:
+        return self._view.logs(server)
+
+    def machine(self) -> Host:
+        return replace(describe_without_engine(), engine=str(self._consent))
+
+    def reset(self) -> NoReturn:
+        raise RigError("A cluster of yours is not reset.")
+
+
+@contextmanager
+def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedStack]:
+    with shared_cluster(KubernetesApi(Context(found.name)), remit, say) as cluster, relay_in(cluster) as relay:
+        for namespace in cluster.namespaces:
+            admit_clients(cluster, namespace)
+        stack = SharedStack(cluster, relay, found, remit.consent)
+        served = [each for each in found.plan.servers if each.ports and stack.control.ready(each.name)]
+        poll(
+            lambda: not any(relay.refusal(each.address, each.ports[0].number) for each in served),
+            SystemClock(),
+            deadline_s=_ADMITTED_S,  # for the policies that admit the relay
+        )
+        yield stack

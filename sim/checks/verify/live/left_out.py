@@ -1,0 +1,12 @@
+"""What was not tried on a shared cluster, because its owners have not allowed it or it is not there."""
+
+from __future__ import annotations
+
+from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+
+
+def left_out(step: Step, what: str, why: str, *, on_purpose: bool = True) -> Result:
+    """One that was not left out ``on_purpose`` makes the whole verdict unknown."""
+    rule = Rule(f"{step}-left-out", step, Severity.ERROR, "It was not tried on this cluster")
+    message = f"Left out: {what}, because {why}."
+    return rule.unknown("", message, aspect=what, origin=Origin.SIM, beyond_fidelity=on_purpose)

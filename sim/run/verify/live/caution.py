@@ -1,0 +1,88 @@
+"""What makes drills safe beside other people: they begin from health, hit few at once, and watch the bystanders."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+
+from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.shared.consent import NEVER, label_of
+from sim.errors import RigError
+from sim.history import History, Outcome
+from sim.manifests.discover.model import Workload
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.sampling import answering_port, sampling
+from sim.run.verify.live.view import View
+
+SHARE_AT_ONCE = 0.25
+_WINDOW_S = 15.0
+
+
+def is_spared(view: View, workload: Workload) -> bool:
+    """By its owner's label, or because nothing would replace its pod."""
+    controller = view.controller(workload)
+    return not controller or NEVER in map(label_of, (controller, *view.pods(workload)))
+
+
+def in_batches(workloads: Sequence[Workload], of_all: int) -> list[Sequence[Workload]]:
+    size = math.ceil(SHARE_AT_ONCE * of_all)
+    return [workloads[first : first + size] for first in range(0, len(workloads), size or 1)]
+
+
+def unhealthy(view: View, workloads: Sequence[Workload]) -> list[Workload]:
+    """Those that lack a ready pod, or are in the middle of a rollout."""
+    controlled = ((each, view.controller(each)) for each in workloads)
+    return [each for each, live in controlled if not view.is_complete(each) or (live and health_of(live) != HEALTHY)]
+
+
+def require_health(platform: Deployed) -> None:
+    view = platform.view
+    causes = platform.wait_for(platform.workloads, lambda each: not unhealthy(view, [each]), "waiting for health")
+    if causes:
+        raise RigError(
+            f"A drill starts only from health, and {len(causes)} of the workloads are not healthy.",
+            evidence="; ".join(f"{known.name}: {cause.message}" for known, cause in list(causes.items())[:3]),
+            next_step="mend them, or let their rollout finish",
+        )
+
+
+def error_rate_exceeded(answers: Sequence[tuple[str, bool]], most_percent: float) -> RigError | None:
+    """``answers``: a workload, and whether it answered."""
+    failed = [workload for workload, answered in answers if not answered]
+    if not answers:
+        return RigError("Stopped: sim no longer sees the workloads that it is not disrupting.")
+    if 100 * len(failed) <= most_percent * len(answers):
+        return None
+    return RigError(
+        f"Stopped: {len(failed)} of the last {len(answers)} requests to undisturbed workloads have failed.",
+        evidence=", ".join(sorted(set(failed)))[:300],
+        next_step="find what they depend on; or a higher --error-limit",
+    )
+
+
+@contextmanager
+def watching_bystanders(
+    platform: Deployed, bystanders: Sequence[Workload], most_percent: float
+) -> Iterator[Callable[[], None]]:
+    """Yields a check that raises RigError once too many requests to them have failed in the last seconds."""
+    recorder = replace(platform.recorder, history=History(), origin_s=0.0)
+    began_s = recorder.clock.now_s()
+
+    def check() -> None:
+        since_s = recorder.clock.now_s() - _WINDOW_S
+        recent = [(each.target, each.outcome is Outcome.OK) for each in recorder.history if each.t_s >= since_s]
+        if since_s > began_s and bystanders and (error := error_rate_exceeded(recent, most_percent)):
+            raise error
+
+    with ExitStack() as samplers:
+        running = [
+            samplers.enter_context(sampling(platform, recorder, each, answering_port(platform, each)))
+            for each in bystanders
+        ]
+        try:
+            yield check
+        finally:
+            for each in running:
+                each.stop.set()

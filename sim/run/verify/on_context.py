@@ -1,0 +1,28 @@
+"""``sim verify --context``: what it needs in a cluster of the user's, and what it would do there."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from sim.backends.kubernetes.drilled import Activity
+from sim.checks.verify.result import Step
+from sim.manifests.discover.inventory import Inventory
+
+_ACTIVITIES = {
+    Step.STARTS: (),
+    Step.ISOLATED: (Activity.PROBE, Activity.LEDGERS),
+    Step.SURVIVES: (Activity.LEDGERS, Activity.KILL, Activity.DRAIN, Activity.DELETE, Activity.ROLL_OUT),
+    Step.FAST: (Activity.LOAD,),
+}
+
+
+def activities_of(steps: Sequence[Step]) -> tuple[Activity, ...]:
+    """Empty if no step uses a cluster."""
+    live = [step for step in steps if step in _ACTIVITIES]
+    return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *_ACTIVITIES[step])))
+
+
+def namespaces_of(inventory: Inventory) -> Iterator[str]:
+    """Those with workloads, the one with the most first."""
+    return (name for name, _ in Counter(each.namespace for each in inventory.workloads).most_common())
