@@ -36,34 +36,9 @@ _OPTION_NAMES = {
     "images": "--image",
     "no_policies": "--no-policies",
 }
-_REPEATED = (
-    "topology_path",
-    "limits",
-    "images",
-    "policies",
-    "no_policies",
-    "only",
-    "reuse",
-    "stack",
-    "project",
-    "context_name",
-    "probe_image",
-    "on",
-    "strict",
-)
-_NOT_ON_A_CONTEXT = (
-    "limits",
-    "images",
-    "policies",
-    "no_policies",
-    "only",
-    "reuse",
-    "stack",
-    "project",
-    "keep",
-    "jobs",
-    "runtime",
-)
+_WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "reuse", "stack", "project")
+_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "probe_image", "on", "strict")
+_NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
     "images": "a run in memory runs no image",

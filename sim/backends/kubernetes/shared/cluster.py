@@ -59,7 +59,7 @@ class SharedCluster:
         self.home = remit.consent.home
         self.probe_image = remit.limits.probe_image
         self.left_out: Mapping[Activity, str] = remit.consent.left_out
-        self._plan = remit
+        self._remit = remit
         self._hold = hold
         self._ends_s = time.monotonic() + 60 * remit.limits.minutes
 
@@ -73,7 +73,7 @@ class SharedCluster:
         return None
 
     def may_drain(self, node: str) -> bool:
-        return node in self._plan.consent.nodes
+        return node in self._remit.consent.nodes
 
     def remember(self, undo: Undo) -> None:
         self.require_leave()
@@ -86,7 +86,7 @@ class SharedCluster:
         if self._hold.stop_reason:
             raise RigError(f"Stopped: {self._hold.stop_reason}.")
         if time.monotonic() > self._ends_s:
-            limit = f"{self._plan.limits.minutes:g} minutes"
+            limit = f"{self._remit.limits.minutes:g} minutes"
             raise RigError(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
 
     def host(self) -> HostLoad | None:
