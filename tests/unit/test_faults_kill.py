@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
+
 import pytest
 
 from sim.actions.faults.kill import Kill
@@ -69,3 +72,30 @@ def test_healing_a_kill_waits_until_the_server_is_ready() -> None:
         pass
     assert next(answers, "all calls") == "all calls"
     assert _phases(context)[-1] == ("heal", Outcome.OK)
+
+
+@pytest.mark.parametrize(
+    ("line", "serves_after_s", "outcome", "waited_s"),
+    [
+        (lambda now_s: f"loading {'part ' * int(now_s // 5)}", 35, Outcome.OK, 35),
+        (lambda now_s: f"retry {now_s:.0f}", 35, Outcome.FAILED, 10),
+        (lambda now_s: f"loading {'part ' * int(now_s // 5)}", 1000, Outcome.FAILED, 100),
+    ],
+    ids=["slow", "repeating itself", "endless"],
+)
+def test_a_start_is_waited_for_while_its_log_tells_something_new(
+    line: Callable[[float], str], serves_after_s: float, outcome: Outcome, waited_s: float
+) -> None:
+    control = StubbornControl()
+    context = make_context(control)
+
+    def ready() -> bool:
+        now_s = context.clock.now_s() - context.origin_s
+        control.log["redis"] = line(now_s)
+        return now_s >= serves_after_s
+
+    with suppress(RigError), Kill("redis", ready=ready, ready_deadline_s=10.0).inject(context):
+        pass
+    healed = list(context.history)[-1]
+    assert healed.outcome is outcome
+    assert healed.detail["effect_after_s"] == pytest.approx(waited_s, rel=0.02)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
 from sim.actions.faults.recovery import started
@@ -66,7 +66,8 @@ class CrashLoop:
 
         def back(control: Control) -> EffectCheck:
             check = heal.check(control)
-            return EffectCheck(check.seen, f"{check.evidence} after {loop.crashes} deaths", {"crashes": loop.crashes})
+            evidence = f"{check.evidence} after {loop.crashes} deaths"
+            return replace(check, evidence=evidence, detail={"crashes": loop.crashes})
 
         return fault_handle(
             context,

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import partial
 from types import TracebackType
 from typing import Any, Protocol
 
@@ -16,12 +17,14 @@ from sim.checks.operations import FAULT
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.support.waiting import poll
+from sim.support.stalls import LogStall
 
 INJECT = "inject"
 HEAL = "heal"
 
 _POLL_S = 0.05
+_POLL_SHARE = 0.01
+"""Of the time waited so far: asking often takes the cores that a slow start needs."""
 _EFFECT_DEADLINE_S = 5.0
 
 
@@ -65,12 +68,13 @@ class Fault(Protocol):
 class EffectCheck:
     """Whether an expected state was observed, with the evidence.
 
-    ``detail`` is added to the history next to the evidence.
+    ``detail`` is added to the history next to the evidence. ``starting``: a server that runs and does not serve yet.
     """
 
     seen: bool
     evidence: str
     detail: Mapping[str, Any] = field(default_factory=dict)
+    starting: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,10 +136,12 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         )
 
     def _heal(self) -> None:
+        began_s = self._context.clock.now_s()
         mended = self._take(self._mend_it, HEAL)
         if not mended.seen:
+            waited_s = self._context.clock.now_s() - began_s
             raise RigError(
-                f"{self._target} did not come back within {self._mend_it.deadline_s:g} s after {self._name}.",
+                f"{self._target} did not come back within {waited_s:.0f} s after {self._name}.",
                 evidence=mended.evidence,
                 next_step=f"sim logs {self._target.partition(',')[0]}",
             )
@@ -147,7 +153,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         began_s = context.clock.now_s()
         try:
             step.act(context.control)
-            check = _wait(context, step)
+            check = wait_for_effect(context, step.check, step.deadline_s)
         except SimError as error:
             check = EffectCheck(seen=False, evidence=str(error), detail={"rig_error": True} if phase == HEAL else {})
         effect_after_s = round(context.clock.now_s() - began_s, 4)
@@ -182,11 +188,18 @@ def heal_by(undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectChe
     return Step(lambda control: apply_all(undo_steps, control), check, deadline_s)
 
 
-def _wait(context: ScenarioContext, step: Step) -> EffectCheck:
-    return poll(
-        lambda: step.check(context.control),
-        context.clock,
-        deadline_s=step.deadline_s,
-        satisfied=lambda check: check.seen,
-        poll_s=_POLL_S,
-    )
+def wait_for_effect(
+    context: ScenarioContext, check: Callable[[Control], EffectCheck], deadline_s: float
+) -> EffectCheck:
+    """The last answer of ``check``. For a server that is starting, the deadline counts from its log's last news."""
+    clock, control = context.clock, context.control
+    began_s = clock.now_s()
+    stalls: dict[str, LogStall] = {}
+    while not (found := check(control)).seen:
+        now_s = clock.now_s()
+        if found.starting and found.starting not in stalls:
+            stalls[found.starting] = LogStall(now_s, deadline_s, partial(control.logs, found.starting))
+        if stalls[found.starting].stalled(now_s) if found.starting else now_s > began_s + deadline_s:
+            break
+        clock.sleep_s(max(_POLL_S, _POLL_SHARE * (now_s - began_s)))
+    return found

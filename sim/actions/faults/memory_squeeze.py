@@ -57,6 +57,7 @@ class MemorySqueeze:
                 back and seen.seen,
                 f"limited to {state.memory_limit_bytes} bytes again, {seen.evidence}{killed}",
                 {"oom_killed": state.oom_killed},
+                seen.starting,
             )
 
         return fault_handle(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 
 from sim.actions.faults.fault import EffectCheck, Step
@@ -28,10 +29,10 @@ def serving(control: Control, target: str, ready: Callable[[], bool]) -> EffectC
     try:
         serves = ready()
     except SimError as error:
-        return EffectCheck(seen=False, evidence=f"container running, {error.what}", detail=detail)
+        return EffectCheck(seen=False, evidence=f"container running, {error.what}", detail=detail, starting=target)
     if serves:
         return EffectCheck(seen=True, evidence="container running, serving")
-    return EffectCheck(seen=False, evidence="container running, not serving yet", detail=detail)
+    return EffectCheck(seen=False, evidence="container running, not serving yet", detail=detail, starting=target)
 
 
 def all_serving(control: Control, targets: Sequence[str], ready: Callable[[str], bool]) -> EffectCheck:
@@ -39,7 +40,7 @@ def all_serving(control: Control, targets: Sequence[str], ready: Callable[[str],
     for target in targets:
         check = serving(control, target, partial(ready, target))
         if not check.seen:
-            return EffectCheck(seen=False, evidence=f"{target}: {check.evidence}", detail=check.detail)
+            return replace(check, evidence=f"{target}: {check.evidence}")
     return EffectCheck(seen=True, evidence=f"{len(targets)} servers running, serving")
 
 

@@ -6,12 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, wait_for_effect
 from sim.actions.faults.recovery import all_serving, serving
 from sim.backends.control import Control
 from sim.backends.undo import UndoStep, apply_all
 from sim.checks.operations import ROLLED
-from sim.errors import SimError
+from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until
@@ -56,7 +56,7 @@ class Rolling:
             self._before[server] = (state.started_at, state.image_digest)
         for server in self.servers:
             began_s = context.clock.now_s()
-            self._until(context, partial(self.may_stop, server), f"{server} may be stopped")
+            self._wait_until_spare(context, server)
             down_s = context.clock.now_s()
             if self.change_image:
                 variant = control.retag_image(server)
@@ -65,7 +65,7 @@ class Rolling:
             else:
                 control.stop(server)
                 control.start(server)
-            self._until(context, partial(self._serves, control, server), f"{server} serves again")
+            self._wait_until_serving(context, server)
             context.record_at(
                 down_s,
                 ROLLED,
@@ -76,14 +76,21 @@ class Rolling:
                 down_s=round(context.clock.now_s() - down_s, 3),
             )
 
-    def _until(self, context: ScenarioContext, condition: Callable[[], bool], what: str) -> None:
+    def _wait_until_spare(self, context: ScenarioContext, server: str) -> None:
         def evidence() -> str | None:
             try:
-                return None if condition() else "not yet"
+                return None if self.may_stop(server) else "not yet"
             except SimError as error:  # a starting server may not answer yet
                 return str(error)
 
-        wait_until(evidence, what, context.clock, deadline_s=self.deadline_s)
+        wait_until(evidence, f"{server} may be stopped", context.clock, deadline_s=self.deadline_s)
+
+    def _wait_until_serving(self, context: ScenarioContext, server: str) -> None:
+        began_s = context.clock.now_s()
+        check = partial(serving, target=server, ready=partial(self.ready, server))
+        if not (found := wait_for_effect(context, check, self.deadline_s)).seen:
+            what = f"{server} serves again: not so after {context.clock.now_s() - began_s:.0f} s."
+            raise RigError(what, evidence=found.evidence, next_step=f"sim logs {server}")
 
     def _rolled(self, control: Control) -> EffectCheck:
         fresh = [server for server in self.servers if self._is_new(control, server)]
@@ -102,10 +109,7 @@ class Rolling:
                 apply_all((UndoStep("start", server),), control)
             elif control.state(server).image_digest != self._before.get(server, ("", ""))[1]:
                 apply_all((UndoStep("image", server),), control)
-                self._until(context, partial(self._serves, control, server), f"{server} serves again")
+                self._wait_until_serving(context, server)
 
     def _restored(self, control: Control) -> EffectCheck:
         return all_serving(control, self.servers, self.ready)
-
-    def _serves(self, control: Control, server: str) -> bool:
-        return serving(control, server, partial(self.ready, server)).seen
