@@ -27,6 +27,7 @@ from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import LABEL_COMPONENT, LABEL_VERSION, LocalImages, local_images
+from sim.backends.images.tools import stop_tools
 from sim.errors import BadInput, RigError
 from sim.support.conda_forge import cache_folder
 from sim.topology.resolved_image import ResolvedImage
@@ -181,6 +182,7 @@ def _obtained(
                     failures.append(error)
         except BaseException:
             supply.builder.stop.set()
+            stop_tools()
             pool.shutdown(wait=False, cancel_futures=True)
             raise
     if failures:

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from sim.backends.images.resolution import ImageUnavailableError
 
 _TAIL = 600
+_RUNNING: set[subprocess.Popen[str]] = set()
 
 
 def run_tool(
@@ -15,13 +16,26 @@ def run_tool(
 ) -> str:
     """The program's output. Raises ImageUnavailableError: ``failure``, and the end of that output."""
     try:
-        done = subprocess.run(
-            command, capture_output=True, text=True, errors="replace", timeout=deadline_s, check=False, env=environment
+        process = subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace", env=environment
         )
-    except subprocess.TimeoutExpired as error:
-        raise ImageUnavailableError(f"{failure} within {deadline_s} s") from error
     except OSError as error:
         raise ImageUnavailableError(f"{failure}: {error}") from error
-    if done.returncode:
-        raise ImageUnavailableError(failure, (done.stderr or done.stdout)[-_TAIL:])
-    return done.stdout
+    with process:
+        _RUNNING.add(process)
+        try:
+            output, errors = process.communicate(timeout=deadline_s)
+        except subprocess.TimeoutExpired as error:
+            raise ImageUnavailableError(f"{failure} within {deadline_s} s") from error
+        finally:
+            _RUNNING.discard(process)
+            process.kill()
+    if process.returncode:
+        raise ImageUnavailableError(failure, (errors or output)[-_TAIL:])
+    return output
+
+
+def stop_tools() -> None:
+    """Ends those that other threads wait for. Ctrl-C reaches them by itself; a SIGTERM to sim does not."""
+    for process in tuple(_RUNNING):
+        process.terminate()
