@@ -11,11 +11,13 @@ import yaml
 from click.testing import CliRunner
 
 from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.operators.kinds import is_stand_in
+from sim.backends.kubernetes.operators.kinds import is_defined_by_sim
 from sim.backends.kubernetes.probing.killing import kill
+from sim.backends.kubernetes.resources import DEPLOYMENTS, NODES, STATEFUL_SETS
 from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.credentials import filled_in
+from sim.backends.kubernetes.shared.lease import is_within
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
@@ -116,7 +118,7 @@ def test_a_stand_in_operator_yields_once_another_has_written_its_definition(mana
         {"manager": manager, "fieldsV1": {"f:spec": {"f:versions": {}}}},
         {"manager": "kube-apiserver", "fieldsV1": {"f:status": {}}},
     ]
-    assert is_stand_in({"metadata": {"managedFields": writers}}) is stands_in
+    assert is_defined_by_sim({"metadata": {"managedFields": writers}}) is stands_in
 
 
 def test_a_password_is_read_back_from_the_file_that_a_template_made_of_it() -> None:
@@ -125,3 +127,21 @@ def test_a_password_is_read_back_from_the_file_that_a_template_made_of_it() -> N
 
     assert filled_in(templates, made) == {"USER": "shop", "PASSWORD": "a+b"}
     assert filled_in(templates, {"sim.conf": "changed by hand"}) == {}
+
+
+@pytest.mark.parametrize(
+    ("path", "is_ours"),
+    [
+        (DEPLOYMENTS.path("shop", "web"), True),
+        (STATEFUL_SETS.path("shop", "db.v2"), True),
+        (NODES.path("", "drill-1"), True),
+        (NODES.path("", "other"), False),
+        (DEPLOYMENTS.path("bank", "web"), False),
+        (DEPLOYMENTS.path("bank", "web") + "?note=/namespaces/shop/", False),
+        (DEPLOYMENTS.path("shop", "../../bank/deployments/web"), False),
+        ("/api/v1/namespaces/shop/secrets/db", False),
+    ],
+)
+def test_an_undo_that_a_dead_drill_left_is_applied_only_where_drills_are_allowed(path: str, is_ours: bool) -> None:
+    consent = Consent("staging", "https://127.0.0.1:9", {"shop": "uid"}, {}, {}, ("drill-1",))
+    assert is_within(path, consent) is is_ours

@@ -9,7 +9,7 @@ from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.controller import Controller
 from sim.backends.kubernetes.gitops.application import APPLICATIONS, DEFINITION, NAMESPACE
 from sim.backends.kubernetes.gitops.syncing import Syncer
-from sim.backends.kubernetes.operators.kinds import DEFINITIONS, is_stand_in
+from sim.backends.kubernetes.operators.kinds import DEFINITIONS, is_defined_by_sim
 from sim.backends.kubernetes.resources import NAMESPACES, Object, name_of, namespace_of
 from sim.clock import SystemClock
 from sim.errors import Refused, SimError
@@ -37,7 +37,7 @@ def start_gitops(context: AgentContext) -> None:
 
 
 def _stands_in(context: AgentContext) -> bool:
-    return is_stand_in(context.api.get(DEFINITIONS, "", name_of(DEFINITION)))
+    return is_defined_by_sim(context.api.get(DEFINITIONS, "", name_of(DEFINITION)))
 
 
 class _Applications:

@@ -12,6 +12,8 @@ from sim.backends.kubernetes.resources import Object, Resource
 
 STAND_IN = "sim.local/stand-in"
 """An annotation: the product that sim replaces in making this object."""
+REFRESHED = "sim.local/refreshed"
+"""An annotation of a pod: when it changes, the kubelet updates the pod's mounted files at once."""
 
 DEFINITIONS = Resource("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition")
 EXTERNAL_SECRETS = Resource("external-secrets.io/v1", "externalsecrets", "ExternalSecret")
@@ -163,7 +165,7 @@ def definition_name(resource: Resource) -> str:
     return f"{resource.plural}.{resource.api_version.partition('/')[0]}"
 
 
-def is_stand_in(defined: Object | None) -> bool:
+def is_defined_by_sim(defined: Object | None) -> bool:
     """Whether nobody but sim has written this definition's schema. A real operator's installation does."""
     writers = defined["metadata"].get("managedFields", ()) if defined else ()
     return all(each["manager"] == "sim" for each in writers if "f:versions" in each["fieldsV1"].get("f:spec", {}))

@@ -1,7 +1,7 @@
 """The objects for a RabbitmqCluster, with the names, labels, paths and probe that the RabbitMQ Cluster Operator gives.
 
-Nodes find each other by a list instead of asking the Kubernetes API, which pods do not reach here. There is no preStop
-hook, with which the real operator keeps a node running for as long as a queue would lose its majority without it.
+Nodes find each other by a list, as on a stack, instead of asking the Kubernetes API. There is no preStop hook, with
+which the real operator keeps a node running for as long as a queue would lose its majority without it.
 """
 
 from __future__ import annotations

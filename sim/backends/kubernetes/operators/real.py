@@ -15,7 +15,7 @@ from sim.backends.images.layers import exported
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.health import HEALTHY, health_of
-from sim.backends.kubernetes.operators.kinds import DEFINITIONS
+from sim.backends.kubernetes.operators.kinds import DEFINITIONS, REFRESHED
 from sim.backends.kubernetes.operators.start import define_kinds
 from sim.backends.kubernetes.probing.containers import restricted
 from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of
@@ -132,6 +132,6 @@ def _unready(api: KubernetesApi, deployments: Sequence[Object]) -> str | None:
     for namespace in set(map(namespace_of, waiting)):
         for pod in api.items(PODS, namespace):
             with suppress(Refused):
-                seen = {"sim.local/refreshed": pod["metadata"]["resourceVersion"]}
+                seen = {REFRESHED: pod["metadata"]["resourceVersion"]}
                 api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": seen}})
     return f"not available: {', '.join(map(name_of, waiting))}" if waiting else None

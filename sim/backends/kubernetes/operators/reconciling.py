@@ -12,10 +12,11 @@ from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.operators.kinds import (
     CUSTOM_KINDS,
     DEFINITIONS,
+    REFRESHED,
     STAND_IN,
     definition_name,
     ignored_fields,
-    is_stand_in,
+    is_defined_by_sim,
 )
 from sim.backends.kubernetes.resources import (
     CONFIG_MAPS,
@@ -33,7 +34,6 @@ from sim.backends.kubernetes.resources import (
 from sim.errors import BadInput, Refused
 
 _RESOURCES = {each.kind: each for each in (CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES, STATEFUL_SETS)}
-_REFRESHED = "sim.local/refreshed"
 _INVALID = frozenset({"400", "422"})
 """Refusals that last until the custom resource changes."""
 
@@ -63,7 +63,7 @@ class Reconciler:
         self._definitions.synced.wait()
         return (
             self._cache.store(resource).objects()
-            if is_stand_in(self._definitions.get("", definition_name(resource)))
+            if is_defined_by_sim(self._definitions.get("", definition_name(resource)))
             else []
         )
 
@@ -82,7 +82,7 @@ class Reconciler:
             mounted = (volume.get("secret", {}).get("secretName") for volume in pod["spec"].get("volumes", ()))
             if namespace_of(pod) == namespace and secret in mounted:
                 with suppress(Refused):  # it has ended meanwhile
-                    self._api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": {_REFRESHED: version}}})
+                    self._api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": {REFRESHED: version}}})
 
     def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
         """For each object of that kind. One that is wrong says so in its status, and holds up no other.

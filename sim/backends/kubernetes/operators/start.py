@@ -6,7 +6,13 @@ from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.operators.certificates import certificates_controller
 from sim.backends.kubernetes.operators.external_secrets import external_secrets_controller
-from sim.backends.kubernetes.operators.kinds import CUSTOM_KINDS, DEFINITIONS, definition, definition_name, is_stand_in
+from sim.backends.kubernetes.operators.kinds import (
+    CUSTOM_KINDS,
+    DEFINITIONS,
+    definition,
+    definition_name,
+    is_defined_by_sim,
+)
 from sim.backends.kubernetes.operators.monitoring import monitoring_controller
 from sim.backends.kubernetes.operators.rabbitmq import rabbitmq_controller
 from sim.backends.kubernetes.operators.traefik import traefik_controller
@@ -33,7 +39,9 @@ def start_operators(context: AgentContext) -> None:
 
 def define_kinds(api: KubernetesApi) -> None:
     kinds = {
-        of: kind for of, kind in CUSTOM_KINDS.items() if is_stand_in(api.get(DEFINITIONS, "", definition_name(of)))
+        of: kind
+        for of, kind in CUSTOM_KINDS.items()
+        if is_defined_by_sim(api.get(DEFINITIONS, "", definition_name(of)))
     }
     names = {name_of(api.apply(DEFINITIONS, definition(resource, kind))) for resource, kind in kinds.items()}
 

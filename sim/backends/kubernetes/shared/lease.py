@@ -8,6 +8,7 @@ from __future__ import annotations
 import getpass
 import json
 import platform
+import re
 import secrets
 import threading
 from collections.abc import Callable, Iterator
@@ -18,7 +19,7 @@ from datetime import UTC, datetime
 from sim.backends.kubernetes.api import CONFLICT, JSON_PATCH, KubernetesApi
 from sim.backends.kubernetes.drilled import Undo, apply_undo
 from sim.backends.kubernetes.probing.own_pods import named
-from sim.backends.kubernetes.resources import LEASES, NAMESPACES, Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.resources import LEASES, NAMESPACES, NODES, Object, Resource, name_of, namespace_of, uid_of
 from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent, label_of
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, SimError
@@ -29,6 +30,7 @@ WATCHED, DUTIES = "sim.local/guarded", "sim.local/undo"
 DURATION_S = 20
 _RENEW_S = 3.0
 _REMOVED_S = 90.0
+_WORKLOAD_PATH = re.compile(r"/apis/apps/v1/namespaces/(?P<namespace>[a-z0-9-]+)/[a-z]+/[a-z0-9][a-z0-9.-]*")
 
 
 class Hold:
@@ -161,15 +163,17 @@ def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callabl
             evidence=f"it names the uid {duties.get('namespace_uid')}, not {consent.namespaces[namespace]}",
             next_step=f"kubectl --context {consent.context} -n {namespace} delete lease {NAME}",
         )
-    # Whoever may write this Lease must not be able to have another's account patch things elsewhere.
-    places = [f"/namespaces/{each}/" for each in consent.namespaces]
     for undo in (Undo(**each) for each in reversed(duties["undo"])):
-        is_ours = (
-            any(place in undo.path for place in places) or undo.path.removeprefix("/api/v1/nodes/") in consent.nodes
-        )
-        if is_ours and ".." not in undo.path and apply_undo(api, undo):
+        if is_within(undo.path, consent) and apply_undo(api, undo):
             say(f"healed: {undo.what}")
     _delete(api, lease)
+
+
+def is_within(path: str, consent: Consent) -> bool:
+    """Whoever may write a Lease must not be able to have another's account patch things elsewhere."""
+    if found := _WORKLOAD_PATH.fullmatch(path):
+        return found["namespace"] in consent.namespaces
+    return path in {NODES.path("", node) for node in consent.nodes}
 
 
 def _delete(api: KubernetesApi, lease: Object) -> None:
