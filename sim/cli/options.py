@@ -101,7 +101,7 @@ def on_option(command: Command) -> Command:
         type=click.Choice(("containers", "kubernetes")),
         default="containers",
         show_default=True,
-        help="Plain containers, or the rendered overlay on a real control plane with stand-in nodes (sim cluster).",
+        help="Plain containers, or the rendered overlay on a Kubernetes cluster that sim starts (sim cluster).",
     )(command)
 
 

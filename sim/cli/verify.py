@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -25,6 +25,7 @@ from sim.cli import context_options, options
 from sim.cli.output_file import write_output
 from sim.cli.render import kustomize_files
 from sim.cli.spinner import is_animated, say, spinner
+from sim.cli.verify_baseline import baseline_of
 from sim.cli.verify_view import View
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.discover.inventory import Inventory
@@ -32,21 +33,17 @@ from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.render.kustomize.layout import Layout
 from sim.report.printable import one_line
 from sim.report.verify import write
-from sim.report.verify.document import stored_steps
 from sim.report.verify.model import Report
-from sim.report.write import find_run, new_run_directory, point_latest
+from sim.report.write import new_run_directory, point_latest
 from sim.run.verify.context import LiveOptions, Verification
-from sim.run.verify.sources import Sources, at_revision, likely_environment, read_rendered
-from sim.run.verify.verification import Baseline, verify
+from sim.run.verify.sources import Sources, likely_environment, read_rendered
+from sim.run.verify.verification import verify
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import find_project
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.topology.problems import suggest
 from sim.verdict import Status
-
-if TYPE_CHECKING:
-    from sim.backends.kubernetes.shared.cluster import Remit
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
@@ -163,7 +160,9 @@ def verify_manifests(**given: Any) -> int:
         manifests, inventory = sources.read()
         _refuse_unusable(sources, manifests, inventory, live.url)
         if given["print_role"] or given["context_name"]:
-            shared = _on_context(given, inventory, steps, live)
+            from sim.cli.verify_on_context import remit_for  # noqa: PLC0415 - slow to load
+
+            shared = remit_for(given, inventory, steps, live)
             if shared is None:
                 return EXIT_PASS
             live = replace(live, shared=shared)
@@ -173,7 +172,7 @@ def verify_manifests(**given: Any) -> int:
                 topology, given["environment"] or likely_environment(topology, sources, inventory)
             )
         with (
-            _baseline(given["against"], sources, deploys=live.shared is None) as baseline,
+            baseline_of(given["against"], sources, deploys=live.shared is None) as baseline,
             _report_folder(given["reports"]) as folder,
         ):
             context = Verification(inventory, topology, environment, steps, folder, progress, live)
@@ -217,28 +216,6 @@ def _refuse_unusable(sources: Sources, manifests: ManifestSet, inventory: Invent
         from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
 
         target_of(url, inventory)  # refused now, not after the drills
-
-
-def _on_context(given: dict[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
-    """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
-    from sim.backends.kubernetes.api import Context, KubernetesApi  # noqa: PLC0415 - slow to load
-    from sim.backends.kubernetes.shared.cluster import Remit  # noqa: PLC0415
-    from sim.backends.kubernetes.shared.consent import ask_consent  # noqa: PLC0415
-    from sim.run.verify.live.preview import preview  # noqa: PLC0415
-    from sim.run.verify.on_context import activities_of, namespaces_of  # noqa: PLC0415
-
-    activities = activities_of(steps)
-    if not activities:
-        raise BadInput("Steps 1 and 2 use no cluster of yours.", next_step="add a later step, or leave out --context")
-    if given["print_role"]:
-        context_options.print_role(namespaces_of(inventory), activities)
-        return None
-    consent = ask_consent(KubernetesApi(Context(given["context_name"])), namespaces_of(inventory), activities)
-    remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
-    if given["dry_run"]:
-        click.echo("\n".join(preview(inventory, remit, live)))
-        return None
-    return remit
 
 
 def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool) -> tuple[Step, ...]:
@@ -297,32 +274,6 @@ def _documented(path: Path | None, topology: Topology, environment: str, *, soon
         return read_rendered(kustomize_files(path)[0], Layout.of(topology).overlays[environment])
 
     return ThreadPoolExecutor(1).submit(rendered).result if soon else cache(rendered)
-
-
-@contextmanager
-def _baseline(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
-    name, paths = " ".join(against), tuple(map(Path, against))
-    if not against:
-        yield None
-    elif not deploys and not (len(paths) == 1 and _stored_report(paths[0])):
-        raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
-    elif len(paths) == 1 and not paths[0].exists():
-        with at_revision(sources, name) as old:
-            yield Baseline(name, old)
-    elif len(paths) == 1 and (stored := _stored_report(paths[0])):
-        yield Baseline(name, stored_steps(stored))
-    else:
-        yield Baseline(name, replace(sources, paths=paths))
-
-
-def _stored_report(path: Path) -> Path | None:
-    with suppress(BadInput):
-        path = find_run(path) / write.JSON_FILE
-    if path.suffix != ".json" or not path.is_file():
-        return None
-    with suppress(OSError), path.open("rb") as file:
-        return path if b'"sim-verify"' in file.read(100) else None
-    return None
 
 
 @contextmanager

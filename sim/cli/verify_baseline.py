@@ -1,0 +1,41 @@
+"""``sim verify --against``: a Git revision, an earlier report or other paths to compare with."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.report.verify import write
+from sim.report.verify.document import stored_steps
+from sim.report.write import find_run
+from sim.run.verify.sources import Sources, at_revision
+from sim.run.verify.verification import Baseline
+
+
+@contextmanager
+def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
+    name, paths = " ".join(against), tuple(map(Path, against))
+    if not against:
+        yield None
+    elif not deploys and not (len(paths) == 1 and _stored_report(paths[0])):
+        raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
+    elif len(paths) == 1 and not paths[0].exists():
+        with at_revision(sources, name) as old:
+            yield Baseline(name, old)
+    elif len(paths) == 1 and (stored := _stored_report(paths[0])):
+        yield Baseline(name, stored_steps(stored))
+    else:
+        yield Baseline(name, replace(sources, paths=paths))
+
+
+def _stored_report(path: Path) -> Path | None:
+    with suppress(BadInput):
+        path = find_run(path) / write.JSON_FILE
+    if path.suffix != ".json" or not path.is_file():
+        return None
+    with suppress(OSError), path.open("rb") as file:
+        return path if b'"sim-verify"' in file.read(100) else None
+    return None

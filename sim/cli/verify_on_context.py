@@ -1,0 +1,36 @@
+"""``sim verify --context``: what may be done on a cluster of the user's, before anything is."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import click
+
+from sim.backends.kubernetes.api import Context, KubernetesApi
+from sim.backends.kubernetes.shared.cluster import Remit
+from sim.backends.kubernetes.shared.consent import ask_consent
+from sim.backends.kubernetes.shared.limits import Limits
+from sim.checks.verify.result import Step
+from sim.cli import context_options
+from sim.errors import BadInput
+from sim.manifests.discover.inventory import Inventory
+from sim.run.verify.context import LiveOptions
+from sim.run.verify.live.preview import preview
+from sim.run.verify.on_context import activities_of, namespaces_of
+
+
+def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
+    """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
+    activities = activities_of(steps)
+    if not activities:
+        raise BadInput("Steps 1 and 2 use no cluster of yours.", next_step="add a later step, or leave out --context")
+    if given["print_role"]:
+        context_options.print_role(namespaces_of(inventory), activities)
+        return None
+    consent = ask_consent(KubernetesApi(Context(given["context_name"])), namespaces_of(inventory), activities)
+    remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
+    if given["dry_run"]:
+        click.echo("\n".join(preview(inventory, remit, live)))
+        return None
+    return remit
