@@ -19,7 +19,11 @@ from sim.manifests.read.values import amount
 from sim.topology.plan.model import Plan
 
 # Values are read from the input: a command line is in the API server's audit log, and in the node's process list.
-_WITH_VARIABLES = 'while IFS= read -r line && [ -n "$line" ]; do export "$line"; done; exec "$@"'
+# The dot keeps the line breaks at a value's end, which the shell would drop.
+_WITH_VARIABLES = (
+    'while IFS= read -r line && [ -n "$line" ]; do line=$(printf %b. "$line"); export "${line%.}"; done; exec "$@"'
+)
+_ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n"})
 
 
 def main_container(pod: Object) -> Object:
@@ -69,13 +73,13 @@ class PodView:
     def execute(
         self, server: str, argv: Sequence[str], environment: Mapping[str, str] | None = None
     ) -> tuple[int, str]:
-        pod, (command, variables) = self.pods.of(server), _with_variables(argv, environment or {})
+        pod, (command, variables) = self.pods.of(server), with_variables(argv, environment or {})
         return streams.execute(self.api, pod, main_container(pod)["name"], command, variables)
 
     def stream(
         self, server: str, argv: Sequence[str], environment: Mapping[str, str], stdin: Iterable[bytes] = ()
     ) -> Iterator[bytes]:
-        pod, (command, variables) = self.pods.of(server), _with_variables(argv, environment)
+        pod, (command, variables) = self.pods.of(server), with_variables(argv, environment)
         given = (chunk for chunks in ([variables], stdin) for chunk in chunks if chunk)
         return streams.stream_command(self.api, pod, main_container(pod)["name"], command, given)
 
@@ -134,9 +138,9 @@ class PodView:
         return [line for text in dict.fromkeys(texts) for line in text.splitlines() if line[:1].isdigit()]
 
 
-def _with_variables(argv: Sequence[str], environment: Mapping[str, str]) -> tuple[Sequence[str], bytes]:
+def with_variables(argv: Sequence[str], environment: Mapping[str, str]) -> tuple[Sequence[str], bytes]:
     """The command, and the first bytes of its input."""
     if not environment:
         return argv, b""
-    lines = "".join(f"{name}={value}\n" for name, value in environment.items())
+    lines = "".join(f"{name}={value.translate(_ESCAPES)}\n" for name, value in environment.items())
     return ("sh", "-c", _WITH_VARIABLES, "sh", *argv), f"{lines}\n".encode()
