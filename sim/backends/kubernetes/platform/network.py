@@ -50,6 +50,7 @@ class _ThroughApi(PolicyEnforcer):
         self._client = client
         self._running = running
         self._in_cluster = {name: f"{namespace_of(pod)}/{name_of(pod)}" for name, pod in pods.items()}
+        self._planned = {(policy.namespace, policy.name) for policy in cluster.policies}
         self._originals: dict[tuple[str, str], Object | None] = {}
 
     def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
@@ -65,10 +66,12 @@ class _ThroughApi(PolicyEnforcer):
         self._wait_until_in_force()
 
     def remove_policies(self) -> None:
+        self._set_unplanned_aside()
         self.enforce(self.cluster.with_policies(()))
 
     def leave_open(self, direction: Direction) -> None:
         other = next(one for one in Direction if one is not direction)
+        self._set_unplanned_aside()
         self.enforce(self.cluster.with_policies(one_way(self.cluster.policies, other)))
 
     def counters(self) -> Mapping[str, Counters]:
@@ -82,6 +85,15 @@ class _ThroughApi(PolicyEnforcer):
             self._put(key, original)
         if self._originals:
             self._wait_until_in_force()
+
+    def _set_unplanned_aside(self) -> None:
+        """The overlay has policies for its Jobs, too. One that lets a Job in would go on keeping all others out."""
+        for namespace in {pod.namespace for pod in self.cluster.pods}:
+            for policy in self._running.api.items(NETWORK_POLICIES, namespace):
+                key = (namespace, name_of(policy))
+                if key not in self._planned and key not in self._originals:
+                    self._originals[key] = policy
+                    self._put(key, None)
 
     def _put(self, key: tuple[str, str], policy: Object | None) -> None:
         api, (namespace, name) = self._running.api, key
