@@ -15,6 +15,8 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from sim.checks.operations import MACHINE_LOAD
+from sim.history import Observation, only
 from sim.verdict import Status, Verdict
 
 BUSY_SHARE = 0.6
@@ -31,6 +33,11 @@ class DataFault(str):
 def is_busy(outside_share: float | None) -> bool:
     """Whether the machine may be blamed. ``outside_share`` is None where it was not measured."""
     return outside_share is not None and outside_share > BUSY_SHARE
+
+
+def last_outside_share(seen: Sequence[Observation]) -> float | None:
+    loads = only(seen, MACHINE_LOAD)
+    return loads[-1].detail.get("outside_share") if loads else None
 
 
 def busy_machine(outside_share: float) -> str:

@@ -63,6 +63,12 @@ def test_gap_between_confirms_above_the_promised_limit_fails() -> None:
     assert judge_broker_drill(Promise(quiet_ms=600.0))(evidence(failover())).status is Status.PASS
 
 
+@pytest.mark.parametrize(("share", "status"), [(0.9, Status.UNKNOWN), (0.3, Status.FAIL), (None, Status.FAIL)])
+def test_gap_while_others_use_the_machine_says_nothing_about_the_broker(share: float | None, status: Status) -> None:
+    history = [*failover(), seen(HEALED_S, "machine-load", outside_share=share)]
+    assert judge_broker_drill(Promise(quiet_ms=200.0))(evidence(history)).status is status
+
+
 @pytest.mark.parametrize(("marked", "status"), [(True, Status.PASS), (False, Status.FAIL)])
 def test_messages_held_during_the_fault_must_return_with_the_redelivered_flag(marked: bool, status: Status) -> None:
     """Consumers need the flag to process each message only once."""

@@ -24,7 +24,14 @@ from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict
 
-from .broker_recovery import check_nothing_confirmed, check_resumed, check_service, failed_servers, note_new_connections
+from .broker_recovery import (
+    check_no_gap,
+    check_nothing_confirmed,
+    check_resumed,
+    check_service,
+    failed_servers,
+    note_new_connections,
+)
 from .message_order import UNORDERED, Shuffle, is_known, shuffles
 
 BEFORE, AFTER = "before", "after"
@@ -71,7 +78,9 @@ def judge_broker_drill(promise: Promise) -> Callable[[Evidence], Verdict]:
         found = outages(seen, findings, wanted=promise.faults)
         if found:
             no_majority = promise.silent or promise.all_down
-            check_service(publishes, _rate(seen), found, findings, quiet_ms=promise.quiet_ms, no_majority=no_majority)
+            check_service(publishes, _rate(seen), found, findings, no_majority=no_majority)
+            if promise.quiet_ms:
+                check_no_gap(seen, found, promise.quiet_ms, findings)
             note_new_connections(publishes, only(seen, ops.ARRIVAL), found, findings)
             findings.numbers["rpo_ms"] = round(rpo_s(tally, tried, found[0].struck_s(publishes)) * 1000, 1)
             _check_course(seen, promise, found, findings)

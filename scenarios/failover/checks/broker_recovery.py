@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, last_outside_share
 from sim.checks.ledger import named
 from sim.checks.outages import HEAL, Outage
 from sim.checks.recovery import (
@@ -39,13 +39,12 @@ def check_service(
     found: Sequence[Outage],
     findings: Findings,
     *,
-    quiet_ms: float = 0.0,
     no_majority: bool = False,
 ) -> None:
     """Measures the outage of the publisher around all faults together.
 
-    Its messages were due at ``rate_per_s``, 0 if unknown. ``quiet_ms``: the longest allowed gap between confirms (or
-    five times the usual gap, if longer). ``no_majority``: no confirms are possible until nodes are back.
+    Its messages were due at ``rate_per_s``, 0 if unknown. ``no_majority``: no confirms are possible until nodes are
+    back.
     """
     from_s, to_s = found[0].from_s, max(o.to_s for o in found)
     measured = recovery(publishes, from_s, to_s)
@@ -66,7 +65,18 @@ def check_service(
         findings.numbers["after_heal_ms"] = round(after_s * 1000, 1)
     if not (no_majority and math.isfinite(measured.outage_s)):
         # Without a majority the outage lasts as long as the fault and the nodes' boot, which measures the machine.
-        _check_outage(measured, found, tried_until_s, quiet_ms, findings)
+        _check_outage(measured, found, tried_until_s, findings)
+
+
+def check_no_gap(seen: Sequence[Observation], found: Sequence[Outage], quiet_ms: float, findings: Findings) -> None:
+    """Confirms may pause for ``quiet_ms``, or five times their usual gap if that is longer."""
+    measured = recovery(only(seen, ops.PUBLISH), found[0].from_s, max(o.to_s for o in found))
+    if measured is None or not math.isfinite(measured.outage_s):
+        return  # check_service says so
+    gap_ms, bound_ms = measured.outage_s * 1000, max(quiet_ms, 5 * measured.baseline_s * 1000)
+    if gap_ms > bound_ms:
+        line = f"{gap_ms:.0f} ms without a confirm, more than the {bound_ms:.0f} ms allowed as noise"
+        findings.late(line, last_outside_share(seen))
 
 
 def check_nothing_confirmed(publishes: Sequence[Observation], found: Sequence[Outage], findings: Findings) -> None:
@@ -125,9 +135,7 @@ def note_new_connections(
         )
 
 
-def _check_outage(
-    measured: Recovery, found: Sequence[Outage], tried_until_s: float, quiet_ms: float, findings: Findings
-) -> None:
+def _check_outage(measured: Recovery, found: Sequence[Outage], tried_until_s: float, findings: Findings) -> None:
     victim = failed_servers(found)
     tried_s = tried_until_s - found[0].from_s
     if measured.outage_s > RECOVERY_DEADLINE_S and tried_s >= RECOVERY_DEADLINE_S:
@@ -136,12 +144,6 @@ def _check_outage(
         findings.inconclusive.append(
             f"no confirm came after the fault, and the publisher tried for {tried_s:.1f} s only"
         )
-    elif quiet_ms:
-        bound_ms = max(quiet_ms, 5 * measured.baseline_s * 1000)
-        if measured.outage_s * 1000 > bound_ms:
-            findings.failures.append(
-                f"{measured.outage_s * 1000:.0f} ms without a confirm, more than the {bound_ms:.0f} ms allowed as noise"
-            )
 
 
 def _check_steadiness(publishes: Sequence[Observation], from_s: float, findings: Findings) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, last_outside_share
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -80,7 +80,7 @@ def _check_entries(
         if any(what != "unprocessed" or read.target in overtaken for read in found):
             findings.data_fault(line)
         elif found:
-            findings.late(line, _outside_share(seen))
+            findings.late(line, last_outside_share(seen))
     if open_count := written.count(None) + len(bad) - len(final):
         findings.inconclusive.append(f"{open_count} of {len(written)} acknowledged writes were not read to the end")
     if not has_marker:
@@ -124,14 +124,9 @@ def _check_recovery(
         line = f"{len(good)} of {len(tried)} writes succeeded in {RECOVERY_DEADLINE_S:g} s {when}"
         # A busy machine explains timeouts, and no other refusal.
         timed_out = all(write.detail["status"] == _TIMEOUT for write in refused)
-        findings.late(f"{line}: {_answer(refused[-1])}", _outside_share(seen) if timed_out else None)
+        findings.late(f"{line}: {_answer(refused[-1])}", last_outside_share(seen) if timed_out else None)
     else:
         findings.inconclusive.append(f"too few writes were answered {when}")
-
-
-def _outside_share(seen: Sequence[Observation]) -> float | None:
-    loads = only(seen, ops.MACHINE_LOAD)
-    return loads[-1].detail.get("outside_share") if loads else None
 
 
 def _answer(observation: Observation) -> str:
