@@ -74,12 +74,11 @@ def sweep_once(client: docker.DockerClient, stack_id: str) -> Swept:
         gone = sum(
             pool.map(lambda c: _remove_if_present(client.api.remove_container, c["Id"], v=True, force=True), containers)
         )
+        # A node's volume has tens of thousands of files.
+        names = [volume["Name"] for volume in client.api.volumes(filters=_label(stack_id))["Volumes"] or ()]
+        volumes = sum(pool.map(lambda name: _remove_if_present(client.api.remove_volume, name, force=True), names))
     networks = sum(
         _remove_if_present(client.api.remove_network, n["Id"]) for n in client.api.networks(filters=_label(stack_id))
-    )
-    volumes = sum(
-        _remove_if_present(client.api.remove_volume, v["Name"], force=True)
-        for v in client.api.volumes(filters=_label(stack_id))["Volumes"] or ()
     )
     remove_variants(client, stack_id)
     return Swept(gone, networks, volumes)
@@ -128,7 +127,7 @@ def _sweep_until_empty(client: docker.DockerClient, stack_id: str, deadline_s: f
             if now_s - empty_since_s >= quiet_s:
                 state.forget(stack_id)
                 return total
-        if now_s - started_s > deadline_s:
+        if empty_since_s is None and now_s - started_s > deadline_s:
             left = [c["Names"][0].lstrip("/") for c in client.api.containers(all=True, filters=_label(stack_id))]
             raise RigError(
                 f"Stack {stack_id} could not be removed within {deadline_s:.0f} s.",
