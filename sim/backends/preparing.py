@@ -210,9 +210,10 @@ def prepare_images(
 
     Raises RigError when an image or memory is lacking.
     """
-    from sim.backends.containers.engine import refuse_remote  # noqa: PLC0415 - as above
+    from sim.backends.containers.engine import refuse_remote, warn_of_podman  # noqa: PLC0415 - as above
 
     refuse_remote(client)
+    warn_of_podman(client, say)
     planned = planned or planner(document, options, {})(_ANY_SUBNET)
     real = real_services(client, document.topology, options, planned, say)
     images = {**images_for(document.topology, options, say, planned=planned), **real}

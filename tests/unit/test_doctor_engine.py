@@ -5,9 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from sim.backends.containers import engine
 from sim.backends.containers.engine import Address, Refusal, candidate_addresses, no_engine
 from sim.errors import RigError
 
@@ -72,3 +74,11 @@ def test_next_step_depends_on_why_the_engine_did_not_answer(found_by: str, reaso
 )
 def test_engine_on_another_machine_is_known_by_its_address(url: str, remote: bool) -> None:
     assert Address(url, "DOCKER_HOST").remote is remote
+
+
+@pytest.mark.parametrize(("component", "warnings"), [("Podman Engine", 1), ("Engine", 0)])
+def test_a_start_warns_of_podman_alone(component: str, warnings: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(engine, "address_of", lambda _: engine.Address("unix:///engine.sock", "DOCKER_HOST"))
+    client, said = SimpleNamespace(version=lambda: {"Version": "4.3.1", "Components": [{"Name": component}]}), []
+    engine.warn_of_podman(client, said.append)
+    assert ["no DNS" in line for line in said] == [True] * warnings

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from sim.backends.containers import labels
 from sim.backends.containers.doctor_checks import Check, Facts, Level, judge
-from sim.backends.containers.engine import Address, find_engine
+from sim.backends.containers.engine import Address, find_engine, product_of
 from sim.errors import RigError
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
     return Facts(
         address=address.url,
         found_by=address.found_by,
-        product=_product(version),
+        product=product_of(version),
         api_version=str(version["ApiVersion"]),
         cpus=cpus,
         memory_bytes=int(info["MemTotal"]),
@@ -80,12 +80,6 @@ def _facts(client: docker.DockerClient, address: Address) -> Facts:
         netem=_works("tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms") if local else None,
         nftables=_works("nft", "add", "table", "inet", "sim_doctor") if local else None,
     )
-
-
-def _product(version: dict[str, Any]) -> str:
-    parts = [part["Name"] for part in version.get("Components") or ()]
-    name = "Podman" if any("podman" in part.lower() for part in parts) else "Docker"
-    return f"{name} {version['Version']}"
 
 
 def _free_bytes(root: Path) -> int | None:

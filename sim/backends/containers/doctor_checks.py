@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.backends.containers.engine import REMOTE_ADVICE
+from sim.backends.containers.engine import PODMAN, PODMAN_LIMITS, REMOTE_ADVICE
 
 _GIB = 1 << 30
 OLDEST_API = (1, 41)
@@ -89,9 +89,8 @@ def _checks(facts: Facts) -> Iterator[Check]:
 
 def _engine(facts: Facts) -> Check:
     found = f"{facts.product} at {facts.address} ({facts.found_by})"
-    if facts.product.startswith("Podman"):
-        why = "its DNS, log files and outgoing traffic differ from Docker's, so verdicts on isolation could be wrong"
-        return Check("engine", Level.PROBLEM, f"{found}: {why}", "install Docker and start it")
+    if facts.product.startswith(PODMAN):
+        return Check("engine", Level.PROBLEM, f"{found}: {PODMAN_LIMITS}", "install Docker and start it")
     if facts.rootless:
         why = "rootless: no cluster can run, and stacks are untried"
         return Check("engine", Level.WARNING, f"{found}, {why}", "use an engine that runs as root")

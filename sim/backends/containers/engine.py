@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 from weakref import WeakKeyDictionary
 
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
     import docker
 
 TIMEOUT_S = 120
+PODMAN = "Podman"
+PODMAN_LIMITS = "its pods have no DNS and can reach the internet, so verdicts on isolation could be wrong"
 _PROBE_TIMEOUT_S = 10
 _NO_SOCKET = "no such socket"
 _THIS_MACHINE = (None, "localhost", "127.0.0.1", "::1")
@@ -180,6 +183,20 @@ def refuse_remote(client: docker.DockerClient) -> None:
             evidence="servers are published on loopback only, so nothing here could reach them",
             next_step=REMOTE_ADVICE,
         )
+
+
+def product_of(version: Mapping[str, Any]) -> str:
+    """From the engine's answer to ``version``."""
+    parts = [part["Name"] for part in version.get("Components") or ()]
+    name = PODMAN if any("podman" in part.lower() for part in parts) else "Docker"
+    return f"{name} {version['Version']}"
+
+
+def warn_of_podman(client: docker.DockerClient, say: Callable[[str], None]) -> None:
+    """No refusal, because a server that needs no other does run there."""
+    with suppress(OSError):  # the next request reports an engine that does not answer
+        if address_of(client) and product_of(client.version()).startswith(PODMAN):
+            say(f"warning: the engine is {PODMAN}: {PODMAN_LIMITS}. Try: sim doctor")
 
 
 def _plain(error: BaseException) -> str:
