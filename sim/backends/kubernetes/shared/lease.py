@@ -164,7 +164,9 @@ def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callabl
             next_step=f"kubectl --context {consent.context} -n {namespace} delete lease {NAME}",
         )
     for undo in (Undo(**each) for each in reversed(duties["undo"])):
-        if is_within(undo.path, consent) and apply_undo(api, undo):
+        if not is_within(undo.path, consent):
+            say(f"not healed, because this run may not change it; see by hand that {undo.what}")
+        elif apply_undo(api, undo):
             say(f"healed: {undo.what}")
     _delete(api, lease)
 
