@@ -59,15 +59,26 @@ class MySqlAccess:
 
     def grant(self, user: str, host: str, privileges: str, on: str) -> None:
         if privileges == GRANT_OPTION:
-            self._admin.rows(f"GRANT USAGE ON {_target(on)} TO {quoted_account(user, host)} WITH GRANT OPTION")
+            target = _target(self._as_granted(user, host, on))
+            self._admin.rows(f"GRANT USAGE ON {target} TO {quoted_account(user, host)} WITH GRANT OPTION")
         else:
             self._admin.rows(f"GRANT {privileges} ON {_target(on)} TO {quoted_account(user, host)}")
 
     def revoke(self, user: str, host: str, privileges: str, on: str) -> None:
-        self._admin.rows(f"REVOKE {privileges} ON {_target(on)} FROM {quoted_account(user, host)}")
+        target = _target(self._as_granted(user, host, on) if privileges == GRANT_OPTION else on)
+        self._admin.rows(f"REVOKE {privileges} ON {target} FROM {quoted_account(user, host)}")
+
+    def _as_granted(self, user: str, host: str, on: str) -> str:
+        """MySQL keeps a row for each spelling of a schema's name, and GRANT OPTION counts only in its own row."""
+        account = f"user = {quoted_text(user)} AND host = {quoted_text(host)}"
+        granted = (f"{schema}.*" for (schema,) in self._admin.rows(f"SELECT db FROM mysql.db WHERE {account}"))  # noqa: S608 - quoted
+        return next((each for each in granted if each.replace(r"\_", "_") == on), on)
 
 
 def _target(on: str) -> str:
     schema = on.removesuffix(".*")
     # In GRANT, an underscore in a schema name is a wildcard unless escaped; the documented grants do not escape it.
-    return on if schema == "*" else f"{quoted_identifier(schema)}.*"
+    if schema == "*":
+        return on
+    quoted_identifier(schema.replace(r"\_", "_"))  # raises for anything but a name
+    return f"`{schema}`.*"

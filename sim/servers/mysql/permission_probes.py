@@ -63,7 +63,8 @@ PERMISSION_PROBES = (
     SqlAttempt("drop an account", "DROP USER IF EXISTS 'sim_nobody'@'localhost'", "CREATE USER"),
     SqlAttempt(
         "pass on its own rights",
-        "GRANT SELECT ON `{schema}`.* TO 'sim_nobody'@'localhost'",
+        # On a table: a schema's name would be a pattern, and wider than the escaped one that the official image grants.
+        "GRANT SELECT ON `{schema}`.`sim_none` TO 'sim_nobody'@'localhost'",
         GRANT_OPTION,
         f"{SCHEMA}.*",
     ),

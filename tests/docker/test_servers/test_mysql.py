@@ -9,7 +9,9 @@ import pytest
 
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
+from sim.servers.mysql.access import MySqlAccess
 from sim.servers.mysql.client import MySqlServer
+from sim.servers.mysql.permission_probes import ALL, GRANT_OPTION, PERMISSION_PROBES
 from sim.servers.readiness import ready_probe
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import Running, container, server_spec
@@ -60,6 +62,21 @@ def test_a_login_is_answered_with_the_servers_own_code(server: MySqlServer) -> N
 def test_root_on_the_local_socket_sees_a_schema_that_is_missing(server: MySqlServer) -> None:
     """Only the documented schema is listed, the server's own four are not."""
     assert server.schemas() == ("auth_db",)
+
+
+@pytest.mark.parametrize("spelling", ["auth_db.*", r"auth\_db.*"], ids=["as documented", "as the official image"])
+def test_the_right_to_pass_rights_on_is_found_however_the_grant_is_spelt(running: Running, spelling: str) -> None:
+    """1142: denied. 1146: allowed, but the probe's table does not exist."""
+    access = MySqlAccess("auth", lambda: running.endpoint(3306), root_password="root-pw", execute=running.execute)
+    probe = [each for each in PERMISSION_PROBES if each.privilege == GRANT_OPTION and each.on != "*.*"]
+    access.make_account("owner", "%", "owner-pw")
+    try:
+        access.grant("owner", "%", ALL, spelling)
+        for change, code in ((access.grant, "1146"), (access.revoke, "1142")):
+            change("owner", "%", GRANT_OPTION, "auth_db.*")
+            assert [answer.code for answer in access.attempts("owner", "owner-pw", "auth_db", probe)] == [code]
+    finally:
+        access.drop_account("owner", "%")
 
 
 def test_version_and_variables_are_the_running_servers(server: MySqlServer) -> None:
