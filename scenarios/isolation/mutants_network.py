@@ -83,6 +83,7 @@ def run(context: ScenarioContext) -> None:
             return
         images = {server.image.component: server.image for server in context.plan.servers}
         policies = policies_of(context.topology, context.plan.environment, images, pods=policed.pods)
+        network.remove_policies()  # a cluster has further ones, for its Jobs, which would hide mutants
         for direction in Direction:
             scope = _PolicyScope(context, network, direction, policed.with_policies(one_way(policies, direction)))
             _mutate_direction(scope, policies)
