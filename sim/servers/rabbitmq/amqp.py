@@ -12,6 +12,7 @@ import pika
 from pika import spec
 from pika.adapters.select_connection import IOLoop
 
+from sim.errors import Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.rabbitmq.amqp_connection import AmqpConnection
 from sim.servers.rabbitmq.confirms import Confirms
@@ -211,6 +212,9 @@ def dial(name: str, endpoint: Endpoint, login: AmqpLogin, timeout_s: float) -> A
         stack_timeout=timeout_s,
         client_properties={"connection_name": "sim"},
     )
-    link = AmqpLink(name, IOLoop())
+    try:
+        link = AmqpLink(name, IOLoop())
+    except OSError as error:  # pika's loop connects a pair of sockets over loopback
+        raise Unreachable(f"This machine gave no socket for {name}.", evidence=str(error)) from error
     link.connect(parameters, timeout_s)
     return link
