@@ -55,3 +55,7 @@ class OnCluster(Protocol):
     def follow_pods(self) -> None:
         """Bring the plan's addresses up to date: a scenario may have replaced pods."""
         ...
+
+    def unready_servers(self) -> frozenset[str]:
+        """Those whose pod was not Ready at the last :meth:`follow_pods`. Their Services do not lead to them."""
+        ...

@@ -1,4 +1,4 @@
-"""Finds the servers that a scenario needs and that do not run, so that its verdict can name them."""
+"""The servers that a scenario needs: waits for those that are not ready, and records those that do not run."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from sim.backends.stack_under_test import OnCluster
 from sim.checks.operations import SERVER_DOWN
 from sim.errors import SimError
 from sim.history import Outcome
@@ -18,6 +19,7 @@ _VALID_S = 1.0
 """How long a server that was seen running is not looked at again. Most scenarios take milliseconds."""
 _RESTART_S = 2.0
 """How long a container may take to come back by itself, when it is first seen down."""
+_READY_S = 180.0
 
 
 @dataclass(slots=True)
@@ -26,6 +28,7 @@ class NeededServers:
 
     _running_at_s: dict[str, float] = field(default_factory=dict)
     _down: set[str] = field(default_factory=set)
+    _given_up: frozenset[str] = frozenset()
 
     def record_down(
         self, scenario: Scenario, context: ScenarioContext, phase: str, follow_pods: Callable[[], None]
@@ -55,6 +58,23 @@ class NeededServers:
             detail = {"state": state.state, "exit_code": state.exit_code, "oom_killed": state.oom_killed}
             context.record(SERVER_DOWN, name, Outcome.FAILED, actor="rig", phase=phase, **detail)
         return bool(found)
+
+    def wait_until_ready(self, scenario: Scenario, context: ScenarioContext, stack: OnCluster) -> None:
+        """A server that the last drill restarted answers at once, but its Service waits for its readiness probe.
+
+        One that stays unready is waited for only once; the scenarios then meet it as it is.
+        """
+        self._given_up &= stack.unready_servers()
+        awaited = {server.name for group in _needed(scenario, context.plan) for server in group} - self._given_up
+
+        def are_ready() -> bool:
+            with suppress(SimError):  # the scenario meets the same error, and records it
+                stack.follow_pods()
+                return awaited.isdisjoint(stack.unready_servers())
+            return True
+
+        if awaited & stack.unready_servers() and not poll(are_ready, context.clock, deadline_s=_READY_S, poll_s=1.0):
+            self._given_up |= awaited & stack.unready_servers()
 
     def forget(self) -> None:
         """Look at every server again next time."""

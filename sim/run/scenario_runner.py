@@ -140,6 +140,8 @@ class ScenarioRunner:
             context.record(ABSENT, "", Outcome.OK, servers=scenario.absent_servers, kinds=kinds)
         if self.needed.record_down(scenario, context, BEFORE, self._follow_pods):
             return True
+        if isinstance(self.stack, OnCluster):
+            self.needed.wait_until_ready(scenario, context, self.stack)
         recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
         # Beside others, requests that fail are not those of a scenario that sends none.
         with (

@@ -146,6 +146,9 @@ class BareCluster:
         self.servers = LiveServers(self.plan, self.control.endpoint, {}, self.control.execute, self.control.stream)
         self._own_namespaces = self._namespaces()
 
+    def unready_servers(self) -> frozenset[str]:
+        return frozenset()
+
     def follow_pods(self) -> None:
         """Nothing to do: no server has a pod."""
 

@@ -17,6 +17,7 @@ from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.platform.gateway_queues import for_gateway_pods
 from sim.backends.kubernetes.platform.network import with_addresses
+from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, name_of
 from sim.backends.kubernetes.under_test import ClusterAccess
 from sim.backends.reset_report import Reset
@@ -72,10 +73,16 @@ class ClusterStack(LiveStack):
 
     def __init__(self, client: docker.DockerClient, cluster: ClusterAccess, saved: StackState) -> None:
         self.cluster = cluster
+        self._unready = frozenset[str]()
         super().__init__(saved, ClusterControl(client, cluster.running, saved.plan, saved.secrets))
 
+    def unready_servers(self) -> frozenset[str]:
+        return self._unready
+
     def follow_pods(self) -> None:
-        plan = with_addresses(self.plan, self.engine.pods.all())
+        pods = self.engine.pods.all()
+        self._unready = frozenset(server for server, pod in pods.items() if not has_condition(pod, "Ready"))
+        plan = with_addresses(self.plan, pods)
         if plan != self.plan:
             self.saved = replace(self.saved, plan=plan)
             engine = self.engine
