@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,7 +15,7 @@ import yaml
 
 from sim.backends.kubernetes.health import HEALTHY, health_of
 from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, NAMESPACES, PODS, name_of
+from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, NAMESPACES, NODES, PODS, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import LABEL
@@ -69,7 +71,10 @@ class _Staging:
         return process.returncode, out if "--json" in options and out else out + err
 
     def sims_objects(self) -> list[str]:
-        return self.kubectl("get", _KINDS, "-l", ROLE, "-o", "name").split()
+        return self.kubectl("get", f"{_KINDS},clusterroles,clusterrolebindings", "-l", ROLE, "-o", "name").split()
+
+    def cordoned(self) -> list[str]:
+        return [name_of(node) for node in self.running.api.items(NODES) if node["spec"].get("unschedulable")]
 
     def is_healthy(self) -> bool:
         deployments = self.running.api.items(DEPLOYMENTS, _NAMESPACE)
@@ -94,6 +99,23 @@ def staging(shared_cluster: RunningCluster, tmp_path: Path) -> _Staging:
     (tmp_path / "kubeconfig").write_text(yaml.safe_dump(config | {"current-context": ""}))
     assert poll(made.is_healthy, SystemClock(), deadline_s=3 * DEADLINE_S, poll_s=1.0), made.kubectl("get", "pods")
     return made
+
+
+@pytest.fixture
+def drainable(staging: _Staging) -> Iterator[str]:
+    """A labelled node with a pod of web. The account also has the ClusterRole that sim prints."""
+    with staging.start("--print-role") as printing:
+        *_, role = yaml.safe_load_all(printing.communicate()[0])
+    name = name_of(role)
+    node = staging.running.api.items(PODS, _NAMESPACE, labelSelector="app=web")[0]["spec"]["nodeName"]
+    staging.kubectl("create", "-f", "-", stdin=json.dumps(role))
+    account = f"--serviceaccount={_NAMESPACE}:driller"
+    staging.kubectl("create", "clusterrolebinding", name, f"--clusterrole={name}", account)
+    staging.kubectl("label", "node", node, f"{LABEL}=allowed")
+    yield node
+    staging.kubectl("label", "node", node, f"{LABEL}-")
+    staging.kubectl("uncordon", node)
+    staging.kubectl("delete", "clusterrolebinding,clusterrole", name)
 
 
 def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _Staging) -> None:
@@ -169,6 +191,30 @@ def test_after_kill_9_in_a_stuck_rollout_the_namespace_heals_itself(staging: _St
         assert poll(staging.is_healthy, SystemClock(), deadline_s=DEADLINE_S, poll_s=1.0), staging.kubectl("get", "all")
     finally:
         staging.kubectl("delete", "-f", "-", stdin=stuck)
+
+
+def test_the_labelled_node_is_drained_and_given_back(staging: _Staging, drainable: str) -> None:
+    code, printed = staging.verify("--json", "--only", "survives")
+
+    assert code in {0, 1}, printed
+    assert "survives-left-out" not in printed
+    (history,) = (staging.folder / "reports").glob("2*/history.jsonl")
+    assert set(re.findall(r"evicted from (\S+): [1-9]", history.read_text())) == {drainable}
+    assert (staging.cordoned(), staging.is_healthy()) == ([], True)
+
+
+def test_after_kill_9_in_a_drain_the_node_is_uncordoned(staging: _Staging, drainable: str) -> None:
+    # The budget keeps the drain waiting.
+    staging.kubectl("create", "poddisruptionbudget", "none", "--selector=app in (web,cache)", "--min-available=3")
+    try:
+        with staging.start("--context", "staging", "--only", "survives") as process:
+            poll(staging.cordoned, SystemClock(), deadline_s=3 * DEADLINE_S, poll_s=0.5)
+            process.kill()
+        assert staging.cordoned() == [drainable]
+        assert poll(staging.is_healthy, SystemClock(), deadline_s=DEADLINE_S, poll_s=1.0), staging.sims_objects()
+        assert staging.cordoned() == []
+    finally:
+        staging.kubectl("delete", "poddisruptionbudget", "none")
 
 
 def test_an_undo_from_another_cluster_is_not_applied(staging: _Staging) -> None:
