@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from sim.backends.containers.engine import engine_message
 from sim.backends.containers.network_namespaces import NetworkNamespaces, PauseContainer, is_process_of
 from sim.backends.control import Limits, Usage
 from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.nodes import log_files
 from sim.backends.kubernetes.nodes.configuration import PODS_GROUP
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
@@ -141,6 +143,12 @@ class NodePods:
         pid = self.group(pod, status).pid()
         return Path(f"/proc/{pid}/root") if os.geteuid() == 0 and is_process_of(container_id(status), pid) else None
 
+    def log(self, pod: Object, container: str, since: datetime | None, tail: int | None) -> list[str]:
+        """Each line after its time, of all runs that the kubelet has kept."""
+        return log_files.stamped_lines(
+            self._run(pod, log_files.SCRIPT, *log_files.arguments(pod, container, since, tail))
+        )
+
     def sandbox(self, pod: Object) -> PauseContainer:
         """A process that holds the pod's namespaces, known by the pause image's command."""
         place = self.group(pod)
@@ -154,14 +162,15 @@ class NodePods:
         """``pod_of`` gives the pod for the names that the caller will use."""
         return _PodNamespaces(self._client, self._cluster, lambda name: self.sandbox(pod_of(name)))
 
-    def _run(self, pod: Object, script: str, *words: str) -> None:
-        node = pod["spec"]["nodeName"]
+    def _run(self, pod: Object, script: str, *words: str) -> str:
+        node = pod["spec"].get("nodeName", "")
         try:
             code, output = self._nodes.run(node, "sh", "-c", script, "sh", *words)
         except (DockerException, OSError) as error:
             code, output = 1, engine_message(error)
         if code:
             raise RigError(f"A command for {name_of(pod)} failed on {node}.", evidence=output[-300:])
+        return output
 
 
 def _hold(pod: Object, status: Object) -> str:

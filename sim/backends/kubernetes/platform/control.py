@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -15,7 +16,7 @@ from sim.backends.containers.pods import PodEngine
 from sim.backends.control import ServerState, Usage
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.platform.network import probed_network
-from sim.backends.kubernetes.platform.view import PodView, main_status
+from sim.backends.kubernetes.platform.view import PodView, main_container, main_status
 from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
@@ -73,6 +74,14 @@ class ClusterControl(PodView, PodEngine):
         if whole is None:
             raise RigError(f"The pod of {server} has no control group.", next_step="sim cluster status")
         return replace(own or Usage(0, 0), cpu_s=whole.cpu_s)
+
+    def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
+        """From the node's files. The API server passes a log on line by line, and takes a core from the drill."""
+        pod = self.pods.of(server)
+        try:
+            return self._nodes.log(pod, main_container(pod)["name"], since, tail)
+        except RigError:  # the pod has no node that runs
+            return super()._stamped(server, since=since, tail=tail)
 
     def files(self, server: str) -> Path | None:
         return self._nodes.files(*self._main(server))

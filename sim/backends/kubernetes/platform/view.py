@@ -115,7 +115,7 @@ class PodView:
 
     def logs(self, server: str, tail: int | str = "all") -> str:
         try:
-            lines = self._stamped(server, {} if tail == "all" else {"tailLines": str(tail)})
+            lines = self._stamped(server, tail=None if tail == "all" else int(tail))
         except Unreachable as error:
             return str(error)
         return "".join(line.partition(" ")[2] + "\n" for line in lines)
@@ -123,13 +123,15 @@ class PodView:
     def log_lines_since(self, server: str, since_s: float) -> Sequence[tuple[float, str]]:
         began_s = time.time() - time.monotonic()
         since = datetime.fromtimestamp(max(0, math.floor(began_s + since_s)), UTC)
-        lines = parse_log("\n".join(self._stamped(server, {"sinceTime": f"{since:%FT%TZ}"})), began_s)
+        lines = parse_log("\n".join(self._stamped(server, since=since)), began_s)
         return tuple(line for line in lines if line[0] >= since_s)
 
-    def _stamped(self, server: str, parameters: Mapping[str, str]) -> list[str]:
+    def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
         """A restart makes a new container, and drills also read what a server wrote before they killed it."""
         pod, texts = self.pods.of(server), []
-        path, asked = PODS.path(namespace_of(pod), name_of(pod), "log"), {"timestamps": "true", **parameters}
+        path, asked = PODS.path(namespace_of(pod), name_of(pod), "log"), {"timestamps": "true"}
+        asked |= {} if since is None else {"sinceTime": f"{since:%FT%TZ}"}
+        asked |= {} if tail is None else {"tailLines": str(tail)}
         for previous in ("true", "false"):
             with suppress(Refused):  # there is no such run
                 which = {"container": main_container(pod)["name"], "previous": previous}
