@@ -41,18 +41,13 @@ def _tick(context: ScenarioContext, broker: BrokerCluster, tick_s: int) -> None:
 @contextmanager
 def watching_logs(context: ScenarioContext, broker: BrokerCluster) -> Iterator[None]:
     """Record, at the end of the block, which nodes have logged autoheal activity since its beginning."""
-    before = {node: _autoheal_lines(context, node) for node in broker.nodes}
+    began_s = context.clock.now_s()
     yield
     wait(context, lambda: _settled(broker), _SETTLED_DEADLINE_S)
     for node in broker.nodes:
-        lines = _autoheal_lines(context, node)[len(before[node]) :]
+        written = context.control.log_lines_since(node, began_s)
+        lines = [line for _, line in written if any(words in line for words in _AUTOHEAL_LOG_LINES)]
         context.record(ops.RECONCILED, node, Outcome.OK, acted=bool(lines), lines=[line[-200:] for line in lines[:5]])
-
-
-def _autoheal_lines(context: ScenarioContext, node: str) -> list[str]:
-    return [
-        line for line in context.control.logs(node).splitlines() if any(word in line for word in _AUTOHEAL_LOG_LINES)
-    ]
 
 
 def _settled(broker: BrokerCluster) -> bool:

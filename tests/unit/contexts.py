@@ -97,6 +97,9 @@ class StubbornControl:
     def logs(self, server: str) -> str:
         return self.log.get(server, f"{server} wrote nothing\n")
 
+    def log_lines_since(self, server: str, since_s: float) -> list[tuple[float, str]]:
+        return [(since_s, line) for line in self.logs(server).splitlines()]
+
     def environment(self, server: str) -> tuple[str, ...]:
         raise NotImplementedError(f"{server} was given nothing")
 

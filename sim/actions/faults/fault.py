@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
@@ -14,7 +14,7 @@ from sim.actions.machine_load import outside_load_now
 from sim.backends.control import Control
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.checks.operations import FAULT
-from sim.errors import RigError, SimError
+from sim.errors import RigError, SimError, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.stalls import LogStall
@@ -195,10 +195,17 @@ def wait_for_effect(
     clock, control = context.clock, context.control
     began_s = clock.now_s()
     stalls: dict[str, LogStall] = {}
+
+    def new_log(server: str) -> str:
+        """Without its earlier starts, beside which this one would tell nothing new."""
+        with suppress(Unreachable):  # the next check says what has become of it
+            return "\n".join(line for _, line in control.log_lines_since(server, began_s))
+        return ""
+
     while not (found := check(control)).seen:
         now_s = clock.now_s()
         if found.starting and found.starting not in stalls:
-            stalls[found.starting] = LogStall(now_s, deadline_s, partial(control.logs, found.starting))
+            stalls[found.starting] = LogStall(now_s, deadline_s, partial(new_log, found.starting))
         if stalls[found.starting].stalled(now_s) if found.starting else now_s > began_s + deadline_s:
             break
         clock.sleep_s(max(_POLL_S, _POLL_SHARE * (now_s - began_s)))
