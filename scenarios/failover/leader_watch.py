@@ -21,6 +21,7 @@ _PERIOD_S = 0.25
 _JOIN_TIMEOUT_S = 20.0
 _DECLARED_S = 90.0
 """The maximum time since the queue was declared and its first leader elected."""
+_READING_SHARE = 0.1
 
 
 @dataclass(slots=True)
@@ -42,6 +43,14 @@ class _Elections:
         self._line = re.compile(rf"queue '{re.escape(queue)}' in vhost .* -> leader in term: (\d+)")
         self._since_s = context.clock.now_s() - _DECLARED_S
         self._reported: set[int] = set()
+        self._due_s = self._since_s
+
+    def record_if_due(self) -> None:
+        """Reads for a small share of the time at most: nodes that are starting need the cores."""
+        began_s = self._context.clock.now_s()
+        if began_s >= self._due_s:
+            self.record_new()
+            self._due_s = began_s + (self._context.clock.now_s() - began_s) / _READING_SHARE
 
     def record_new(self) -> None:
         """Record the new elections in order of time."""
@@ -88,7 +97,7 @@ def _sample(
             leader = str((broker.queue(queue) or {}).get("leader", ""))
         except SimError as error:
             context.record(ops.LEADER, queue, Outcome.INDETERMINATE, actor="observer", message=error.what)
-            elections.record_new()
+            elections.record_if_due()
         else:
             seen_s = context.clock.now_s()
             changed, watch.leader, watch.seen_s = leader != watch.leader, leader, seen_s
