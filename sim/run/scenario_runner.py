@@ -142,6 +142,7 @@ class ScenarioRunner:
             return True
         if isinstance(self.stack, OnCluster):
             self.needed.wait_until_ready(scenario, context, self.stack)
+            context = self._context(scenario)  # with the addresses that the pods have now
         recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
         # Beside others, requests that fail are not those of a scenario that sends none.
         with (
