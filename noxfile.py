@@ -24,7 +24,8 @@ def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> N
     # Some containers' environment forbids to keep bytecode: then each of the hundreds of sim commands that tests start
     # would compile sim anew.
     session.env["PYTHONDONTWRITEBYTECODE"] = ""
-    session.install("-q", "-e", package)
+    # Most of the libraries' modules are never imported, and to compile them takes longer than to install them.
+    session.install("-q", "--no-compile", "-e", package)
 
 
 def _provision(session: nox.Session) -> None:
