@@ -14,7 +14,7 @@ _NODES = ("rabbit@a", "rabbit@b", "rabbit@c")
 
 class _OldBroker:
     def __init__(self) -> None:
-        self.commands: list[Sequence[str]] = []
+        self.commands: list[tuple[str, str]] = []
         self.queues = QuorumQueues(("a", "b", "c"), cast("Management", self), self.execute)
 
     def ask_any(self, *path: str) -> Any:
@@ -30,15 +30,15 @@ class _OldBroker:
     def post(self, _path: Sequence[str], _body: Mapping[str, Any]) -> None:
         raise Refused("No such call.", "405")
 
-    def execute(self, _server: str, command: Sequence[str], _variables: Mapping[str, str]) -> tuple[int, str]:
-        self.commands.append(command)
+    def execute(self, server: str, command: Sequence[str], _variables: Mapping[str, str]) -> tuple[int, str]:
+        self.commands.append((server, command[-1]))
         return 0, '[{"Node Name": "rabbit@a", "Term": 3, "Log Index": 9}]'
 
 
 def test_queues_are_grown_with_one_command_for_each_node() -> None:
     broker = _OldBroker()
     assert broker.queues.grow() == ("p", "q", "r")
-    assert broker.commands == [("rabbitmq-queues", "grow", node, "all") for node in _NODES[1:]]
+    assert [server for server, expression in broker.commands if ":grow(node()," in expression] == ["b", "c"]
 
 
 def test_term_is_unknown_rather_than_late() -> None:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from sim.clock import Clock
 from sim.errors import Unreachable
 from sim.servers.endpoint import Exec
+from sim.servers.rabbitmq.erlang import evaluate
 from sim.support.waiting import poll
 
 _DEADLINE_S = 30.0
@@ -30,11 +31,11 @@ def set_net_tick(nodes: Sequence[str], execute: Exec, clock: Clock, tick_s: int)
         said = ""
         for node in nodes:
             try:
-                code, said = execute(node, ("rabbitmqctl", "eval", _SET_TICK.format(tick_s)), {})
+                said = evaluate(execute, node, _SET_TICK.format(tick_s))
             except Unreachable as error:  # the node may be restarting
                 said = f"{error.what} {error.evidence}"
                 continue
-            if code == 0 and said.strip() == str(len(nodes)):
+            if said == str(len(nodes)):
                 return None
         return said
 

@@ -6,12 +6,15 @@ from collections.abc import Sequence
 
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Exec
+from sim.servers.rabbitmq.erlang import evaluate
 from sim.servers.rabbitmq.management import Management
 from sim.servers.rabbitmq.names import server_name
 from sim.servers.rabbitmq.raft import RaftMember, read_members, read_quorum_status
 
 _NO_SUCH_CALL = frozenset({"400", "404", "405"})
 """Status codes of releases whose API does not have a path yet; 400 when the path has an encoded slash."""
+_GROW = 'length(rabbit_quorum_queue:grow(node(), <<".*">>, <<".*">>, all)).'
+"""What ``rabbitmq-queues grow NODE all`` calls."""
 
 
 class QuorumQueues:
@@ -71,9 +74,6 @@ class QuorumQueues:
         except Refused as refusal:  # also while a queue accepts no new member
             if refusal.code not in _NO_SUCH_CALL:
                 raise
-            # Each start of the command costs a second of CPU, so it is one for a node, and not one for a queue.
             for node in dict.fromkeys(node for _, _, node in lacking):
-                code, output = self._execute(server_name(node), ("rabbitmq-queues", "grow", node, "all"), {})
-                if code != 0:
-                    raise Unreachable(f"The queues got no replicas on {node}.", evidence=output[-300:]) from refusal
+                evaluate(self._execute, server_name(node), _GROW)
         return tuple(dict.fromkeys(queue for _, queue, _ in lacking))

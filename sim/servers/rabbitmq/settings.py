@@ -10,8 +10,9 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.errors import SimError, Unreachable
+from sim.errors import SimError
 from sim.servers.endpoint import Exec
+from sim.servers.rabbitmq.erlang import evaluate
 from sim.servers.rabbitmq.names import server_name
 from sim.servers.settings import Settings
 
@@ -27,16 +28,6 @@ _TICK = "net_tick_in_force"
 _MOVES_BY_ITSELF = frozenset({"cluster_nodes"})
 _NOT_LASTING = re.compile(r"#(Fun|Ref|Port)<|#\{|<\d+\.\d+\.\d+>|^\{badrpc,")
 _ENCODED = re.compile(r'"([A-Za-z0-9+/=]*)"')
-
-# As ``rabbitmqctl eval``, which needs more than a second of CPU time; ``erl_call`` comes with Erlang and needs
-# milliseconds. It reads the cookie from a file in its home, which the process list does not show.
-_EVALUATE = r"""
-if [ -z "$RABBITMQ_ERLANG_COOKIE" ] || ! command -v erl_call > /dev/null; then exec rabbitmqctl eval "$1"; fi
-umask 077 && HOME=$(mktemp -d) && export HOME && trap 'rm -r "$HOME"' EXIT
-printf %s "$RABBITMQ_ERLANG_COOKIE" > "$HOME/.erlang.cookie"
-printf 'io:format("~p~n", [begin %s end]).\n' "${1%.}" |
-  erl_call -name "$RABBITMQ_NODENAME" -fetch_stdout -no_result_term -e
-"""
 
 _THRESHOLDS = (
     'lists:flatten([io_lib:format("~s ~0p ~0p ~0p;",[N,'
@@ -79,11 +70,12 @@ class RabbitSettings:
 
     def thresholds(self) -> Mapping[str, Mapping[str, float]]:
         """See :func:`thresholds`."""
-        return thresholds(self._evaluated(self.nodes[0], _THRESHOLDS))
+        return thresholds(evaluate(self.execute, self.nodes[0], _THRESHOLDS))
 
     def read(self) -> Settings:
         """Keys are a server and a setting: ``rabbitmq-cluster-server-0 vm_memory_high_watermark``."""
-        text = base64.b64decode("".join(_ENCODED.findall(self._evaluated(self.nodes[0], _question())))).decode()
+        said = evaluate(self.execute, self.nodes[0], _question())
+        text = base64.b64decode("".join(_ENCODED.findall(said))).decode()
         found: dict[str, str] = {}
         for line in text.splitlines():
             node, key, value = line.split("\t", 2)
@@ -100,15 +92,9 @@ class RabbitSettings:
             if key == _TICK:
                 continue
             try:
-                self._evaluated(node, f"{_setting(key, fresh.get(name))}.")
+                evaluate(self.execute, node, f"{_setting(key, fresh.get(name))}.")
             except SimError:
                 continue  # the next comparison reports it as still different
-
-    def _evaluated(self, node: str, expression: str) -> str:
-        code, said = self.execute(node, ("sh", "-c", _EVALUATE, "sh", expression), {})
-        if code != 0 or not said.strip():  # erl_call prints nothing for an expression that fails, with exit code 0
-            raise Unreachable(f"{node} evaluated nothing (exit code {code}).", evidence=said[-300:])
-        return said
 
 
 def _setting(key: str, value: str | None) -> str:

@@ -1,0 +1,24 @@
+"""Evaluates an Erlang expression on a RabbitMQ node."""
+
+from __future__ import annotations
+
+from sim.errors import Unreachable
+from sim.servers.endpoint import Exec
+
+# As ``rabbitmqctl eval``, which needs more than a second of CPU time; ``erl_call`` comes with Erlang and needs
+# milliseconds. It reads the cookie from a file in its home, which the process list does not show.
+_EVALUATE = r"""
+if [ -z "$RABBITMQ_ERLANG_COOKIE" ] || ! command -v erl_call > /dev/null; then exec rabbitmqctl eval "$1"; fi
+umask 077 && HOME=$(mktemp -d) && export HOME && trap 'rm -r "$HOME"' EXIT
+printf %s "$RABBITMQ_ERLANG_COOKIE" > "$HOME/.erlang.cookie"
+printf 'io:format("~p~n", [begin %s end]).\n' "${1%.}" |
+  erl_call -name "$RABBITMQ_NODENAME" -fetch_stdout -no_result_term -e
+"""
+
+
+def evaluate(execute: Exec, node: str, expression: str) -> str:
+    """The value as Erlang prints it. Raises Unreachable when the node does not answer or the expression fails."""
+    code, said = execute(node, ("sh", "-c", _EVALUATE, "sh", expression), {})
+    if code != 0 or not said.strip():  # erl_call prints nothing for an expression that fails, with exit code 0
+        raise Unreachable(f"{node} evaluated nothing (exit code {code}).", evidence=said[-300:])
+    return said.strip()
