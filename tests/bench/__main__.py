@@ -20,6 +20,7 @@ from tests.bench import (
     own_tests,
     policies,
     protocols,
+    release,
     resets,
     restoring,
     services,
@@ -28,21 +29,27 @@ from tests.bench import (
 )
 
 _KINDS = ("initialising", "golden")
-_WITHOUT_ENGINE = ("audit", "policies", "load", "judging", "protocols")
-_ON_A_STACK = (
-    "gateway",
-    "services",
-    "drivers",
-    "ledgers",
-    "network",
-    "compare",
-    "reset",
-    "backup",
-    "restore",
-    "tracing",
-    "ingress",
-    "own-tests",
-)
+_WITHOUT_ENGINE = {
+    "audit": auditing.measure,
+    "policies": policies.measure,
+    "load": load.measure,
+    "judging": judging.measure,
+    "protocols": protocols.measure,
+}
+_ON_A_STACK = {
+    "gateway": gateway.measure,
+    "services": services.measure,
+    "drivers": drivers.measure,
+    "ledgers": ledgers.measure,
+    "network": network.measure,
+    "compare": compare.measure,
+    "reset": resets.measure,
+    "backup": backing_up.measure,
+    "restore": restoring.measure,
+    "tracing": tracing.measure,
+    "ingress": ingress.measure,
+    "own-tests": own_tests.measure,
+}
 
 
 def main() -> None:
@@ -50,37 +57,23 @@ def main() -> None:
     parser.add_argument("--pairs", type=int, default=3, help="repetitions of each side")
     parser.add_argument("--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK), help="one comparison alone")
     parser.add_argument("--reports", type=Path, default=Path("reports"))
+    parser.add_argument(
+        "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
+    )
     options = parser.parse_args()
-    if options.only in {None, "audit"}:
-        auditing.measure(options.pairs, options.reports)
-    if options.only in {None, "policies"}:
-        policies.measure(options.pairs, options.reports)
-    if options.only in {None, "load"}:
-        load.measure(options.pairs, options.reports)
-    if options.only in {None, "judging"}:
-        judging.measure(options.pairs, options.reports)
-    if options.only in {None, "protocols"}:
-        protocols.measure(options.pairs, options.reports)
+    if options.against:
+        release.measure(options.against, options.pairs, options.reports)
+        return
+    for name, compare_alone in _WITHOUT_ENGINE.items():
+        if options.only in {None, name}:
+            compare_alone(options.pairs, options.reports)
     if options.only in _WITHOUT_ENGINE:
         return
     client = connect()
     if options.only not in _ON_A_STACK:
         kinds = tuple(kind for kind in _KINDS if options.only in {None, kind})
         start_up.measure(client, kinds, options.pairs, options.reports)
-    for name, measure in (
-        ("gateway", gateway.measure),
-        ("services", services.measure),
-        ("drivers", drivers.measure),
-        ("ledgers", ledgers.measure),
-        ("network", network.measure),
-        ("compare", compare.measure),
-        ("reset", resets.measure),
-        ("backup", backing_up.measure),
-        ("restore", restoring.measure),
-        ("tracing", tracing.measure),
-        ("ingress", ingress.measure),
-        ("own-tests", own_tests.measure),
-    ):
+    for name, measure in _ON_A_STACK.items():
         if options.only in {None, name}:
             measure(client, options.pairs, options.reports)
 
