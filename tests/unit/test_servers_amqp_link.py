@@ -10,7 +10,8 @@ from pika import spec
 from pika.exceptions import ChannelWrongStateError, ConnectionWrongStateError
 
 from sim.errors import Unreachable
-from sim.servers.rabbitmq.amqp import AmqpLink
+from sim.servers.endpoint import Endpoint
+from sim.servers.rabbitmq.amqp import AmqpLink, AmqpLogin, dial
 from sim.servers.rabbitmq.confirms import Confirms
 
 
@@ -56,3 +57,13 @@ def test_multiple_ack_confirms_all_messages_up_to_its_tag_except_returned_ones()
     assert [confirms.fate(tag) for tag in tags] == ["acked", "returned: 312 NO_ROUTE", "acked", "nacked"]
     assert confirms.take() == {1: "acked", 2: "returned: 312 NO_ROUTE", 3: "acked", 4: "nacked"}
     assert not confirms.arrived
+
+
+def test_a_machine_without_a_free_socket_raises_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
+    def no_socket() -> None:
+        raise OSError("Too many open files")
+
+    monkeypatch.setattr("sim.servers.rabbitmq.amqp.IOLoop", no_socket)
+    with pytest.raises(Unreachable, match="gave no socket for node") as raised:
+        dial("node", Endpoint("127.0.0.1", 9), AmqpLogin("user", "password", "shop"), 0.1)
+    assert raised.value.evidence == "Too many open files"
