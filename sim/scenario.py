@@ -135,7 +135,8 @@ class Scenario:
     before the next one. ``tolerates_load``: it mostly waits and has no tight time limit, so it may begin on one stack
     while the next stack still starts. ``self_contained``: servers beyond its ``needs`` add nothing to its evidence, so
     a parallel run may give it a small stack. ``own_stack``: its servers and the platform's would disturb each other, so
-    in a run with other scenarios it goes first, on a stack that is removed before theirs starts.
+    in a run with other scenarios it gets a separate stack, which is not up while theirs is. ``runs_first``: a
+    fault before it would leave traces that no reset removes, such as those in Prometheus, and spoil its evidence.
 
     ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
@@ -184,6 +185,7 @@ class Scenario:
     capabilities: tuple[Capability, ...] = ()
     lane: str = ""
     disrupts: tuple[ServerKind, ...] = ()
+    runs_first: bool = False
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

@@ -69,6 +69,7 @@ _CLAIMS = (
         essential=False,
         source=_RULES,
         parameters={"minutes": 0.0},
+        runs_first=True,  # after a fault, an alert that fires is excused
     ),
     with_restore(
         Scenario(

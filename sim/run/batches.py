@@ -173,6 +173,7 @@ def _usable_jobs(place: Place, scenarios: Sequence[Scenario], division: Division
 
 
 def _steps(place: Place, scenarios: Sequence[Scenario], division: Division) -> tuple[Step, ...]:
+    scenarios = sorted(scenarios, key=lambda scenario: not scenario.runs_first)
     if place.backend.concurrent and not division.serial:
         return steps_of(scenarios)
     return tuple((scenario,) for scenario in scenarios)
@@ -181,7 +182,7 @@ def _steps(place: Place, scenarios: Sequence[Scenario], division: Division) -> t
 def _longest_first(scenarios: Sequence[Scenario]) -> list[Scenario]:
     """Within each group: those that only observe still come before those that inject faults."""
     groups = list(dict.fromkeys(scenario.group for scenario in scenarios))
-    return sorted(scenarios, key=lambda scenario: (groups.index(scenario.group), -expected_s(scenario)))
+    return sorted(scenarios, key=lambda s: (not s.runs_first, groups.index(s.group), -expected_s(s)))
 
 
 def _without_kinds(

@@ -82,6 +82,12 @@ def test_whole_run_tries_every_claim_once() -> None:
     assert _kinds(with_binary_log.stacks[0].plan) == {"mysql", "object-store"}
 
 
+@pytest.mark.parametrize("division", [Division(None), Division(1, serial=True), Division(4)])
+def test_calm_is_observed_before_a_fault_can_excuse_an_alert(division: Division) -> None:
+    (main, *_), _ = _divided(division=division)
+    assert main.scenarios[0].name == "alerts/calm"
+
+
 def test_environment_that_the_user_names_is_the_only_one() -> None:
     (_,), (left_out,) = _divided("recovery/binary-log", "conformance/cache-port", environment="development")
     assert "a binary log" in left_out.reason
