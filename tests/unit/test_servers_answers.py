@@ -35,8 +35,10 @@ def test_mysql_root_uses_the_client_in_the_container_without_a_usable_socket(
     tmp_path: Path, *, folder_visible: bool
 ) -> None:
     """The socket's folder cannot be seen on another machine or by another user; it may also have no socket."""
-    client = _mysql_admin(0, "a\tb\nsim: end of answer\n")
-    admin = SocketAdmin("auth-service-mysql", "root-pw", lambda: tmp_path if folder_visible else None, client)
+    printed = (0, "a\tb\nsim: end of answer\n")
+    admin = SocketAdmin(
+        "auth-service-mysql", "root-pw", lambda *_: printed, lambda _: tmp_path if folder_visible else None
+    )
     assert admin.rows("SELECT 1") == (("a", "b"),)
 
 

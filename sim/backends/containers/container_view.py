@@ -67,8 +67,13 @@ class ContainerView(ABC):
         return stream_command(container.client, str(container.name), argv, environment, stdin)
 
     def files(self, server: str) -> Path | None:
-        """The container's root file system as a local path; only for root on the engine's own machine."""
+        """The container's root file system as a local path; only for root on the engine's own machine.
+
+        None while it is paused, because its sockets would accept a connection and never answer.
+        """
         container = self._container(server)
+        if container.attrs["State"]["Paused"]:
+            return None
         pid = int(container.attrs["State"]["Pid"])
         return Path(f"/proc/{pid}/root") if os.geteuid() == 0 and is_process_of(str(container.id), pid) else None
 

@@ -7,18 +7,26 @@ from collections.abc import Callable, Sequence
 from sim.errors import Refused
 from sim.servers.answers import YES, Answer
 from sim.servers.endpoint import Endpoint, Exec
-from sim.servers.mysql.admin import LocalAdmin, quoted_account, quoted_identifier, quoted_text
-from sim.servers.mysql.driver import connect, fetch
+from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
+from sim.servers.mysql.driver import ContainerFiles, SocketAdmin, connect, fetch
 from sim.servers.mysql.permission_probes import GRANT_OPTION, SqlAttempt
 
 
 class MySqlAccess:
     """Implements :class:`sim.servers.access_protocol.SqlAccess`."""
 
-    def __init__(self, name: str, endpoint: Callable[[], Endpoint], *, root_password: str, execute: Exec) -> None:
+    def __init__(
+        self,
+        name: str,
+        endpoint: Callable[[], Endpoint],
+        *,
+        root_password: str,
+        execute: Exec,
+        files: ContainerFiles = lambda _: None,
+    ) -> None:
         self.name = name
         self._endpoint = endpoint
-        self._admin = LocalAdmin(name, root_password, execute)
+        self._admin = SocketAdmin(name, root_password, execute, files)
 
     def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
         try:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 from sim.servers.connector import Connector
 from sim.servers.live import Live
 from sim.servers.mysql.access import MySqlAccess
-from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.client import MySqlServer
 from sim.servers.mysql.data import DatabasePart
 from sim.servers.mysql.driver import SocketAdmin
@@ -25,18 +22,20 @@ def client(stack: Connector, server: ServerSpec) -> MySqlServer:
         password=stack.secret(server, "password_secret"),
         root_password=stack.secret(server, "root_password_secret"),
         execute=stack.execute,
+        files=stack.files,
     )
 
 
 def access(stack: Connector, server: ServerSpec) -> MySqlAccess:
     root_password = stack.secret(server, "root_password_secret")
-    return MySqlAccess(server.name, stack.port(server, "mysql"), root_password=root_password, execute=stack.execute)
+    return MySqlAccess(
+        server.name, stack.port(server, "mysql"), root_password=root_password, execute=stack.execute, files=stack.files
+    )
 
 
 def settings(stack: Connector, server: ServerSpec) -> MySqlSettings:
     password = stack.secret(server, "root_password_secret")
-    program = LocalAdmin(server.name, password, stack.execute)
-    return MySqlSettings(SocketAdmin(server.name, password, partial(stack.files, server.name), program))
+    return MySqlSettings(SocketAdmin(server.name, password, stack.execute, stack.files))
 
 
 LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)

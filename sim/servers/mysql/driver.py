@@ -11,14 +11,16 @@ import pymysql
 from pymysql.constants import CLIENT, CR
 
 from sim.errors import Refused, Unreachable
-from sim.servers.endpoint import Endpoint
-from sim.servers.mysql.admin import Administrator
+from sim.servers.endpoint import Endpoint, Exec
+from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.protocol import Answer
 
 Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
+ContainerFiles: TypeAlias = Callable[[str], Path | None]
 
 _CONNECT_TIMEOUT_S = 2.0
 _READ_TIMEOUT_S = 5.0
+_ADMIN_TIMEOUT_S = 120.0  # it also counts the rows of large tables
 _SOCKET = "run/mysqld/mysqld.sock"
 
 
@@ -43,25 +45,21 @@ class MySqlSession:
             self._connection.close()
 
 
-class SocketAdmin:
+class SocketAdmin(LocalAdmin):
     """Root over the server's local socket, opened from outside its container.
 
     ``files`` returns the container's root file system as a local path. Where there is none, or the socket is elsewhere,
-    ``program`` starts a client in the container, which costs a tenth of a CPU second each time.
+    a client is started in the container, which costs a tenth of a CPU second each time.
     """
 
-    def __init__(
-        self, server: str, root_password: str, files: Callable[[], Path | None], program: Administrator
-    ) -> None:
-        self._server = server
-        self._root_password = root_password
+    def __init__(self, server: str, root_password: str, execute: Exec, files: ContainerFiles) -> None:
+        super().__init__(server, root_password, execute)
         self._files = files
-        self._program = program
 
     def rows(self, sql: str) -> tuple[tuple[str, ...], ...]:
-        files = self._files()
+        files = self._files(self._server)
         if files is None or not (files / _SOCKET).is_socket():
-            return self._program.rows(sql)
+            return super().rows(sql)
         with map_driver_errors(self._server):
             connection = pymysql.connect(
                 ssl_disabled=True,
@@ -72,7 +70,7 @@ class SocketAdmin:
                 conv={},  # every value as the text that the server sends, as the client program prints it
                 client_flag=CLIENT.MULTI_STATEMENTS,
                 connect_timeout=_CONNECT_TIMEOUT_S,
-                read_timeout=_READ_TIMEOUT_S,
+                read_timeout=_ADMIN_TIMEOUT_S,
                 autocommit=True,
             )
             try:
