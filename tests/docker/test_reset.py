@@ -16,11 +16,14 @@ import pytest
 from sim.backends.containers import active_faults, freshness, state
 from sim.backends.containers.engine import connect
 from sim.backends.containers.stack import LiveStack, open_stack
-from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN
+from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN, Unreachable
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.settings import MySqlSettings
+from sim.servers.object_store.s3_connection import list_buckets
 from sim.servers.object_store.setup import public_read
 from sim.servers.rabbitmq.settings import RabbitSettings
+from sim.topology.load import load_topology
+from sim.topology.plan.access import bucket_users
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 
@@ -235,6 +238,30 @@ def test_settings_are_the_same_whoever_reads_them(stack: LiveStack) -> None:
     assert broker is not None
     assert database.read() == MySqlSettings(LocalAdmin(DATABASE, password, stack.engine.execute)).read()
     assert broker.read() == RabbitSettings((NODE,), ctl, lambda _: None).read()
+
+
+def test_root_gets_the_same_answers_from_outside_the_container_as_inside(stack: LiveStack) -> None:
+    facts, server = stack.plan.server(DATABASE).facts, stack.servers.sql(DATABASE)
+    inside = LocalAdmin(DATABASE, stack.secrets[facts["root_password_secret"]], stack.engine.execute)
+    assert server.grants(facts["user"]) == inside.grants(facts["user"], "%") != ()
+    assert server.grants("nobody") == ()
+    stack.engine.pause(DATABASE)
+    try:
+        with pytest.raises(Unreachable, match="cannot run a command now"):
+            server.accounts()
+    finally:
+        stack.engine.unpause(DATABASE)
+
+
+def test_a_changed_or_disabled_key_of_the_store_works_again_after_a_reset(stack: LiveStack) -> None:
+    changed, disabled, *_ = users = bucket_users(load_topology())
+    administration = stack.servers.client("minio").administration()
+    administration.user_add(changed.name, "another-secret")
+    administration.user_disable(disabled.name)
+    assert not stack.reset().problem
+    endpoint = stack.engine.endpoint("minio", "s3")
+    for user in users:
+        assert list_buckets("minio", endpoint, user.name, stack.secrets[user.secret_key_secret]) == (user.bucket,)
 
 
 def test_a_reset_of_a_fresh_stack_changes_nothing_and_says_so(stack: LiveStack, before: dict[str, Any]) -> None:

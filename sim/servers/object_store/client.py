@@ -251,8 +251,17 @@ class S3Server:
         administration = self.administration()
         with mapped_errors(self.name):
             administration.policy_add(user, policy=dict(policy))
-            administration.user_add(user, secret_key)
+            # A new secret travels encrypted with Argon2, which costs a second of CPU time: half of a reset.
+            if not self._accepts(user, secret_key):
+                administration.user_add(user, secret_key)
             administration.policy_set(user, user=user)
+
+    def _accepts(self, user: str, secret_key: str) -> bool:
+        try:
+            list_buckets(self.name, self._endpoint(), user, secret_key)
+        except Refused:
+            return False
+        return True
 
     def _ask(self, work: Callable[[Minio], ObjectAnswer], *, secret_key: str | None = None) -> ObjectAnswer:
         """The result of ``work``; a refusal is returned as an answer too."""
