@@ -1,7 +1,7 @@
 """MySQL administration as root over the server's local socket, with the ``mysql`` client inside its container.
 
-The documented servers allow no remote root login, so there is no other way. Passwords and statements are never passed
-as arguments, because both would show in the process list.
+The documented servers allow no remote root login, so only that socket will do. Passwords and statements are never
+passed as arguments, because both would show in the process list.
 """
 
 from __future__ import annotations
