@@ -55,13 +55,16 @@ _ON_A_STACK = {
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--pairs", type=int, default=3, help="repetitions of each side")
-    parser.add_argument("--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK), help="one comparison alone")
     parser.add_argument("--reports", type=Path, default=Path("reports"))
-    parser.add_argument(
+    alone = parser.add_mutually_exclusive_group()
+    alone.add_argument("--only", choices=(*_KINDS, *_WITHOUT_ENGINE, *_ON_A_STACK), help="one comparison alone")
+    alone.add_argument(
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
     options = parser.parse_args()
     if options.against:
+        if not release.is_commit(options.against):
+            parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
         release.measure(options.against, options.pairs, options.reports)
         return
     for name, compare_alone in _WITHOUT_ENGINE.items():

@@ -16,6 +16,11 @@ _REPOSITORY = Path(__file__).parents[2]
 _TARGETS = {"up": 0.5, "run --essential": 0.45}
 
 
+def is_commit(name: str) -> bool:
+    command = ["git", "rev-parse", "--quiet", "--verify", "--end-of-options", f"{name}^{{commit}}"]
+    return subprocess.run(command, cwd=_REPOSITORY, check=False, capture_output=True).returncode == 0
+
+
 def measure(commit: str, pairs: int, reports: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="sim-bench-") as name:
         folder = Path(name)
@@ -55,4 +60,6 @@ def _durations_s(python: Path, folder: Path) -> dict[str, float]:
 
 def _sim(python: Path, folder: Path, words: Sequence[str]) -> None:
     """Outside the repository, where ``-m sim`` would find the present code for both sides."""
-    subprocess.run([python, "-m", "sim", *words], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    done = subprocess.run([python, "-m", "sim", *words], cwd=folder, check=False, stdout=subprocess.PIPE, text=True)
+    if done.returncode != 0:
+        sys.exit(f"{done.stdout}\n{python} -m sim {' '.join(words)} exited with {done.returncode}; its time is void.")
