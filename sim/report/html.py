@@ -11,6 +11,7 @@ import hashlib
 import re
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
@@ -218,6 +219,7 @@ def _first_screen(record: Record, seen: Mapping[str, list[Observation]]) -> dict
     }
 
 
+@cache
 def page_environment() -> Environment:
     """The template environment. Every inserted value is escaped and made printable."""
     environment = Environment(

@@ -110,9 +110,7 @@ _STYLES = ((TEMPLATES, "report.css"), (_OWN, "dashboard.css"))
 
 @cache
 def _templates() -> Environment:
-    environment = page_environment()
-    environment.loader = FileSystemLoader((_OWN, TEMPLATES))
-    return environment
+    return page_environment().overlay(loader=FileSystemLoader((_OWN, TEMPLATES)))
 
 
 def _rendered(name: str, context: Mapping[str, Any]) -> Response:

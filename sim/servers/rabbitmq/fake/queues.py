@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import random
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -38,7 +39,7 @@ class FakeQueue:
     """``leader`` None: the queue is unavailable.
 
     ``pending`` are publishes that reached no leader and may still be enqueued. ``written`` is the number of log
-    entries, and ``logs`` how many of them each member has.
+    entries, and ``logs`` how many of them each member has. No message expires before ``first_expiry_s``.
     """
 
     name: str
@@ -52,6 +53,7 @@ class FakeQueue:
     term: int = 1
     written: int = 0
     logs: dict[str, int] = field(default_factory=dict)
+    first_expiry_s: float = math.inf
 
 
 @dataclass(slots=True)
@@ -201,11 +203,13 @@ class FakeBroker:
 
     def _replicate(self, queue: FakeQueue) -> None:
         for member in queue.members:
-            if queue.leader and self.processes.talk(queue.leader, member):
+            if queue.logs.get(member) != queue.written and queue.leader and self.processes.talk(queue.leader, member):
                 queue.logs[member] = queue.written
 
     def _expire(self, queue: FakeQueue) -> None:
         now_s = self.processes.clock.now_s()
+        if now_s < queue.first_expiry_s:
+            return
         dead = [m for m in queue.messages if m.expires_at_s is not None and now_s >= m.expires_at_s]
         if dead:
             queue.messages = [m for m in queue.messages if m not in dead]
@@ -235,6 +239,7 @@ class FakeBroker:
         ttl_ms = self._setting(queue, "message-ttl")
         if ttl_ms is not None:
             message.expires_at_s = self.processes.clock.now_s() + float(ttl_ms) / 1000
+            queue.first_expiry_s = min(queue.first_expiry_s, message.expires_at_s)
         (queue.messages if self.serving(queue) else queue.pending).append(message)
         self._trim(queue)
 

@@ -19,7 +19,7 @@ _EXACTNESS = 25.0
 
 @dataclass(frozen=True, slots=True)
 class _Sent:
-    queues: tuple[FakeQueue, ...]
+    queues: Mapping[str, FakeQueue]
     deadline_s: float
 
 
@@ -71,7 +71,7 @@ class FakePipeline:
             message = FakeMessage(body, persistent, dict(headers or {}), {"message_id": id})
             for queue in queues:
                 self._broker.enqueue(queue, message.copy())
-        self._sent[id] = _Sent(queues, deadline_s)
+        self._sent[id] = _Sent({queue.name: queue for queue in queues}, deadline_s)
 
     def settled(self, wait_s: float) -> Sequence[OperationResult]:
         began_s = self._clock.now_s()
@@ -102,9 +102,9 @@ class FakePipeline:
             return
         with self._broker.processes.lock:
             self._broker.settle()
-            queues = {queue.name: queue for sent in self._sent.values() for queue in sent.queues}
+            queues = {name: queue for sent in self._sent.values() for name, queue in sent.queues.items()}
             silent = {name for name, queue in queues.items() if not self._broker.serves(queue, self.node)}
-            done = [m for m, sent in self._sent.items() if not any(queue.name in silent for queue in sent.queues)]
+            done = [m for m, sent in self._sent.items() if silent.isdisjoint(sent.queues)]
         for message in done:
             del self._sent[message]
             self._known.append(OperationResult(message, Outcome.OK))

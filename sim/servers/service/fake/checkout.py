@@ -175,7 +175,7 @@ def _list(call: Call) -> orders.Orders:
             order.placed_at,
         )
         for order in reversed(call.rows("orders").values())
-        if wanted in {None, order.user_id} and query.state in {None, order.saga.state}
+        if (wanted is None or wanted == order.user_id) and query.state in {None, order.saga.state}
     ]
     return orders.Orders(*page(kept, query.limit, query.after))
 
