@@ -18,12 +18,17 @@ nox.options.reuse_existing_virtualenvs = True
 # Two at a time on any machine: each may have a whole platform's servers to itself.
 _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
 _ON_SERVERS = Path("tests/docker")
+# Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
+_FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
+# Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
+_CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim")
 
 
 def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> None:
     # Some containers' environment forbids to keep bytecode: then each of the hundreds of sim commands that tests start
     # would compile sim anew.
     session.env["PYTHONDONTWRITEBYTECODE"] = ""
+    session.env["HYPOTHESIS_STORAGE_DIRECTORY"] = str(_CACHE / "hypothesis")  # it parses every module for constants
     # Most of the libraries' modules are never imported, and to compile them takes longer than to install them.
     session.install("-q", "--no-compile", "-e", package)
 
@@ -74,9 +79,9 @@ def tests(session: nox.Session) -> None:
     _check_style(session)
     _check_types(session)
     session.run("lint-imports")
-    session.run("pytest", *_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
+    session.run("pytest", *_FEWER_PLUGINS, *_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
     _provision(session)
-    session.run("pytest", _junit("smoke"), "tests/docker/smoke")
+    session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), "tests/docker/smoke")
 
 
 @nox.session
@@ -132,9 +137,7 @@ def types(session: nox.Session) -> None:
 
 
 def _check_types(session: nox.Session) -> None:
-    """The cache is kept outside the clone, so a fresh clone on a warm machine checks only what has changed."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim", "mypy")
-    session.run("mypy", f"--cache-dir={cache}")
+    session.run("mypy", f"--cache-dir={_CACHE / 'mypy'}")
 
 
 @nox.session

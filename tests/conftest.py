@@ -25,10 +25,16 @@ def pytest_configure() -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
+def pytest_collectstart() -> None:
+    """Importing the tests makes hardly any garbage to look for."""
+    gc.disable()
+
+
 def pytest_collection_finish() -> None:
     """The collected tests and their modules are a million objects that stay: no collection needs to look at them."""
     gc.freeze()
     gc.set_threshold(50_000)
+    gc.enable()
 
 
 @pytest.hookimpl(trylast=True)
