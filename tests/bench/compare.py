@@ -73,13 +73,13 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Compare", figures, raw, reports)
 
 
-def compared(stack: LiveStack, kind: str, *, seed: int, repeats: int) -> Comparison:
-    """One comparison of the service as it is with itself, or with a build that is a fifth worse."""
+def compared(stack: LiveStack, kind: str, *, seed: int, repeats: int, worse: float = WORSE) -> Comparison:
+    """One comparison of the service as it is with itself, or with a build that is ``worse`` by that factor."""
     if kind == KINDS[0]:
         return in_turns(stack, stack.plan.server(SERVICE).image.reference, seed, repeats)
     usual = _usual(stack, seed)
     name = "cpu_ms_per_request" if kind == KINDS[1] else "p50_ms"
-    seconds = (WORSE - 1) * usual[name] / 1000
+    seconds = (worse - 1) * usual[name] / 1000
     burn = (
         f"began = time.thread_time(); [None for _ in iter(lambda: time.thread_time() - began < {seconds:.6f}, False)]"
     )

@@ -8,18 +8,14 @@ from sim.backends.containers.stack import LiveStack
 from sim.checks.comparison.judgement import FEWEST_REPEATS
 from sim.checks.comparison.model import Call
 from sim.verdict import Status
-from tests.bench.compare import SERVICE, in_turns, told, variant
+from tests.bench.compare import SERVICE, compared, told
 
 pytestmark = pytest.mark.alone
-
-_BURN = "began = time.thread_time(); [None for _ in iter(lambda: time.thread_time() - began < 0.0005, False)]"
-"""Half a millisecond of processor time: about as much as a request to the catalogue costs the service by itself."""
 
 
 def test_a_build_whose_requests_cost_more_is_called_and_the_service_is_as_it_was(platform: LiveStack) -> None:
     """By its processor time, beside a neighbour that did not change, on whatever machine this is."""
-    with variant(platform, _BURN) as image:
-        found = in_turns(platform, image, seed=1, repeats=FEWEST_REPEATS)
+    found = compared(platform, "works more", seed=1, repeats=FEWEST_REPEATS, worse=2)
     assert found.paired
     assert found.status is Status.FAIL, told(found)
     cost = next(change for change in found.changes if change.metric == "cpu_ms_per_request")
