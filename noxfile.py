@@ -17,6 +17,8 @@ nox.options.reuse_existing_virtualenvs = True
 
 # Two at a time on any machine: each may have a whole platform's servers to itself.
 _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
+# One more than CI has cores: these tests wait for threads and child processes a fifth of their time.
+_PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup")
 _ON_SERVERS = Path("tests/docker")
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
 _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
@@ -79,7 +81,7 @@ def tests(session: nox.Session) -> None:
     _check_style(session)
     _check_types(session)
     session.run("lint-imports")
-    session.run("pytest", *_FEWER_PLUGINS, *_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
+    session.run("pytest", *_FEWER_PLUGINS, *_PURE_SIDE_BY_SIDE, _junit("pure"), "tests/unit", "tests/fake")
     _provision(session)
     session.run("pytest", *_FEWER_PLUGINS, _junit("smoke"), "tests/docker/smoke")
 
