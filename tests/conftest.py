@@ -26,7 +26,7 @@ def pytest_configure() -> None:
 
 
 def pytest_collectstart() -> None:
-    """Importing the tests makes hardly any garbage to look for."""
+    """Pause the garbage collector until all tests are imported: it would find hardly anything to free."""
     gc.disable()
 
 
