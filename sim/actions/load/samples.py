@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -101,8 +101,8 @@ class _Tally:
 def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> dict[str, Any]:
     """The samples of one segment as plain values. Uploads to the object store are counted apart from the gateway's."""
     whole, late = Latencies(), Latencies()
-    kinds: dict[str, _Tally] = {}
-    seconds: dict[int, _Tally] = {}
+    kinds: dict[str, _Tally] = defaultdict(_Tally)
+    seconds: dict[int, _Tally] = defaultdict(_Tally)
     services: dict[str, str] = {}
     errors: Counter[str] = Counter()
     abandoned = 0
@@ -114,9 +114,9 @@ def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> 
         good, latency_s = sample.status in ask.good, sample.done_s - sample.due_s
         late.add(sample.late_s)
         services[ask.name] = ask.service
-        tallies = [kinds.setdefault(ask.name, _Tally())]
+        tallies = [kinds[ask.name]]
         if not ask.uploads:
-            tallies.append(seconds.setdefault(int((sample.due_s - begins_s) / INTERVAL_S), _Tally()))
+            tallies.append(seconds[int((sample.due_s - begins_s) / INTERVAL_S)])
         for tally in tallies:
             tally.count += 1
             tally.errors += not good
@@ -124,7 +124,7 @@ def summarise(samples: Sequence[Sample], begins_s: float, duration_s: float) -> 
                 tally.latencies.add(latency_s)
         if good and not ask.uploads:
             whole.add(latency_s)
-            seconds.setdefault(int((sample.done_s - begins_s) / INTERVAL_S), _Tally()).answered += 1
+            seconds[int((sample.done_s - begins_s) / INTERVAL_S)].answered += 1
         if not good:
             errors[_reason(sample)] += 1
     return {
@@ -155,8 +155,8 @@ def _reason(sample: Sample) -> str:
 def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadReport:
     """Merges the results of all workers into one report. Raises ValueError or KeyError for an invalid part."""
     first = parts[0]
-    kinds: dict[tuple[str, str], _Tally] = {}
-    seconds: dict[float, _Tally] = {}
+    kinds: dict[tuple[str, str], _Tally] = defaultdict(_Tally)
+    seconds: dict[float, _Tally] = defaultdict(_Tally)
     errors: Counter[str] = Counter()
     whole, late = Latencies(), Latencies()
     for part in parts:
@@ -164,9 +164,9 @@ def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadRep
         late.merge(Latencies.decoded(part["late"]))
         errors.update(part["errors"])
         for name, service, count, bad, encoded in part["kinds"]:
-            _add(kinds.setdefault((name, service), _Tally()), count, bad, encoded)
+            _add(kinds[name, service], count, bad, encoded)
         for at_s, count, bad, answered, encoded in part["intervals"]:
-            tally = seconds.setdefault(float(at_s), _Tally())
+            tally = seconds[float(at_s)]
             tally.answered += answered
             _add(tally, count, bad, encoded)
     return LoadReport(
