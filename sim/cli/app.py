@@ -78,6 +78,7 @@ def cli() -> None:
 def main() -> NoReturn:
     """Runs the command line and exits with the documented exit code."""
     signal.signal(signal.SIGTERM, _as_interrupt)
+    atexit.register(gc.freeze)  # or Python would take every module apart just before the process ends
     try:
         command = " ".join(sys.argv[1:2])
         with (
@@ -114,7 +115,6 @@ def main() -> NoReturn:
 def _without_garbage_collection() -> Iterator[None]:
     """For commands that import much and end at once: collecting costs them time and frees nothing they need."""
     gc.disable()
-    atexit.register(gc.freeze)  # skips the collection at exit, too
     try:
         yield
     finally:
