@@ -152,14 +152,19 @@ class FakeBroker:
     def settle(self) -> None:
         """Update every queue to the current time: due elections, waiting publishes, expired messages."""
         self.net.settle()
+        # Dozens of queues have the same leader and members: when one of them serves, all do.
+        serving: set[tuple[str, str | None, tuple[str, ...]]] = set()
         for queue in tuple(self.queues.values()):
-            if queue.type == "quorum":
-                self._hold_election(queue)
-            if self.serving(queue):
-                queue.messages.extend(queue.pending)
-                queue.pending.clear()
-                self._replicate(queue)
-                self._expire(queue)
+            if (queue.type, queue.leader, queue.members) not in serving:
+                if queue.type == "quorum":
+                    self._hold_election(queue)
+                if not self.serving(queue):
+                    continue
+                serving.add((queue.type, queue.leader, queue.members))
+            queue.messages.extend(queue.pending)
+            queue.pending.clear()
+            self._replicate(queue)
+            self._expire(queue)
         self.consume()
 
     def serving(self, queue: FakeQueue) -> bool:

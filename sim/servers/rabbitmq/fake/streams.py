@@ -19,8 +19,10 @@ _EXACTNESS = 25.0
 
 @dataclass(frozen=True, slots=True)
 class _Sent:
-    queues: Mapping[str, FakeQueue]
-    deadline_s: float
+    """The unconfirmed messages that were routed to the same queues, each with its deadline."""
+
+    queues: tuple[FakeQueue, ...]
+    deadlines_s: dict[str, float]
 
 
 class FakePipeline:
@@ -34,12 +36,12 @@ class FakePipeline:
         self._broker = broker
         self._clock = broker.processes.clock
         self._connection = FakeConnection(broker, rng)
-        self._sent: dict[str, _Sent] = {}
+        self._sent: dict[tuple[str, ...], _Sent] = {}
         self._known: list[OperationResult] = []
 
     @property
     def in_flight(self) -> int:
-        return len(self._sent)
+        return sum(len(sent.deadlines_s) for sent in self._sent.values())
 
     @property
     def node(self) -> str:
@@ -71,7 +73,8 @@ class FakePipeline:
             message = FakeMessage(body, persistent, dict(headers or {}), {"message_id": id})
             for queue in queues:
                 self._broker.enqueue(queue, message.copy())
-        self._sent[id] = _Sent({queue.name: queue for queue in queues}, deadline_s)
+        route = tuple(queue.name for queue in queues)
+        self._sent.setdefault(route, _Sent(queues, {})).deadlines_s[id] = deadline_s
 
     def settled(self, wait_s: float) -> Sequence[OperationResult]:
         began_s = self._clock.now_s()
@@ -102,18 +105,17 @@ class FakePipeline:
             return
         with self._broker.processes.lock:
             self._broker.settle()
-            queues = {name: queue for sent in self._sent.values() for name, queue in sent.queues.items()}
-            silent = {name for name, queue in queues.items() if not self._broker.serves(queue, self.node)}
-            done = [m for m, sent in self._sent.items() if silent.isdisjoint(sent.queues)]
-        for message in done:
-            del self._sent[message]
-            self._known.append(OperationResult(message, Outcome.OK))
-        if any(self._clock.now_s() >= sent.deadline_s for sent in self._sent.values()):
+            for route, sent in tuple(self._sent.items()):
+                if all(self._broker.serves(queue, self.node) for queue in sent.queues):
+                    del self._sent[route]
+                    self._known += [OperationResult(message, Outcome.OK) for message in sent.deadlines_s]
+        if any(self._clock.now_s() >= min(sent.deadlines_s.values()) for sent in self._sent.values()):
             self._lose("no confirm in time")
 
     def _lose(self, reason: str) -> None:
         self._connection.close()
-        self._known += [OperationResult(message, Outcome.INDETERMINATE, reason) for message in self._sent]
+        for sent in self._sent.values():
+            self._known += [OperationResult(message, Outcome.INDETERMINATE, reason) for message in sent.deadlines_s]
         self._sent.clear()
 
 

@@ -163,6 +163,12 @@ def _list(call: Call) -> orders.Orders:
         raise Problem(403, f"This takes the permission {_READ_ANY}.")
     wanted = query.user if call.caller.may(_READ_ANY) else call.caller.user_id
     kept = [
+        order
+        for order in reversed(call.rows("orders").values())
+        if (wanted is None or wanted == order.user_id) and (query.state is None or query.state == order.saga.state)
+    ]
+    shown, following = page(kept, query.limit, query.after)
+    summaries = tuple(
         orders.OrderSummary(
             order.order_id,
             order.number,
@@ -174,10 +180,9 @@ def _list(call: Call) -> orders.Orders:
             order.placed_at,
             order.placed_at,
         )
-        for order in reversed(call.rows("orders").values())
-        if (wanted is None or wanted == order.user_id) and query.state in {None, order.saga.state}
-    ]
-    return orders.Orders(*page(kept, query.limit, query.after))
+        for order in shown
+    )
+    return orders.Orders(summaries, following)
 
 
 def _cancel(call: Call) -> orders.Order:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -54,10 +55,10 @@ class Consumers:
     def process_ready(self) -> None:
         """Process the ready messages in every queue whose service is up."""
         self.broker.consumers = {
-            queue.name: (queue.owner,) * len(living)
-            for key in self.deployments
+            name: (deployment,) * len(living)
+            for key, deployment in self.deployments.items()
             if (living := self.living(key))
-            for queue in service_queues({key: self.deployments[key]})
+            for name in _queue_names(key, deployment)
         }
         for name in self.broker.consumers:
             queue = self.broker.queues.get(name)
@@ -124,3 +125,9 @@ def _decodes(text: bytes | str, kind: Any) -> bool:
     except (msgspec.MsgspecError, UnicodeError, RecursionError):
         return False
     return True
+
+
+@functools.cache
+def _queue_names(key: str, deployment: str) -> tuple[str, ...]:
+    """Cached, because they are needed whenever a client touches the broker."""
+    return tuple(queue.name for queue in service_queues({key: deployment}))
