@@ -7,7 +7,7 @@ as a denial only if the node, which no policy blocks, got an answer from the sam
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from sim.backends.probing.model import NODE, Edge, Reach
 from sim.checks import operations as ops
@@ -171,7 +171,7 @@ def compare(
 def _expect_open(
     findings: Findings, edge: Edge, reach: str, observed: Found, declared: frozenset[tuple[str, Protocol, int]]
 ) -> None:
-    node = observed.get(replace(edge, source=NODE))
+    node = observed.get(Edge(NODE, edge.target, edge.protocol, edge.port))
     if reach == Reach.DROPPED.value:
         if edge.source == NODE:
             findings.doubts.append(f"{edge}: {reach}, so the state of that port is unknown")
@@ -190,7 +190,7 @@ def _expect_closed(findings: Findings, edge: Edge, reach: str, observed: Found, 
         sides = " and ".join(direction.value for direction in decision.denied)
         findings.breaches.append(f"{edge}: denied by the policies ({sides}), but {reach}")
         return
-    node = observed.get(replace(edge, source=NODE))
+    node = observed.get(Edge(NODE, edge.target, edge.protocol, edge.port))
     if node not in _ANSWERED:
         findings.doubts.append(f"{edge}: {reach}, but the node had no answer either ({node or 'not probed'})")
 

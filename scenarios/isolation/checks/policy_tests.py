@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from sim.backends.probing.model import Edge, Reach
+from sim.backends.probing.model import NODE, Edge, Reach
 from sim.checks import operations as ops
 from sim.history import Observation, only
 from sim.scenario import Evidence
@@ -46,9 +46,11 @@ def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
         return unknown("no test pods were recorded, so nothing was probed")
     base, _ = seen
     findings = Findings()
+    between_pods = case_edges(case)
+    asked = [*node_edges(between_pods), *between_pods]
     for number, step in enumerate(case.steps):
         cluster = step_cluster(base, step)
-        expected = expected_edges(cluster, [*node_edges(case_edges(case)), *case_edges(case)])
+        expected = expected_edges(cluster, asked)
         wrong = list(_contradictions(expected, step.open, step.closed))
         if wrong:
             return unknown(f"the rig's oracle is wrong: {wrong[0]}", *wrong[1:])
@@ -87,9 +89,10 @@ def _judge_step(
 ) -> None:
     step = f"step {number + 1}: "
     own = tuple(o for o in observations if o.detail.get("step") == number)
-    table = compare(expected, edges_seen(own), declared_ports(cluster))
+    observed = edges_seen(own)
+    table = compare(expected, observed, declared_ports(cluster))
     earlier = _answered_before(observations, number)
-    for edge in _node_lost(expected, edges_seen(own), earlier):
+    for edge in _node_lost(expected, observed, earlier):
         table.breaches.append(f"{edge}: dropped, though the node reached that port before and is always allowed")
     findings.allowed += table.allowed
     findings.denied += table.denied
@@ -126,7 +129,7 @@ def _node_lost(expected: Mapping[Edge, ConnectionResult], observed: Found, earli
     return [
         edge
         for edge in expected
-        if edge in node_edges([edge])
+        if edge.source == NODE
         and observed.get(edge) == Reach.DROPPED.value
         and earlier.get(edge) in {Reach.CONNECTED.value, Reach.REFUSED.value}
     ]
