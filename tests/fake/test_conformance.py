@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 from dataclasses import asdict, replace
 from typing import Any
@@ -15,6 +16,14 @@ from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, wi
 from tests.fake.conformance_sabotages import SABOTAGES
 
 _every_scenario = pytest.mark.parametrize("name", NAMES)
+
+
+@functools.cache
+def _conformant_run(name: str) -> FakePlatformRun:
+    """One finished run for all tests that only read it."""
+    run = FakePlatformRun(name)
+    run.execute()
+    return run
 
 
 def test_group_has_at_least_forty_scenarios_that_cover_sections_5_to_9() -> None:
@@ -46,14 +55,13 @@ def test_every_scenario_has_a_sabotage() -> None:
 
 @_every_scenario
 def test_empty_history_is_unknown(name: str) -> None:
-    run = FakePlatformRun(name)
+    run = _conformant_run(name)
     assert run.judge(()).verdict is Status.UNKNOWN
 
 
 @_every_scenario
 def test_history_without_one_observation_is_unknown_and_names_its_target(name: str) -> None:
-    run = FakePlatformRun(name)
-    run.execute()
+    run = _conformant_run(name)
     for missing in run.observations:
         result = run.judge(tuple(o for o in run.observations if o is not missing))
         assert result.verdict is Status.UNKNOWN, missing
@@ -63,8 +71,7 @@ def test_history_without_one_observation_is_unknown_and_names_its_target(name: s
 
 @_every_scenario
 def test_history_with_one_unanswered_request_is_unknown(name: str) -> None:
-    run = FakePlatformRun(name)
-    run.execute()
+    run = _conformant_run(name)
     for answered in run.observations:
         unanswered = replace(answered, outcome=Outcome.INDETERMINATE, detail={"message": "no answer"})
         result = run.judge(tuple(unanswered if o is answered else o for o in run.observations))
@@ -81,8 +88,7 @@ def test_scenario_does_not_pass_when_all_servers_are_killed(name: str) -> None:
 
 @_every_scenario
 def test_observed_server_that_is_not_in_the_topology_fails(name: str) -> None:
-    run = FakePlatformRun(name)
-    run.execute()
+    run = _conformant_run(name)
     unexpected = replace(run.observations[0], target="intruder")
     assert run.judge((*run.observations, unexpected)).verdict is Status.FAIL
 
@@ -98,16 +104,15 @@ def test_scenario_leaves_the_platform_unchanged(name: str) -> None:
 @_every_scenario
 def test_history_contains_no_secrets(name: str) -> None:
     """Users may publish a history."""
-    run = FakePlatformRun(name)
-    run.execute()
+    run = _conformant_run(name)
     written = "".join(o.to_json() for o in run.observations)
     assert not [key for key, value in run.platform.secrets.items() if value in written]
 
 
 @_every_scenario
 def test_history_read_back_from_json_gives_the_same_result(name: str) -> None:
-    run = FakePlatformRun(name)
-    live = run.execute()
+    run = _conformant_run(name)
+    live = run.judge(run.observations)
     again = tuple(replace(o, detail=json.loads(o.to_json())["detail"]) for o in run.observations)
     assert run.judge(again) == live
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 from collections.abc import Mapping
 from dataclasses import replace
@@ -34,6 +35,14 @@ _PRODUCTION = ("platform/replicas",)
 _every_scenario = pytest.mark.parametrize("name", tuple(SCENARIOS))
 
 
+@functools.cache
+def _conformant_run(name: str) -> FakePlatformRun:
+    """One finished run for all tests that only read it."""
+    run = FakePlatformRun(SCENARIOS[name])
+    run.execute()
+    return run
+
+
 def _environment(name: str) -> EnvironmentName:
     return "production" if name in _PRODUCTION else "development"
 
@@ -46,8 +55,8 @@ def _sabotaged_run(name: str, sabotage: Sabotage) -> FakePlatformRun:
 
 @_every_scenario
 def test_scenario_passes_on_a_conformant_shop(name: str) -> None:
-    run = FakePlatformRun(SCENARIOS[name])
-    result = run.execute()
+    run = _conformant_run(name)
+    result = run.judged(run.observations)
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
     assert has_orders(run.platform) is run.scenario.needs_reset_after
 
@@ -72,21 +81,19 @@ def test_every_scenario_has_a_sabotage() -> None:
 
 @_every_scenario
 def test_empty_history_is_unknown(name: str) -> None:
-    assert FakePlatformRun(SCENARIOS[name]).judged(()).verdict is Status.UNKNOWN
+    assert _conformant_run(name).judged(()).verdict is Status.UNKNOWN
 
 
 @_every_scenario
 def test_first_half_of_a_history_does_not_pass(name: str) -> None:
-    run = FakePlatformRun(SCENARIOS[name])
-    run.execute()
+    run = _conformant_run(name)
     seen = run.observations
     assert run.judged(seen[: len(seen) // 2]).verdict is not Status.PASS
 
 
 @_every_scenario
 def test_history_without_one_kind_of_observation_does_not_pass(name: str) -> None:
-    run = FakePlatformRun(SCENARIOS[name])
-    run.execute()
+    run = _conformant_run(name)
     # Names are generated whether they are needed or not. Other observations show the effects of a fault, except in
     # ``platform/service-trouble``.
     optional = {"names"} if name == "platform/service-trouble" else {"names", "fault"}
@@ -105,8 +112,7 @@ def test_scenario_does_not_pass_when_the_gateway_is_killed(name: str) -> None:
 
 @pytest.mark.parametrize("name", tuple(n for n in SCENARIOS if n.startswith("platform/")))
 def test_history_without_any_answer_does_not_pass(name: str) -> None:
-    run = FakePlatformRun(SCENARIOS[name])
-    run.execute()
+    run = _conformant_run(name)
     unanswered = tuple(
         replace(o, outcome=Outcome.INDETERMINATE, detail={**o.detail, "status": 0, "ok": 0, "message": "no answer"})
         for o in run.observations
@@ -117,8 +123,7 @@ def test_history_without_any_answer_does_not_pass(name: str) -> None:
 @_every_scenario
 def test_history_contains_no_secrets(name: str) -> None:
     """Users may publish a history."""
-    run = FakePlatformRun(SCENARIOS[name])
-    run.execute()
+    run = _conformant_run(name)
     written = "".join(o.to_json() for o in run.observations)
     doorman = run.platform.shop.doorman
     secrets = {*run.platform.secrets.values(), *doorman.passwords.values(), *doorman.refreshes}
@@ -128,8 +133,8 @@ def test_history_contains_no_secrets(name: str) -> None:
 
 @_every_scenario
 def test_history_read_back_from_json_gives_the_same_result(name: str) -> None:
-    run = FakePlatformRun(SCENARIOS[name])
-    live = run.execute()
+    run = _conformant_run(name)
+    live = run.judged(run.observations)
     again = tuple(replace(o, detail=json.loads(o.to_json())["detail"]) for o in run.observations)
     judged = run.judged(again)
     assert replace(judged, began_s=0, ended_s=0) == replace(live, began_s=0, ended_s=0)
