@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 import nox
+from nox.command import CommandFailed
 
 nox.needs_version = ">=2024.10.9"
 nox.options.sessions = ["tests"]
@@ -97,8 +98,14 @@ def integration(session: nox.Session) -> None:
     _install_browser(session)
     # Exit code 5: these groups have no test of that kind.
     run = partial(session.run, "pytest", *options, *paths, success_codes=(0, 5))
-    run(*_SIDE_BY_SIDE, "-m", "not alone", _junit("integration"))
-    run("-m", "alone", _junit("integration-alone"))
+    failed = []
+    for part, chosen in (("integration", (*_SIDE_BY_SIDE, "-m", "not alone")), ("integration-alone", ("-m", "alone"))):
+        try:
+            run(*chosen, _junit(part))
+        except CommandFailed:  # after an hour's wait, one failure must not hide the other part's results
+            failed.append(f"reports/tests/{part}.xml")
+    if failed:
+        session.error(f"Tests failed: see above, or {' and '.join(failed)}")
 
 
 def _paths_of(session: nox.Session, group: str) -> list[str]:
