@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sysconfig
 from functools import partial
 from pathlib import Path
 
@@ -19,12 +20,24 @@ nox.options.reuse_existing_virtualenvs = True
 # Two at a time on any machine: each may have a whole platform's servers to itself.
 _SIDE_BY_SIDE = ("--numprocesses=2", "--dist=loadgroup")
 # One more than CI has cores: these tests wait for threads and child processes a fifth of their time.
-_PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup")
+# In the given order: pytest-xdist would leave the files with one test for last, and one of those is the longest.
+_PURE_SIDE_BY_SIDE = ("--numprocesses=3", "--dist=loadgroup", "--no-loadscope-reorder")
 _ON_SERVERS = Path("tests/docker")
 # Only the long tests need any of these, and pytest would rewrite hundreds of their modules in each fresh clone.
 _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 # Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim")
+
+
+def _optimised_python() -> str | None:
+    """The system's build of this Python version if this one is not optimised, as pyenv's are not; else None.
+
+    The tests take a fifth less CPU time on it. Its headers are needed where a library has no wheel.
+    """
+    name = f"python{sysconfig.get_python_version()}"
+    program, header = Path("/usr/bin", name), Path("/usr/include", name, "Python.h")
+    optimised = "--enable-optimizations" in (sysconfig.get_config_var("CONFIG_ARGS") or "")
+    return str(program) if not optimised and program.exists() and header.exists() else None
 
 
 def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> None:
@@ -69,7 +82,7 @@ def verify(session: nox.Session) -> None:
     session.run("sim", "run", *essential, *(a for a in arguments if a != "--full"))
 
 
-@nox.session
+@nox.session(python=_optimised_python())
 def tests(session: nox.Session) -> None:
     """Lint, types, layers, the pure and in-memory tests, and a smoke test of each capability on one real stack.
 
