@@ -116,9 +116,9 @@ def integration(session: nox.Session) -> None:
         try:
             run(*chosen, _junit(part))
         except CommandFailed:  # after an hour's wait, one failure must not hide the other part's results
-            failed.append(f"reports/tests/{part}.xml")
+            failed.append(part)
     if failed:
-        session.error(f"Tests failed: see above, or {' and '.join(failed)}")
+        session.error(f"pytest failed in {' and '.join(failed)}: see its output above")
 
 
 def _paths_of(session: nox.Session, group: str) -> list[str]:
