@@ -1,0 +1,18 @@
+"""What a scenario or a drill does to the platform that it runs on. On the user's cluster this decides if it may run."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+
+
+class Effect(IntEnum):
+    """From harmless to harmful: each includes those before it. Whatever declares none counts as the last."""
+
+    READS = 0
+    """Changes nothing."""
+    ADDS_TEST_DATA = 1
+    """Creates rows, keys, messages, objects or pods of its own, and changes or removes only those."""
+    DISRUPTS_PODS = 2
+    """Kills, deletes, evicts or restarts pods whose data survives that."""
+    CHANGES_USER_DATA = 3
+    """Changes or removes data, accounts or settings that were there before. It needs ``--disposable NAMESPACE``."""
