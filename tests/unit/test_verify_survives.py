@@ -22,6 +22,8 @@ _ON_EMPTY_DIR = {"volumeMounts": [{"name": "data", "mountPath": "/var/lib/mysql"
 DATABASE = deployment("db", "mysql:8.0", 1, {"volumes": [{"name": "data", "emptyDir": {}}]}, **_ON_EMPTY_DIR)
 WEB = deployment("web", replicas=2)
 SHOP = inventory_of(DATABASE, WEB, service("web", 80))
+_FACTS = {"when": "a drain deleted its pod", "all_at_once_fix": "Add a PodDisruptionBudget."}
+_INJECTED: Object = {"evidence": "", "by_budget": False, "facts": _FACTS}
 
 
 def drill(target: Object, *, gap_s: float, left: int = 0, name: str = ops.DRAIN, **cause: Any) -> list[Observation]:
@@ -35,7 +37,7 @@ def drill(target: Object, *, gap_s: float, left: int = 0, name: str = ops.DRAIN,
     return [
         seen(ops.SUBJECT, target, part=ops.SURVIVES, **before),
         *samples,
-        seen(ledger.FAULT, target, at_s=5, part=name, name=name, phase="inject", evidence="", by_budget=False),
+        seen(ledger.FAULT, target, at_s=5, part=name, name=name, phase="inject", **_INJECTED),
         seen(ledger.FAULT, target, ok=not cause, at_s=16, part=name, name=name, phase="heal", **cause),
     ]
 

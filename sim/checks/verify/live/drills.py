@@ -13,6 +13,7 @@ from sim.checks.findings import DataFault, Findings
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.recovery import GOOD_WITHIN_S, recovery
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.model import ServerKind
 
@@ -33,6 +34,10 @@ class Drill:
     injected: Observation
     healed: Observation
     seen: Sequence[Observation]
+
+    @property
+    def facts(self) -> DrillFacts:
+        return DrillFacts(**self.injected.detail["facts"])
 
     @property
     def took_place(self) -> bool:
@@ -62,7 +67,7 @@ class Drill:
         """None unless a ledger was written."""
         if not only(self.seen, ledger_ops.WRITE):
             return None
-        within_s = EVERYSEC_LOSS_S if kind is ServerKind.REDIS and self.name == ops.KILL else 0.0
+        within_s = EVERYSEC_LOSS_S if kind is ServerKind.REDIS and not self.facts.replaces_pod else 0.0
         findings = Findings()
         check_durability(DurabilityPromise(ENTRIES[kind], "a ledger was emptied", within_s), self.seen, findings)
         # That the server did not come back is a result of its own, and no loss.
@@ -80,7 +85,7 @@ def by_workload(observations: Sequence[Observation]) -> Mapping[str, Sequence[Ob
 
 def drills_in(observations: Sequence[Observation]) -> Iterator[Drill]:
     """Of one workload, in their order. One that was broken off is left out."""
-    for name in ops.DRILLS:
+    for name in dict.fromkeys(each.scenario for each in only(observations, ledger_ops.FAULT)):
         seen = [each for each in observations if each.scenario in {name, ops.SURVIVES}]
         phases = {each.detail["phase"]: each for each in only(seen, ledger_ops.FAULT)}
         if phases.keys() == {INJECT, HEAL}:

@@ -29,12 +29,6 @@ NOT_SHARED = Rule(
     "A server's pods are separate servers",
     "Run one replica, or make the pods a cluster.",
 )
-_WHEN = {
-    ops.KILL: "its process was killed",
-    ops.DRAIN: "a drain deleted its pod",
-    ops.DELETE: "its pod was deleted",
-    ops.ROLLOUT: "a rollout replaced its pod",
-}
 
 
 def judge_ledger(
@@ -71,7 +65,7 @@ def judge_ledger(
 def _drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
     subject, numbers, what = str(server.workload.id), found.numbers, ENTRIES[server.kind]
     details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
-    when = _WHEN[drill.name]
+    when = drill.facts.when
     if found.failures:
         lost = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
@@ -103,7 +97,7 @@ def _mend(server: Server, drill: Drill) -> tuple[str, FieldPath]:
     )
     if server.data is None:
         return claim, (*container, "volumeMounts")
-    if server.kind is ServerKind.REDIS and (drill.name == ops.KILL or server.data.persistent):
+    if server.kind is ServerKind.REDIS and (not drill.facts.replaces_pod or server.data.persistent):
         return "Start it with --appendonly yes.", container
     if not server.data.persistent or server.data.kind == "hostPath":
         names = [at(each, "name") for each in entries(workload.spec.get("volumes"))]

@@ -47,10 +47,6 @@ DRAIN_BLOCKED = Rule(
 
 _NOTICED_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
-_ALL_AT_ONCE = {
-    ops.DRAIN: "Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
-    ops.ROLLOUT: "Use the strategy RollingUpdate with maxUnavailable: 0.",
-}
 _WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
 _VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs the volume that the old one holds."
 
@@ -86,7 +82,7 @@ def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory)
         subject
         for subject, seen in by_workload(observations).items()
         for drill in (drills_in(seen) if subject in servers else ())
-        if drill.name != ops.KILL and drill.was_read
+        if drill.facts.replaces_pod and drill.was_read
         if (found := drill.durability(servers[subject].kind)) and found.numbers.get("lost")
     }
 
@@ -106,7 +102,7 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
         elif not drill.took_place:
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
         elif drill.healed.outcome is not Outcome.OK:
-            what = "Its rollout does not finish" if drill.name == ops.ROLLOUT else f"It is not back ({drill.name})"
+            what = drill.facts.not_back or f"It is not back ({drill.name})"
             yield _not_back(drill.healed, what, details, subjects)
 
 
@@ -169,7 +165,7 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         details["numbers"] = {"outage_s": round(outage_s, 2)}
     what = f"{drill.name.capitalize()}: {_gap(outage_s)}"
     if not drill.fewest_left:
-        details["mend"] = _ALL_AT_ONCE.get(drill.name, "")
+        details["mend"] = drill.facts.all_at_once_fix
         return INTERRUPTED.failed(
             subject, f"{what}; all {before.detail['wanted']} pods went at once.", *evidence, **details
         )

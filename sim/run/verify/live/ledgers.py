@@ -40,26 +40,26 @@ def first_write(platform: Deployed, store: LedgerStore) -> str:
     return "" if written.outcome is Outcome.OK else written.message or "no answer"
 
 
-def try_ledger(platform: Deployed, recorder: Recorder, server: Server) -> bool:
+def try_ledger(platform: Deployed, recorder: Recorder, server: Server, name: str = _CONTROL) -> bool:
     """Whether drills can use it: it takes writes, and all its pods have them. Also the control: a loss is seen."""
     subject, pods = str(server.workload.id), [each.pod for each in backends_of(platform, server)]
-    with closing(open_ledger(platform, server, _CONTROL, pods[0] if pods else "")) as store:
+    with closing(open_ledger(platform, server, name, pods[0] if pods else "")) as store:
         refusal = first_write(platform, store)
         recorder.record(ops.LEDGER, subject, outcome_of(not refusal), kind=server.kind.value, message=refusal)
         if refusal:
             return False
         entries = Entries(ledger_ops.CONTROL_WRITE, subject, _CONTROL, 1.0)
         put(recorder, entries, store, _CONTROL, recorder.clock.now_s())
-        shared = all(_has_control(platform, recorder, server, pod) for pod in pods[1:])
+        shared = all(_has_control(platform, recorder, server, name, pod) for pod in pods[1:])
         with suppress(SimError):  # the inventory then shows no loss, and the drills are not trusted
             store.clear()
         take_inventory(recorder, subject, store, ledger_ops.CONTROL_INVENTORY)
     return shared
 
 
-def _has_control(platform: Deployed, recorder: Recorder, server: Server, pod: str) -> bool:
+def _has_control(platform: Deployed, recorder: Recorder, server: Server, name: str, pod: str) -> bool:
     subject = str(server.workload.id)
-    with closing(open_ledger(platform, server, _CONTROL, pod)) as store:
+    with closing(open_ledger(platform, server, name, pod)) as store:
         try:
             found = poll(
                 lambda: _CONTROL in store.inventory(),

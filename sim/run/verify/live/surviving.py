@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from typing import TypeVar
 
@@ -16,6 +16,7 @@ from sim.backends.kubernetes.drilled import Activity, apply_undo
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.subjects import counted
 from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
@@ -45,6 +46,19 @@ _ACTIVITIES = {
     ops.DRAIN: Activity.DRAIN,
     ops.DELETE: Activity.DELETE,
     ops.ROLLOUT: Activity.ROLL_OUT,
+}
+_FACTS = {
+    ops.KILL: DrillFacts("its process was killed", replaces_pod=False),
+    ops.DRAIN: DrillFacts(
+        "a drain deleted its pod",
+        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
+    ),
+    ops.DELETE: DrillFacts("its pod was deleted"),
+    ops.ROLLOUT: DrillFacts(
+        "a rollout replaced its pod",
+        not_back="Its rollout does not finish",
+        all_at_once_fix="Use the strategy RollingUpdate with maxUnavailable: 0.",
+    ),
 }
 _T = TypeVar("_T")
 _Disruption = Callable[[Deployed, Sequence[Workload]], Hits]
@@ -232,6 +246,7 @@ class _Recovery:
             phase=INJECT,
             evidence=hit.refusal or hit.evidence,
             by_budget=hit.by_budget,
+            facts=asdict(_FACTS[recorder.part]),
         )
         if _stays_gone(self.platform, workload):
             cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
