@@ -41,6 +41,9 @@ def _image(component: str, software: str, version: str, reason: str = "built fro
         ("rabbitmq", "", (3, 12)),
         ("rabbitmq", "rabbitmq:3.9-management-alpine", (3, 12)),
         ("rabbitmq", "rabbitmq:management", (4,)),
+        ("redis", "", (7, 4)),
+        ("redis", "redis:7", (7, 4)),
+        ("redis", "redis:7.0-alpine", (7, 0)),
     ],
 )
 def test_the_build_closest_to_the_tag_comes_first(component: str, reference: str, series: tuple[int, ...]) -> None:
@@ -67,6 +70,8 @@ def test_builds_of_the_releases_keep_their_names() -> None:
         (_image("mysql", "mysql", "9.7.4"), ["mysql"]),
         (_image("mysql", "mysql", "8.0.33"), ["mysql-conda"]),
         (_image("rabbitmq", "rabbitmq", "4.0.5"), ["rabbitmq"]),
+        (_image("redis", "redis", "7.0.15"), ["redis"]),
+        (_image("redis", "redis", "7.4.7"), ["redis-conda"]),
         (_image("object-store", "seaweedfs", "4.48", "seaweedfs from a wheel stands in"), ["seaweedfs"]),
         (_image("mysql", "mysql", "8.0.44", "by tag"), [None, None, None, "mysql-conda"]),
     ],

@@ -188,7 +188,17 @@ components:
     mirrors: [public.ecr.aws/docker/library/redis:7-alpine, mirror.gcr.io/library/redis:7-alpine]
     version: [redis-server, --version]
     build:
-      - {recipe: redis, software: redis, fidelity: same-software, from: Debian bookworm packages}
+      - recipe: redis-conda
+        software: redis
+        series: [7, 4]
+        fidelity: same-software
+        from: conda-forge's package
+        conda_files: [bin/redis-*]
+        conda_packages:
+          x86_64:
+            linux-64/redis-server-7.4.7-h35e630c_0.conda:
+              c49d1f8c19a5f045bf7526825429fd94c520e2081c1246734301aeb2006aa6b6
+      - {recipe: redis, software: redis, series: [7, 0], fidelity: same-software, from: Debian bookworm packages}
 
   # The documentation installs monitoring from a Helm chart and names no image. These versions are the closest to those
   # of the local builds, so that runs with either can be compared.

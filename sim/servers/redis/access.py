@@ -12,6 +12,8 @@ from sim.servers.redis.client import client_of, map_driver_errors
 from sim.servers.redis.command_table import keyless
 from sim.servers.redis.permission_probes import CacheAcl
 
+SCRIPT_ERROR = "SCRIPTERR"
+"""A script failed for a reason that sim does not know: no evidence of access, nor of a denial."""
 _ONE_TOO_MANY = "without any password configured"
 
 
@@ -34,7 +36,7 @@ class RedisAccess:
                         client.execute_command(*command)
                     answers.append(YES)
                 except Refused as refusal:
-                    answers.append(Answer(accepted=False, code=refusal.code, message=refusal.evidence))
+                    answers.append(Answer(accepted=False, code=_code_for(command, refusal), message=refusal.evidence))
                     if refusal.code == "WRONGPASS":
                         return tuple(answers)
         return tuple(answers)
@@ -96,6 +98,14 @@ class RedisAccess:
     def _run(self, password: str | None, command: tuple[str, ...]) -> Any:
         with map_driver_errors(self.name), client_of(self._endpoint(), password) as client:
             return client.execute_command(*command)
+
+
+def _code_for(command: tuple[str, ...], refusal: Refused) -> str:
+    """A plain ERR shows that a command passed the permission check, except for a script.
+
+    Redis reports a denial inside a script as ERR too, in words that change between versions.
+    """
+    return SCRIPT_ERROR if command[0] == "EVAL" and refusal.code == "ERR" else refusal.code
 
 
 def _words(value: Any) -> list[str]:

@@ -160,8 +160,8 @@ def client_of(endpoint: Endpoint, password: str | None, user: str | None = None)
 def map_driver_errors(name: str) -> Iterator[None]:
     """Map the driver's errors to ours, and restore the error code that the driver strips from errors it knows.
 
-    Two refusals have no code of their own: a script that used a key it did not declare (NOPERM), and a command that the
-    server's configuration disabled (DISABLED).
+    Two refusals have no code of their own: a script that called what its user may not (NOPERM), and a command that the
+    server's configuration disabled or renamed (DISABLED).
     """
     try:
         yield
@@ -184,12 +184,13 @@ _CODES = frozenset(
     | {"READONLY", "WRONGPASS", "WRONGTYPE"}
 )
 """Error codes a message may begin with. The driver strips a plain ERR, and such a message can begin with any word."""
+_DENIED_IN_SCRIPT = ("The user executing the script can't", "ACL failure in script")  # until 7.0, and since 7.2
 
 
 def _code_of(message: str) -> str:
-    if "user executing the script can't" in message:
+    if any(wording in message for wording in _DENIED_IN_SCRIPT):
         return "NOPERM"
-    if "command not allowed. If the enable-" in message:
+    if "command not allowed. If the enable-" in message or message.startswith("unknown command"):
         return "DISABLED"
     first = message.split(" ", 1)[0]
     return first if first in _CODES else "ERR"

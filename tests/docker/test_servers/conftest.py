@@ -73,11 +73,12 @@ def container(
     command: Sequence[str],
     *,
     files: Mapping[str, str] | None = None,
+    image: ResolvedImage | None = None,
     **options: Any,
 ) -> Iterator[Running]:
     """Create, put ``files`` in, start; removed with its volumes afterwards, whatever happened."""
     made = engine.containers.create(
-        image_of(component).reference,
+        (image or image_of(component)).reference,
         list(command[1:]),
         # Upstream's images have entrypoints of their own, the local builds have none.
         entrypoint=command[0],
