@@ -95,7 +95,8 @@ class ScenarioContext:
 
 
 Stage = ScenarioContext
-"""The name that scenarios written for the first release import."""
+Alone = OneOffResult
+"""The names that scenarios written for the first release import."""
 
 
 @dataclass(frozen=True, slots=True)

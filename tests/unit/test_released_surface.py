@@ -65,18 +65,8 @@ _ROWS = {
     history.Observation: "t_s scenario actor op target outcome detail",
 }
 
-_IMPORTS = {
-    "sim.topology.load": "load_topology parse_topology",
-    "sim.scenario": "Scenario Stage Evidence",
-    "sim.checks.facts": "Fact ask every",
-    "sim.verdict": "Verdict Status Fidelity",
-    "sim.errors": "BadInput RigError SimError Refused Unreachable",
-    "sim.history": "History Observation Outcome only",
-    "scenarios": "SCENARIOS",
-}
-
-_SECOND = json.loads(Path(__file__).with_name("released_surface_0_2.json").read_text(encoding="utf-8"))
-"""What 0.2.0 offered, read from that release itself; each value is words with spaces between them."""
+_LATER = json.loads(Path(__file__).with_name("released_surface.json").read_text(encoding="utf-8"))
+"""What 0.2.0 and 0.3.0 offered, read from those releases; each value is words with spaces between them."""
 
 
 def _command(words: str) -> click.Command:
@@ -112,21 +102,14 @@ def test_record_and_history_still_have_their_released_keys() -> None:
         assert set(names.split()) <= {field.name for field in dataclasses.fields(kind)}, kind.__name__
 
 
-@pytest.mark.parametrize("module", _IMPORTS)
-def test_names_that_scenario_authors_import_still_exist(module: str) -> None:
-    found = importlib.import_module(module)
-    missing = [name for name in _IMPORTS[module].split() if not hasattr(found, name)]
-    assert not missing
-
-
-def test_commands_of_the_second_release_still_have_their_flags() -> None:
-    for words, flags in _SECOND["commands"].items():
+def test_commands_of_later_releases_still_have_their_flags() -> None:
+    for words, flags in _LATER["commands"].items():
         offered = {option for one in _command(words).params for option in (*one.opts, *one.secondary_opts)}
         assert set(flags.split()) <= offered, words
 
 
-def test_modules_of_the_second_release_still_have_their_names() -> None:
-    for module, names in _SECOND["names"].items():
+def test_modules_of_later_releases_still_have_their_names() -> None:
+    for module, names in _LATER["names"].items():
         assert set(names.split()) <= set(dir(importlib.import_module(module))), module
 
 
@@ -135,14 +118,14 @@ def test_faults_are_the_same_classes_under_their_released_module() -> None:
     assert resolve_name("sim.faults.kill:Kill") is resolve_name("sim.faults:kill.Kill") is Kill
 
 
-def test_objects_of_the_second_release_still_have_their_members() -> None:
-    for name, members in _SECOND["members"].items():
+def test_objects_of_later_releases_still_have_their_members() -> None:
+    for name, members in _LATER["members"].items():
         kind = resolve_name(name)
         assert set(members.split()) <= {*dir(kind), *getattr(kind, "__annotations__", ())}, name
 
 
 def test_released_parameters_keep_their_order_and_new_ones_are_optional() -> None:
-    for name, words in _SECOND["parameters"].items():
+    for name, words in _LATER["parameters"].items():
         released, parameters = words.split(), inspect.signature(resolve_name(name)).parameters
         assert set(released) <= parameters.keys(), name
         positional = [one.name for one in parameters.values() if one.kind is not one.KEYWORD_ONLY]
@@ -151,9 +134,9 @@ def test_released_parameters_keep_their_order_and_new_ones_are_optional() -> Non
         assert all(one.default is not one.empty for one in parameters.values() if one.name not in released), name
 
 
-def test_pages_and_audit_rules_of_the_second_release_still_exist() -> None:
-    assert set(_SECOND["pages"].split()) <= pages(Path(__file__).parents[2]).keys()
-    assert set(_SECOND["audit_rules"].split()) <= {rule.name for rule in RULES}
+def test_pages_and_audit_rules_of_later_releases_still_exist() -> None:
+    assert set(_LATER["pages"].split()) <= pages(Path(__file__).parents[2]).keys()
+    assert set(_LATER["audit_rules"].split()) <= {rule.name for rule in RULES}
 
 
 def test_released_scenario_names_still_exist() -> None:

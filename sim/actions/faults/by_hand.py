@@ -11,7 +11,9 @@ from sim.scenario import ScenarioContext
 from sim.topology.model import Topology
 
 
-def context_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> ScenarioContext:
+def context_on(
+    stack: StackUnderTest, topology: Topology, clock: Clock, history: History | None = None
+) -> ScenarioContext:
     return ScenarioContext(
         scenario="by-hand",
         topology=topology,
@@ -20,6 +22,6 @@ def context_on(stack: StackUnderTest, topology: Topology, clock: Clock) -> Scena
         control=stack.control,
         clock=clock,
         rng=random.SystemRandom(),
-        history=History(),
+        history=History() if history is None else history,
         origin_s=clock.now_s(),
     )

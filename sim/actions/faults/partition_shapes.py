@@ -34,6 +34,12 @@ def isolated(nodes: Sequence[str], node: str) -> Sides:
     return (node,), tuple(other for other in nodes if other != node)
 
 
+def bridge(nodes: Sequence[str], between: str) -> Sides:
+    """Two halves that both still reach ``between``."""
+    others = tuple(node for node in nodes if node != between)
+    return others[: len(others) // 2], others[len(others) // 2 :]
+
+
 def majorities_ring(nodes: Sequence[str], rng: random.Random) -> Mapping[str, tuple[str, ...]]:
     """Node → the nodes it no longer receives from: every node sees a majority, and no two see the same one."""
     order = list(nodes)
