@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from sim import released_names
 from sim.backends.capabilities import Capability
 from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
+from sim.backends.effects import Effect
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.history import History, Observation, Outcome
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 __all__ = [
     "Capability",
     "Control",
+    "Effect",
     "Evidence",
     "HostLoad",
     "Limits",
@@ -144,6 +146,9 @@ class Scenario:
 
     ``capabilities``: what it needs of the backend; where one is lacking, it is left out with the reason.
 
+    ``effect``: the worst that it does to the platform, also where permissions are too wide. On a user's cluster, one
+    that changes their data, or declares nothing, runs only in a namespace that is named as disposable.
+
     ``lane``: it may run at the same time as its neighbours in the table that have another lane. Scenarios that could
     see each other's traces, such as a test account, share a lane; without one it has the stack to itself. ``disrupts``
     are the kinds of servers that it stops, or must have to itself: no scenario that uses one of them runs meanwhile.
@@ -187,6 +192,7 @@ class Scenario:
     lane: str = ""
     disrupts: tuple[ServerKind, ...] = ()
     runs_first: bool = False
+    effect: Effect = Effect.CHANGES_USER_DATA
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

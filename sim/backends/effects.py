@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from enum import IntEnum
 
+from sim.errors import RigError
+
 
 class Effect(IntEnum):
     """From harmless to harmful: each includes those before it. Whatever declares none counts as the last."""
@@ -16,3 +18,11 @@ class Effect(IntEnum):
     """Kills, deletes, evicts or restarts pods whose data survives that."""
     CHANGES_USER_DATA = 3
     """Changes or removes data, accounts or settings that were there before. It needs ``--disposable NAMESPACE``."""
+
+
+class Stopped(RigError):  # noqa: N818 - no failure: the user's limit, or the owner's word
+    """The run has to stop: a limit is reached, the Lease is lost, or the namespace's label was removed."""
+
+
+class NotAllowed(RigError):  # noqa: N818 - as above
+    """The action has an effect that the user has not allowed there. Nothing was sent."""

@@ -15,7 +15,7 @@ from sim.errors import BadInput
 if TYPE_CHECKING:
     from sim.backends.kubernetes.drilled import Activity
 
-_NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image")
+_NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "disposable")
 
 
 def context_options(command: Command) -> Command:
@@ -35,6 +35,12 @@ def context_options(command: Command) -> Command:
             show_default=True,
             metavar="MINUTES",
             help="With --context: stop and undo after this long.",
+        ),
+        click.option(
+            "--disposable",
+            multiple=True,
+            metavar="NAMESPACE",
+            help="With --context: also run what changes or destroys data, accounts or settings there; repeatable.",
         ),
         click.option("--print-role", is_flag=True, help="Only print the smallest Role that --context needs."),
         click.option("--dry-run", is_flag=True, help="With --context: only print every pod, write and undo."),

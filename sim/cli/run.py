@@ -37,7 +37,7 @@ _OPTION_NAMES = {
     "no_policies": "--no-policies",
 }
 _WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "reuse", "stack", "project")
-_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "probe_image", "on", "strict")
+_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "disposable", "probe_image", "on", "strict")
 _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
@@ -127,6 +127,7 @@ def run(
     context_name: str | None,
     dry_run: bool,
     print_role: bool,
+    disposable: tuple[str, ...],
     time_limit: float,
     probe_image: str,
     keep: str,
@@ -180,7 +181,7 @@ def run(
         to_repeat=tuple(_options_to_repeat(context)),
     )
     if context_name or print_role:
-        backend = NamedContext(environment, Limits(time_limit, probe_image=probe_image), say)
+        backend = NamedContext(environment, Limits(time_limit, probe_image=probe_image), say, disposable)
         request = replace(request, backend=backend, reuse=True, stack=context_name)
         if dry_run or print_role:
             from sim.cli import run_on_context  # noqa: PLC0415 - loads the drivers

@@ -28,7 +28,8 @@ def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[St
     if given["print_role"]:
         context_options.print_role(namespaces_of(inventory), activities)
         return None
-    consent = ask_consent(KubernetesApi(Context(given["context_name"])), namespaces_of(inventory), activities)
+    api = KubernetesApi(Context(given["context_name"]))
+    consent = ask_consent(api, namespaces_of(inventory), activities, given["disposable"])
     remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
     if given["dry_run"]:
         click.echo("\n".join(preview(inventory, remit, live)))

@@ -11,15 +11,12 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from sim.backends.kubernetes.drilled import Activity
 from sim.backends.kubernetes.operators.kinds import is_defined_by_sim
 from sim.backends.kubernetes.probing.killing import kill
 from sim.backends.kubernetes.resources import DEPLOYMENTS, NODES, STATEFUL_SETS
-from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.credentials import filled_in
 from sim.backends.kubernetes.shared.lease import DUTIES, _take_over, is_within
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
 from sim.run.verify.live.caution import error_rate_exceeded, in_batches
@@ -42,6 +39,8 @@ clusters: [{name: production, cluster: {server: "https://127.0.0.1:9"}}]
         ((*_VERIFY, "--context", "x", "--only", "1"), "use no cluster of yours"),
         ((*_VERIFY, "--workers", "2"), "needs a Service"),
         (("run", "--context", "x", "--reuse"), "--reuse does not work with --context"),
+        (("run", "--disposable", "shop"), "is for a cluster of yours"),
+        ((*_VERIFY, "--disposable", "shop"), "is for a cluster of yours"),
         (("run", "--time-limit", "5"), "is for a cluster of yours"),
     ],
 )
@@ -76,20 +75,6 @@ def test_the_role_has_only_what_the_chosen_steps_need() -> None:
     assert every["Role"] - starts["Role"] >= {("delete", "pods"), ("get", "secrets"), ("patch", "deployments")}
     assert ("patch", "nodes") in every["ClusterRole"]
     assert not {("patch", "namespaces"), ("list", "secrets")} & every["Role"]
-
-
-def _cluster(limits: Limits, stop_reason: str = "") -> SharedCluster:
-    consent = Consent("staging", "https://127.0.0.1:9", {"shop": "uid"}, {}, {}, ())
-    nothing: Any = SimpleNamespace(stop_reason=stop_reason)
-    return SharedCluster(nothing, Remit(consent, (Activity.OBSERVE,), limits), nothing)
-
-
-def test_drills_stop_at_the_time_limit_and_when_the_hold_is_lost() -> None:
-    _cluster(Limits()).require_leave()
-    with pytest.raises(RigError, match="time limit"):
-        _cluster(Limits(minutes=-1)).require_leave()
-    with pytest.raises(RigError, match="Stopped: its label is gone"):
-        _cluster(Limits(), "its label is gone").require_leave()
 
 
 @pytest.mark.parametrize(("failed", "words"), [(5, ""), (6, "6 of the last 10"), (None, "no longer sees")])

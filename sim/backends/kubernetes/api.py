@@ -10,12 +10,13 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 from urllib.parse import urlencode, urlsplit
 
 from urllib3 import BaseHTTPResponse, Timeout
 from urllib3.exceptions import HTTPError
 
+from sim.backends.effects import NotAllowed
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.errors import BadInput, Refused, Unreachable
 from sim.topology.plan.model import LOOPBACK
@@ -28,11 +29,16 @@ _MANAGER = "sim"
 NOT_FOUND, CONFLICT, FORBIDDEN = (str(each.value) for each in (HTTPStatus(404), HTTPStatus(409), HTTPStatus(403)))
 """Values of ``Refused.code``."""
 MERGE_PATCH, JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
+REVIEWS = Resource("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
+"""Creating one stores nothing: it asks for a permission."""
 
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """Always named: sim never uses a kubeconfig's current context. ``kubeconfig`` None: where kubectl looks."""
+    """Always named: sim never uses a kubeconfig's current context.
+
+    ``kubeconfig`` None: where kubectl looks, so the cluster is the user's.
+    """
 
     name: str
     kubeconfig: Path | None = None
@@ -51,11 +57,22 @@ class Answer:
         return json.loads(self.content)
 
 
-class KubernetesApi:
-    """Safe to share between threads. Raises Unreachable without an answer, and Refused with the server's own words."""
+class Checkpoint(Protocol):
+    """See :class:`sim.backends.kubernetes.shared.gate.Gate`."""
 
-    def __init__(self, context: Context) -> None:
+    def admit(self, method: str, path: str, body: Any) -> None: ...
+    def created(self, path: str) -> None: ...
+
+
+class KubernetesApi:
+    """Safe to share between threads. Raises Unreachable without an answer, and Refused with the server's own words.
+
+    On a user's cluster it only reads, unless it has a ``gate``.
+    """
+
+    def __init__(self, context: Context, gate: Checkpoint | None = None) -> None:
         self.context = context
+        self._gate = gate
         self._lock = threading.Lock()
         self._client: Any = None
 
@@ -74,6 +91,19 @@ class KubernetesApi:
         """The header with a token, renewed if need be; none where a certificate says who we are."""
         tokens = self.client.configuration.auth_settings().values()
         return next(({"authorization": token["value"]} for token in tokens if token["value"]), {})
+
+    def behind(self, gate: Checkpoint) -> KubernetesApi:
+        """The same login, for whatever ``gate`` admits."""
+        gated = KubernetesApi(self.context, gate)
+        gated._client = self.client
+        return gated
+
+    def admit(self, method: str, path: str, body: Any = None) -> None:
+        """Before anything but a read. Raises Stopped or NotAllowed."""
+        if self._gate is not None:
+            self._gate.admit(method, path, body)
+        elif self.context.kubeconfig is None:
+            raise NotAllowed(f"sim only reads the context {self.context.name} here, and did not send {method} {path}.")
 
     def disconnect(self) -> None:
         """The next request opens a new connection."""
@@ -97,7 +127,10 @@ class KubernetesApi:
         return [typed | item for item in found["items"] or ()], str(found["metadata"].get("resourceVersion", ""))
 
     def create(self, resource: Resource, new: Object) -> Object:
-        return self._json("POST", resource.path(namespace_of(new)), _typed(resource, new))
+        made = self._json("POST", resource.path(namespace_of(new)), _typed(resource, new))
+        if self._gate is not None and resource != REVIEWS:
+            self._gate.created(resource.path(namespace_of(made), name_of(made)))
+        return made
 
     def apply(self, resource: Resource, wanted: Object, subresource: str = "") -> Object:
         """Server-side apply: creates the object, or sets the fields that ``wanted`` names."""
@@ -155,6 +188,8 @@ class KubernetesApi:
         headers: Mapping[str, str],
         timeout_s: float,
     ) -> BaseHTTPResponse:
+        if method != "GET" and path != REVIEWS.path():
+            self.admit(method, path, body)
         # Not the client's typed calls: they know no custom kinds, and their models cost more than the requests.
         answer: BaseHTTPResponse = self.client.rest_client.pool_manager.request(
             method,

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
 from sim.backends.control import HostLoad
+from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of, uid_of
@@ -92,7 +94,17 @@ class DrilledCluster(Protocol):
     def forget(self, undo: Undo) -> None: ...
 
     def require_leave(self) -> None:
-        """Raises RigError once the drills have to stop."""
+        """Raises Stopped once the drills have to stop."""
+        ...
+
+    def allows(self, effect: Effect, namespace: str) -> bool: ...
+
+    def permit(self, effect: Effect, namespace: str) -> None:
+        """Before an action. Raises Stopped if the run has to stop, and NotAllowed unless it ``allows`` the effect."""
+        ...
+
+    def cleaning_up(self) -> AbstractContextManager[None]:
+        """Around an undo: no limit, lost Lease or removed label refuses a connection, command or request in it."""
         ...
 
     def host(self) -> HostLoad | None:

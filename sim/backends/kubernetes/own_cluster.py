@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from sim.backends.containers import host
 from sim.backends.containers.engine import connect
 from sim.backends.control import HostLoad
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.drilled import Activity, Provided, Undo, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
@@ -75,6 +76,15 @@ class OwnCluster:
 
     def require_leave(self) -> None:
         pass
+
+    def allows(self, effect: Effect, namespace: str) -> bool:  # noqa: ARG002 - any
+        return True
+
+    def permit(self, effect: Effect, namespace: str) -> None:
+        pass
+
+    def cleaning_up(self) -> AbstractContextManager[None]:
+        return nullcontext()
 
     def host(self) -> HostLoad | None:
         return host.load(self._client)

@@ -33,7 +33,9 @@ class Channels:
         from kubernetes.stream.ws_client import create_websocket, get_websocket_url  # noqa: PLC0415 - slow to load
 
         self._pod = f"{namespace_of(pod)}/{name_of(pod)}"
-        url = f"{api.server}{PODS.path(namespace_of(pod), name_of(pod), verb)}?{urlencode(parameters, doseq=True)}"
+        path = PODS.path(namespace_of(pod), name_of(pod), verb)
+        api.admit("GET", path)
+        url = f"{api.server}{path}?{urlencode(parameters, doseq=True)}"
         try:
             self._socket: Any = create_websocket(api.client.configuration, get_websocket_url(url), api.login())
         except Exception as error:  # the library's own errors, and those of sockets

@@ -27,6 +27,7 @@ class NamedContext(Backend):
     environment: EnvironmentName
     limits: Limits
     say: Say
+    disposable: tuple[str, ...] = ()
 
     runtime = KUBERNETES
     noun = "cluster"
@@ -52,9 +53,8 @@ class NamedContext(Backend):
         from sim.backends.kubernetes.shared.consent import ask_consent
         from sim.backends.kubernetes.shared.stack import ACTIVITIES, namespaces_of
 
-        return Remit(
-            ask_consent(KubernetesApi(Context(name)), namespaces_of(plan), ACTIVITIES), ACTIVITIES, self.limits
-        )
+        consent = ask_consent(KubernetesApi(Context(name)), namespaces_of(plan), ACTIVITIES, self.disposable)
+        return Remit(consent, ACTIVITIES, self.limits)
 
     def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
         """Only reads."""

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import secrets
-import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 
 from sim.backends.control import HostLoad
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import Activity, Provided, Undo, is_stand_in
 from sim.backends.kubernetes.probing import own_pods
@@ -25,9 +25,9 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.backends.kubernetes.shared import lease, rights
 from sim.backends.kubernetes.shared.consent import Consent
+from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.clock import SystemClock
-from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import wait_until
 
@@ -52,8 +52,9 @@ class Remit:
 
 
 class SharedCluster:
-    def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold) -> None:
+    def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
         self.api = api
+        self.gate = gate
         self.shared = True
         self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
         self.home = remit.consent.home
@@ -61,7 +62,6 @@ class SharedCluster:
         self.left_out: Mapping[Activity, str] = remit.consent.left_out
         self._remit = remit
         self._hold = hold
-        self._ends_s = time.monotonic() + 60 * remit.limits.minutes
 
     def create(self, resource: Resource, new: Object) -> Object:
         return self._hold.create(resource, new)
@@ -83,11 +83,16 @@ class SharedCluster:
         self._hold.forget(undo)
 
     def require_leave(self) -> None:
-        if self._hold.stop_reason:
-            raise RigError(f"Stopped: {self._hold.stop_reason}.")
-        if time.monotonic() > self._ends_s:
-            limit = f"{self._remit.limits.minutes:g} minutes"
-            raise RigError(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
+        self.gate.require_leave()
+
+    def allows(self, effect: Effect, namespace: str) -> bool:
+        return self.gate.allows(effect, namespace)
+
+    def permit(self, effect: Effect, namespace: str) -> None:
+        self.gate.permit(effect, namespace)
+
+    def cleaning_up(self) -> AbstractContextManager[None]:
+        return self.gate.cleaning_up()
 
     def host(self) -> HostLoad | None:
         return None
@@ -99,8 +104,10 @@ class SharedCluster:
 @contextmanager
 def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None]) -> Iterator[SharedCluster]:
     """Nothing is done to a workload before the guard watches. At the end, faults are undone and sim's objects gone."""
-    with lease.holding(api, remit.consent, say) as hold:
-        cluster = SharedCluster(api, remit, hold)
+    gate = Gate(remit.consent, remit.limits)
+    api = api.behind(gate)
+    with lease.holding(api, gate, remit.consent, say) as hold:
+        cluster = SharedCluster(api, remit, hold, gate)
         say(f"starting sim's guard in {cluster.home}")
         _start_guard(cluster, remit, hold)
         yield cluster

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import Activity
 from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, uid_of
@@ -19,7 +20,10 @@ _SYSTEM = "kube-"
 
 @dataclass(frozen=True, slots=True)
 class Consent:
-    """``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason."""
+    """``namespaces``: name → uid, which tells this cluster from any other. ``refused``: the others, with the reason.
+
+    ``disposable``: those of ``namespaces`` in which the user's data, accounts and settings may be changed or lost.
+    """
 
     context: str
     server: str
@@ -27,6 +31,10 @@ class Consent:
     refused: Mapping[str, str]
     left_out: Mapping[Activity, str]
     nodes: tuple[str, ...]
+    disposable: frozenset[str] = frozenset()
+
+    def allows(self, effect: Effect, namespace: str) -> bool:
+        return namespace in self.namespaces and (effect < Effect.CHANGES_USER_DATA or namespace in self.disposable)
 
     @property
     def home(self) -> str:
@@ -41,7 +49,9 @@ def label_of(found: Object | None) -> str:
     return str(((found or {}).get("metadata", {}).get("labels") or {}).get(LABEL, ""))
 
 
-def ask_consent(api: KubernetesApi, namespaces: Iterable[str], activities: Collection[Activity]) -> Consent:
+def ask_consent(
+    api: KubernetesApi, namespaces: Iterable[str], activities: Collection[Activity], disposable: Collection[str] = ()
+) -> Consent:
     """Changes nothing. The first of ``namespaces`` that is allowed gets sim's pods. Raises BadInput if none is."""
     allowed: dict[str, str] = {}
     refused: dict[str, str] = {}
@@ -65,11 +75,18 @@ def ask_consent(api: KubernetesApi, namespaces: Iterable[str], activities: Colle
             evidence="\n".join(f"{name}: {reason}" for name, reason in refused.items()),
             next_step=f"its owner runs: {labelling}; --print-role prints the rights that sim needs",
         )
+    for name in disposable:
+        if name not in allowed:
+            raise BadInput(
+                f"--disposable {name}: sim does not work in that namespace.",
+                evidence=refused.get(name, "none of the platform's workloads is there"),
+                next_step=f"one of {', '.join(allowed)}; the flag does not replace the label {LABEL}={ALLOWED}",
+            )
     drains = Activity.DRAIN in activities and Activity.DRAIN not in left_out
     nodes = tuple(map(name_of, api.items(NODES, labelSelector=f"{LABEL}={ALLOWED}"))) if drains else ()
     if drains and not nodes:
         left_out[Activity.DRAIN] = f"no node has the label {LABEL}={ALLOWED}"
-    return Consent(api.context.name, api.server, allowed, refused, left_out, nodes)
+    return Consent(api.context.name, api.server, allowed, refused, left_out, nodes, frozenset(disposable))
 
 
 def _lacking(rights: list[Right]) -> str:

@@ -21,11 +21,13 @@ from sim.backends.kubernetes.drilled import Undo, apply_undo
 from sim.backends.kubernetes.probing.own_pods import named
 from sim.backends.kubernetes.resources import LEASES, NAMESPACES, NODES, Object, Resource, name_of, namespace_of, uid_of
 from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent, label_of
+from sim.backends.kubernetes.shared.gate import Gate
+from sim.backends.kubernetes.shared.limits import LEASE_NAME
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, SimError
 from sim.support.waiting import poll
 
-NAME = "sim-drill"
+NAME = LEASE_NAME
 WATCHED, DUTIES = "sim.local/guarded", "sim.local/undo"
 DURATION_S = 20
 _RENEW_S = 3.0
@@ -34,10 +36,10 @@ _WORKLOAD_PATH = re.compile(r"/apis/apps/v1/namespaces/(?P<namespace>[a-z0-9-]+)
 
 
 class Hold:
-    """Safe to share between threads. ``stop_reason`` is empty for as long as the drills may go on."""
+    """Safe to share between threads."""
 
-    def __init__(self, api: KubernetesApi, consent: Consent) -> None:
-        self.stop_reason = ""
+    def __init__(self, api: KubernetesApi, gate: Gate, consent: Consent) -> None:
+        self._gate = gate
         self._api = api
         self._consent = consent
         self._holder = f"{getpass.getuser()}@{platform.node()} {secrets.token_hex(3)}"
@@ -112,10 +114,10 @@ class Hold:
                 renewed_s = clock.now_s()
                 for name in self._consent.namespaces:
                     if label_of(self._api.get(NAMESPACES, "", name)) != ALLOWED:
-                        self.stop_reason = f"the namespace {name} has lost its label {LABEL}"
+                        self._gate.stop(f"the namespace {name} has lost its label {LABEL}")
             except SimError as error:
                 if clock.now_s() - renewed_s > DURATION_S / 2:
-                    self.stop_reason = f"sim's Lease is lost: {error.evidence or error.what}"
+                    self._gate.stop(f"sim's Lease is lost: {error.evidence or error.what}")
 
     def release(self) -> None:
         """If an undo fails, the Leases stay, and the guard tries again."""
@@ -129,8 +131,8 @@ class Hold:
 
 
 @contextmanager
-def holding(api: KubernetesApi, consent: Consent, say: Callable[[str], None]) -> Iterator[Hold]:
-    hold, ended = Hold(api, consent), threading.Event()
+def holding(api: KubernetesApi, gate: Gate, consent: Consent, say: Callable[[str], None]) -> Iterator[Hold]:
+    hold, ended = Hold(api, gate, consent), threading.Event()
     keeper = threading.Thread(target=hold.keep, args=(ended,), name="lease", daemon=True)
     keeper.start()
     try:
@@ -138,8 +140,9 @@ def holding(api: KubernetesApi, consent: Consent, say: Callable[[str], None]) ->
             hold.take(namespace, say)
         yield hold
     finally:
-        ended.set()
-        hold.release()
+        with gate.cleaning_up():
+            ended.set()
+            hold.release()
 
 
 def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callable[[str], None]) -> None:

@@ -6,12 +6,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.api import REVIEWS, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.resources import Object, Resource
+from sim.backends.kubernetes.resources import Object
 
 RBAC = "rbac.authorization.k8s.io"
-_REVIEWS = Resource("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 _AT_ONCE = 8
 
 
@@ -86,7 +85,7 @@ def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Acti
         asked = {"group": right.group, "resource": resource, "subresource": subresource, "verb": right.verb}
         asked |= {} if right.cluster_wide else {"namespace": namespace}
         review = {"metadata": {}, "spec": {"resourceAttributes": asked}}
-        return bool(api.create(_REVIEWS, review)["status"]["allowed"])
+        return bool(api.create(REVIEWS, review)["status"]["allowed"])
 
     distinct = sorted({right for rights in wanted.values() for right in rights})
     with ThreadPoolExecutor(_AT_ONCE) as pool:

@@ -12,6 +12,7 @@ from sim.backends.capabilities import Capability
 from sim.backends.containers.host import describe_without_engine
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
 from sim.backends.control import HostLoad, Usage, without
+from sim.backends.effects import Effect
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity
@@ -134,7 +135,8 @@ def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedSt
     with shared_cluster(KubernetesApi(Context(found.name)), remit, say) as cluster, relay_in(cluster) as relay:
         for namespace in cluster.namespaces:
             admit_clients(cluster, namespace)
-        stack = SharedStack(cluster, relay, found, remit.consent)
+        with cluster.gate.declaring(Effect.READS):
+            stack = SharedStack(cluster, relay, found, remit.consent)
         served = [each for each in found.plan.servers if each.ports and stack.control.ready(each.name)]
         poll(
             lambda: not any(relay.refusal(each.address, each.ports[0].number) for each in served),
