@@ -14,13 +14,13 @@ from sim.topology.load import load_topology
 
 
 @pytest.fixture(scope="module")
-def plan_and_topology():  # noqa: ANN201 - a pair for the fixture below
+def plan_and_topology():
     topology = load_topology()
     return build_plan(topology, "development", fake_images(topology), "192.0.2.0/24"), topology
 
 
 @pytest.fixture
-def platform(plan_and_topology) -> FakePlatform:  # noqa: ANN001
+def platform(plan_and_topology) -> FakePlatform:
     plan, topology = plan_and_topology
     return FakePlatform(topology, plan, SystemClock(), seed=1)
 
