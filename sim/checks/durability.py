@@ -28,16 +28,12 @@ from sim.checks.recovery import (
 )
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
+from sim.servers.redis import store as redis
 from sim.verdict import Verdict
 
 CONTROL_MARK = "(control)"
 """Suffix of the name of a fault that belongs to the control."""
-EVERYSEC_LOSS_S = 2.0
-"""How much a Redis with ``appendfsync everysec`` may lose when it is killed.
-
-It syncs once a second, but while one sync is in progress it delays further writes for up to two seconds
-(``flushAppendOnlyFile`` in its ``src/aof.c``).
-"""
+EVERYSEC_LOSS_S = redis.EVERYSEC_LOSS_S
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from importlib import import_module
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from sim.servers.store import Store
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -63,6 +64,9 @@ class Kind:
     """The kind in whose pod it runs."""
     policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
     """The network policies that it needs beyond the documented ones, on a stack with these pods."""
+
+    store: Store | None = None
+    """How it is recognised, drilled and built for anybody's manifests."""
 
     on_kubernetes: Literal["", "overlay", "beside"] = ""
     """Whether the rendered overlay has it, or sim deploys it beside the overlay. Otherwise a cluster lacks it."""

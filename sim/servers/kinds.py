@@ -25,41 +25,47 @@ from sim.servers.rabbitmq.kind import RABBITMQ
 from sim.servers.redis.kind import REDIS
 from sim.servers.redis_cluster.kind import REDIS_CLUSTER
 from sim.servers.service.kind import SERVICE
+from sim.servers.store import Store
 from sim.servers.traefik.kind import TRAEFIK
+from sim.servers.undrilled import UNDRILLED
 from sim.servers.vault.kind import VAULT
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 from sim.topology.policy.objects import NetworkPolicy
 
-KINDS: Mapping[ServerKind, Kind] = {
-    kind.name: kind
-    for kind in (
-        RABBITMQ,
-        MYSQL,
-        OBJECT_STORE,
-        REDIS,
-        ALERT_SINK,
-        ALERTMANAGER,
-        NODE_EXPORTER,
-        MYSQL_EXPORTER,
-        PROMETHEUS,
-        TRAEFIK,
-        FAIL2BAN,
-        GATEWAY,
-        SERVICE,
-        JAEGER,
-        LOG_AGENT,
-        VAULT,
-        ACME_SERVER,
-        CERTIFICATE_MONITOR,
-        KUBE_STATE_METRICS,
-        REDIS_CLUSTER,
-        MYSQL_CLUSTER,
-        MYSQL_ROUTER,
-        OBJECT_STORE_CLUSTER,
-    )
-}
+_TABLE: tuple[Kind | Store, ...] = (
+    RABBITMQ,
+    MYSQL,
+    OBJECT_STORE,
+    REDIS,
+    ALERT_SINK,
+    ALERTMANAGER,
+    NODE_EXPORTER,
+    MYSQL_EXPORTER,
+    PROMETHEUS,
+    TRAEFIK,
+    FAIL2BAN,
+    GATEWAY,
+    SERVICE,
+    JAEGER,
+    LOG_AGENT,
+    VAULT,
+    ACME_SERVER,
+    CERTIFICATE_MONITOR,
+    KUBE_STATE_METRICS,
+    REDIS_CLUSTER,
+    MYSQL_CLUSTER,
+    MYSQL_ROUTER,
+    OBJECT_STORE_CLUSTER,
+    *UNDRILLED,
+)
+"""A row that is only a store is found in users' manifests, and is no part of the documented platform."""
+
+KINDS: Mapping[ServerKind, Kind] = {row.name: row for row in _TABLE if isinstance(row, Kind)}
 """In the order in which pods get their addresses."""
+STORES: Mapping[str, Store] = {
+    store.name: store for store in (row.store if isinstance(row, Kind) else row for row in _TABLE) if store
+}
 
 TRACED_KINDS = frozenset(kind for kind, row in KINDS.items() if row.logs_requests)
 TRACE_STORES = frozenset(kind for kind, row in KINDS.items() if row.stores_traces)

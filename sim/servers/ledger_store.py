@@ -6,10 +6,16 @@ that gets no answer raises nothing: during a fault that is a result.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Protocol
 
+from sim.errors import Refused
+from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
+
+SCRATCH = "sim_verify"
+"""How the names of sim's schemas, tables, queues and keys on a user's server begin."""
 
 
 class LedgerStore(Protocol):
@@ -35,3 +41,15 @@ class LedgerStore(Protocol):
         ...
 
     def close(self) -> None: ...
+
+
+@dataclass(frozen=True, slots=True)
+class LedgerAccess:
+    """Ledgers on a user's server, in a table, queue, key prefix or bucket of sim's: the ``LEDGER`` of its folder."""
+
+    open: Callable[[Login, str], LedgerStore]
+    """The name, in lower-case letters, tells it from the server's other ledgers. It connects when it is first used."""
+    shows_damage: Callable[[Refused], bool]
+    """Whether an error says something about the stored data, as a connection limit or a failed login does not."""
+    is_replica: Callable[[Login], bool] | None = None
+    """Asks the server. None where every member takes writes. Raises Unreachable or Refused."""

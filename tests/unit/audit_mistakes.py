@@ -314,8 +314,18 @@ MISTAKES = [
     (
         "data-not-persistent",
         "warning",
-        "PostgreSQL in /var/lib/postgresql is on no volume",
+        "PostgreSQL in /var/lib/postgresql/data is on no volume",
         workload("db", "image: 'postgres:17'"),
+    ),
+    (
+        "data-directory-not-empty",
+        "warning",
+        "a PVC is mounted directly at /var/lib/mysql",
+        workload(
+            "db",
+            f"image: 'mysql:5.7', {_MOUNT % '/var/lib/mysql'}",
+            "volumes: [{name: data, persistentVolumeClaim: {claimName: db}}]",
+        ),
     ),
     ("database-replicas-diverge", "warning", "2 replicas of MySQL", workload("db", _MYSQL, spec="replicas: 2")),
     (

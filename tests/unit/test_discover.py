@@ -9,7 +9,8 @@ import pytest
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.jobs import job_results
 from sim.manifests.discover.hosts import hosts_in
-from sim.manifests.discover.recognition import parse_image, recognize
+from sim.manifests.discover.recognition import recognize
+from sim.servers.container import Container, parse_image
 from sim.verdict import Status
 from tests.unit.verify_sample import SHOP, changed, inventory_of
 
@@ -32,8 +33,8 @@ from tests.unit.verify_sample import SHOP, changed, inventory_of
 )
 def test_recognition(image: str, ports: tuple[int, ...], name: str, kind: str | None) -> None:
     """The image decides; without a known one the port does, and a server's companions are no servers."""
-    found = recognize(image, ports, name=name)
-    assert (found and found.kind) == kind
+    found = recognize(Container("main", image, dict.fromkeys(ports, "")), name=name)
+    assert (found and found.store.kind) == kind
 
 
 def test_an_image_line_is_major_and_minor() -> None:

@@ -9,8 +9,10 @@ from urllib.parse import unquote
 
 from sim.checks.verify.result import Result, Rule, Severity, Step
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, HostReference, Place, Server, ServerKind, Value, Workload
+from sim.manifests.discover.model import Container, HostReference, Place, Server, Value, Workload
 from sim.manifests.read.values import entries, mapping
+from sim.servers.container import text_of
+from sim.servers.kinds import STORES
 
 WRONG_PASSWORD = Rule(
     "client-password-differs",
@@ -50,12 +52,14 @@ WEAK_PASSWORD = Rule(
     "Servers have no default password",
 )
 _FIRST_GUESSES = frozenset(
-    {"", "root", "admin", "guest", "password", "secret", "minioadmin", "mysql", "redis", "123456"}
+    {"", "root", "admin", "guest", "password", "secret", "minioadmin", "123456"}
+    | {store.images[0] for store in STORES.values()}
 )
 _ADDRESS_SUFFIX = re.compile(r"_?(?:HOSTS?|HOSTNAME|ADDR|ADDRESS|ENDPOINT|SERVERS?|URL|URI)$", re.IGNORECASE)
 _ACCOUNT_IN_URL = re.compile(r"://([^/:@\s]*):([^/@\s]*)@")
 _CREATES_ACCOUNTS = re.compile(
-    r"CREATE\s+(?:USER|DATABASE|SCHEMA)|ALTER\s+USER|add_user|change_password", re.IGNORECASE
+    r"CREATE\s+(?:USER|ROLE|DATABASE|SCHEMA)|ALTER\s+(?:USER|ROLE)|createdb|createuser|add_user|change_password",
+    re.IGNORECASE,
 )
 
 
@@ -94,10 +98,10 @@ def _is_its_port(host: HostReference, server: Server) -> bool:
 
 def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
     given, subject = server.credentials, server.workload.id
-    password = given.root_password if server.kind is ServerKind.MYSQL else given.password
+    password = given.root_password if given.root_user else given.password
     # An image of the user's own may set a password; so may a configuration that discovery cannot read.
-    plain = server.recognized_by.startswith("image") and not server.container.files
-    if password is None and server.kind is ServerKind.REDIS and plain:
+    plain = server.known_image and not server.container.files
+    if given.asks_no_password and server.known_image:
         yield WEAK_PASSWORD.failed(
             subject, "it asks for no password", place=_place(server.workload, server.container, "", inventory)
         )
@@ -106,8 +110,7 @@ def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
         if password.text.lower() not in _FIRST_GUESSES:
             yield WEAK_PASSWORD.passed(subject, "its password is no default")
         elif name or password.source or plain:
-            anywhere = server.container.variables.get("MYSQL_ROOT_HOST", Value("")).text in {"", "%"}
-            evidence = ["that account may log in from any host"] * (server.kind is ServerKind.MYSQL and anywhere)
+            evidence = ["that account may log in from any host"] * given.root_from_anywhere
             what = "empty" if not password.text else "a well-known one" if name else "the image's default"
             place = _place(server.workload, server.container, name, inventory)
             yield WEAK_PASSWORD.failed(subject, f"the password of its administrator is {what}", *evidence, place=place)
@@ -137,7 +140,7 @@ def _login_results(
 ) -> Iterator[Result]:
     login, given, subject = _login(host, container), server.credentials, host.workload.id
     user = login.user[1].text if login.user else None
-    is_root = server.kind is ServerKind.MYSQL and user == "root"
+    is_root = user is not None and user == text_of(given.root_user)
     own = given.user.text if given.user else None
     same_account = is_root or (user == own and (user is not None or (login.user is None and given.user is None)))
 
@@ -155,16 +158,22 @@ def _login_results(
             yield failed(
                 WRONG_PASSWORD, variable, f"{variable} is not the password that {name} is started with", *sources
             )
-    if login.password is None and expected and server.kind is ServerKind.REDIS and not _may_have(container, expected):
+    if (
+        login.password is None
+        and expected
+        and not (given.user or given.root_user)
+        and not _may_have(container, expected)
+    ):
         yield failed(
             NO_PASSWORD, host.variable, f"{host.variable} names {name}, but no variable or file has its password"
         )
-    if login.user and (is_root or (same_account and server.kind is not ServerKind.MYSQL)):
+    if login.user and (is_root or (same_account and not given.root_user)):
         yield failed(ADMINISTRATOR, login.user[0], f"{login.user[0]} is the administrator of {name}")
-    if server.kind is ServerKind.MYSQL and server.recognized_by.startswith("image"):
+    if given.root_user and server.known_image:
+        built_in = " ".join(server.store.built_in_databases)
         for wanted, created in ((None if is_root else login.user, given.user), (login.database, given.database)):
             text = wanted[1].text if wanted else None
-            if wanted and text and created and created.text not in {None, text} and text not in scripts:
+            if wanted and text and created and created.text not in {None, text} and text not in f"{scripts} {built_in}":
                 yield failed(UNKNOWN_ACCOUNT, wanted[0], f"{wanted[0]} is {text}, but {name} creates {created.text}")
 
 

@@ -77,14 +77,14 @@ def read_containers(
             variables = _variables(namespace, spec, sources)
             mounts, files = [], {}
             for mount in map(mapping, entries(spec.get("volumeMounts"))):
-                name, path = str(mount.get("name")), str(mount.get("mountPath"))
-                volume = volumes.get(name, {})
+                name, path = str(mount.get("name")), str(mount.get("mountPath")).rstrip("/") or "/"
+                volume, sub_path = volumes.get(name, {}), _text(mount.get("subPath") or mount.get("subPathExpr"))
                 if name in templates:
-                    mounts.append(Mount(path, name, "persistentVolumeClaim", name, templates[name]))
+                    mounts.append(Mount(path, name, "persistentVolumeClaim", name, templates[name], sub_path))
                     continue
                 claim = _text(at(volume, "persistentVolumeClaim", "claimName"))
                 kind = next((each for each in volume if each != "name"), "emptyDir" if volume else "")
-                mounts.append(Mount(path, name, kind, claim, sources.claim_bytes(namespace, claim)))
+                mounts.append(Mount(path, name, kind, claim, sources.claim_bytes(namespace, claim), sub_path))
                 for file, value in _files(namespace, volume, sources).items():
                     if mount.get("subPath") in (None, "", file):
                         files[path if mount.get("subPath") else join(path, file)] = value

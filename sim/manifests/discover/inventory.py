@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import host_references
 from sim.manifests.discover.model import NOWHERE, FieldPath, HostReference, Place, Server, Service, Workload
+from sim.manifests.discover.operated import operated_servers
 from sim.manifests.discover.secrets import secret_values
 from sim.manifests.discover.servers import servers_of
 from sim.manifests.discover.workloads import read_services, read_workloads
@@ -20,7 +21,7 @@ Locator = Callable[[ObjectId, FieldPath], Place]
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """``secrets`` are the values that no report may contain."""
+    """``secrets`` are the values that no report may contain. ``operated``: servers of absent operators."""
 
     objects: Objects = field(repr=False)
     workloads: tuple[Workload, ...]
@@ -29,6 +30,11 @@ class Inventory:
     hosts: tuple[HostReference, ...]
     secrets: frozenset[str] = field(repr=False)
     locator: Locator
+    operated: tuple[Server, ...] = ()
+
+    @property
+    def stateful(self) -> tuple[Server, ...]:
+        return (*self.servers, *self.operated)
 
     def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Mapping[str, Plain]]]:
         return ((known, data) for known, data in self.objects.items() if known.kind in kinds)
@@ -62,4 +68,4 @@ def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE)
     namespaces = frozenset(known.name if known.kind == "Namespace" else known.created_in for known in objects)
     hosts = tuple(host for each in workloads for host in host_references(each, named, namespaces))
     secrets = frozenset(filter(None, secret_values(objects, workloads, servers)))
-    return Inventory(objects, workloads, services, servers, hosts, secrets, locator)
+    return Inventory(objects, workloads, services, servers, hosts, secrets, locator, tuple(operated_servers(objects)))

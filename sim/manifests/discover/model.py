@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from enum import StrEnum
 
 from sim.manifests.read.objects import ObjectId
+from sim.servers.container import Container as Container  # noqa: PLC0414
+from sim.servers.container import FieldPath as FieldPath  # noqa: PLC0414
+from sim.servers.container import Mount as Mount  # noqa: PLC0414
+from sim.servers.container import Value as Value  # noqa: PLC0414
+from sim.servers.kinds import STORES
+from sim.servers.login import Credentials as Credentials  # noqa: PLC0414
+from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 
 
@@ -20,64 +26,6 @@ class Place:
 
 
 NOWHERE = Place("", 0)
-
-FieldPath = tuple[str | int, ...]
-"""Keys and indexes that lead from an object to one of its fields."""
-
-
-class ServerKind(StrEnum):
-    MYSQL = "mysql"
-    RABBITMQ = "rabbitmq"
-    REDIS = "redis"
-    OBJECT_STORE = "object-store"
-
-
-@dataclass(frozen=True, slots=True)
-class Value:
-    """A variable, a word of a command or a mounted file.
-
-    ``text`` is None if it is only known in a cluster. ``source`` is the Secret or ConfigMap that it comes from, with
-    its ``key``; None if it is written in the workload itself.
-    """
-
-    text: str | None = field(repr=False)
-    source: ObjectId | None = None
-    key: str = ""
-
-    @property
-    def from_secret(self) -> bool:
-        return self.source is not None and self.source.kind == "Secret"
-
-
-@dataclass(frozen=True, slots=True)
-class Mount:
-    """``kind`` is the volume's field in the pod (``emptyDir``); a claim template is a ``persistentVolumeClaim``."""
-
-    path: str
-    volume: str
-    kind: str
-    claim: str = ""
-    size_bytes: int | None = None
-
-    @property
-    def persistent(self) -> bool:
-        return self.kind not in {"emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", ""}
-
-
-@dataclass(frozen=True, slots=True)
-class Container:
-    """``words`` are command and arguments, with ``$(NAME)`` expanded. ``ports`` maps numbers to their names."""
-
-    name: str
-    image: str
-    ports: Mapping[int, str]
-    variables: Mapping[str, Value]
-    words: tuple[Value, ...]
-    files: Mapping[str, Value]
-    mounts: tuple[Mount, ...]
-    spec: Mapping[str, Plain] = field(repr=False)
-    path: FieldPath
-    init: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,23 +87,15 @@ class Service:
 
 
 @dataclass(frozen=True, slots=True)
-class Credentials:
-    """An account, and for MySQL the root password. None where the manifests give none and the image has no default.
+class Server:
+    """A container that is recognised as a server. ``data`` is the volume under ``data_path``, if there is one.
 
-    ``database`` is MySQL's schema or RabbitMQ's virtual host. For S3, user and password are access and secret key.
+    ``software`` names its record, and ``kind`` the store whose part it plays. ``known_image``: the image's name alone
+    tells what it is. ``obstacle``: why sim's clients cannot connect.
     """
 
-    user: Value | None = None
-    password: Value | None = None
-    database: Value | None = None
-    root_password: Value | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Server:
-    """A container that is recognised as a server. ``data`` is the volume under ``data_path``, if there is one."""
-
-    kind: ServerKind
+    kind: str
+    software: str
     workload: Workload
     container: Container
     port: int
@@ -164,6 +104,21 @@ class Server:
     data_path: str
     data: Mount | None
     recognized_by: str
+    durability: Durability
+    known_image: bool
+    port_is_guess: bool
+    data_path_is_guess: bool
+    obstacle: str
+
+    @property
+    def store(self) -> Store:
+        return STORES[self.software]
+
+    @property
+    def has_no_persistent_volume(self) -> bool:
+        """Neither over its data directory, nor at a place in it."""
+        inside = (each for each in self.container.mounts if each.path.startswith(f"{self.data_path}/"))
+        return not (self.data and self.data.persistent) and not any(each.persistent for each in inside)
 
 
 @dataclass(frozen=True, slots=True)

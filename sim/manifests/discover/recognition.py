@@ -1,92 +1,81 @@
-"""Recognises MySQL, RabbitMQ, Redis and S3 servers by image, ports, labels and name. Knows nothing of Kubernetes."""
+"""Recognises a server by its container's image, ports, variables and volumes, and by its pod's labels and name."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 
-from sim.manifests.discover.model import ServerKind
+from sim.servers.container import Container, parse_image, text_of
+from sim.servers.kinds import STORES
+from sim.servers.store import Store
 
-DEFAULT_PORTS = {
-    ServerKind.MYSQL: 3306,
-    ServerKind.RABBITMQ: 5672,
-    ServerKind.REDIS: 6379,
-    ServerKind.OBJECT_STORE: 9000,
-}
-_SOFTWARE = {
-    ServerKind.MYSQL: ("mysql", "mysql-server", "mariadb", "mariadb-galera", "percona", "percona-server"),
-    ServerKind.RABBITMQ: ("rabbitmq",),
-    ServerKind.REDIS: ("redis", "redis-stack", "redis-stack-server", "valkey", "keydb"),
-    ServerKind.OBJECT_STORE: ("minio", "versitygw", "seaweedfs"),
-}
 # Programs that are named after a server, and often listen on its port, without being one.
 _COMPANIONS = frozenset(
     {"exporter", "operator", "proxy", "proxysql", "haproxy", "router", "sentinel", "commander", "insight"}
-    | {"admin", "client", "cli", "mc", "backup", "console", "ui"}
+    | {"admin", "client", "cli", "mc", "backup", "console", "ui", "pgbouncer", "pgpool", "pgcat", "maxscale"}
 )
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "name", "service", "component", "app.kubernetes.io/component")
-_VERSION = re.compile(r"v?(\d+(?:\.\d+)?)")
-
-
-@dataclass(frozen=True, slots=True)
-class Image:
-    """``name`` is the last part of ``repository``. ``tag`` is empty if the reference has none."""
-
-    repository: str
-    name: str
-    tag: str
-    digest: str
-
-    @property
-    def line(self) -> str:
-        """Major and minor version as far as the tag has them: ``8.0`` of ``8.0.36-debian``; empty for ``latest``."""
-        version = _VERSION.match(self.tag)
-        return version[1] if version else ""
+_STARTS_ANY_SERVER = r"entrypoint|run\.sh|start[\w-]*\.sh"
+_IDLING = ("sleep", "tail")
 
 
 @dataclass(frozen=True, slots=True)
 class Recognition:
-    """``by`` is the evidence: ``image mysql:8.0``."""
+    """``by`` is the evidence: ``image mysql:8.0``. ``by_image``: the image's name alone tells it."""
 
-    kind: ServerKind
+    store: Store
     by: str
+    by_image: bool = False
 
 
-def parse_image(reference: str) -> Image:
-    named, _, digest = reference.partition("@")
-    folder, slash, last = named.rpartition("/")
-    name, _, tag = last.partition(":")
-    return Image(f"{folder}{slash}{name}", name, tag, digest)
+def recognize(container: Container, labels: Mapping[str, str] | None = None, name: str = "") -> Recognition | None:
+    """Which server a container is, if any. A server's image also carries its clients, and those are none."""
+    found = _by_image(container) or _by_signs(container, labels or {}, name)
+    return None if found is None or _runs_something_else(container, found.store) else found
 
 
-def recognize(
-    image: str, ports: Collection[int] = (), labels: Mapping[str, str] | None = None, name: str = ""
-) -> Recognition | None:
-    """Which server a container is, if any.
+def _by_image(container: Container) -> Recognition | None:
+    image_name = parse_image(container.image).name.lower()
+    store = next((each for each in STORES.values() if image_name in each.images), None)
+    return Recognition(store, f"image {container.image}", by_image=True) if store else None
 
-    A known image is enough. Another image must have the server's port; port 9000, which many programs use, counts only
-    with a label or a name. Without any port, the image's name and a label or the name must both mention the server.
-    """
-    image_name = parse_image(image).name.lower()
-    for kind, software in _SOFTWARE.items():
-        if image_name in software:
-            return Recognition(kind, f"image {image}")
-    if _COMPANIONS & _words(image_name):
+
+def _by_signs(container: Container, labels: Mapping[str, str], name: str) -> Recognition | None:
+    """An image of another name needs two signs, or a port on which nothing else listens."""
+    in_image = _words(parse_image(container.image).name)
+    if _COMPANIONS & in_image:
         return None
-    naming = {f"label {key}={labels[key]}": labels[key] for key in _NAMING_LABELS if labels and key in labels}
-    naming[f"name {name}"] = name
-    for kind, software in _SOFTWARE.items():
-        in_image = bool(_words(image_name).intersection(software))
-        named = next((by for by, text in naming.items() if _words(text).intersection(software)), "")
-        port = DEFAULT_PORTS[kind]
-        if port in ports and (in_image or named):
-            return Recognition(kind, f"port {port} and {f'image {image}' if in_image else named}")
-        if set(ports) == {port} and kind is not ServerKind.OBJECT_STORE:
-            return Recognition(kind, f"port {port}")
-        if not ports and in_image and named:
-            return Recognition(kind, f"image {image} and {named}")
-    return None
+    naming = {f"image {container.image}": in_image}
+    naming |= {f"label {key}={labels[key]}": _words(labels[key]) for key in _NAMING_LABELS if key in labels}
+    naming[f"name {name}"] = _words(name)
+    # Where sim only knows a server's data directory, a client that is named after it would pass for one.
+    drilled = [each for each in STORES.values() if each.ledger]
+    for store in drilled:
+        named = [by for by, words in naming.items() if words.intersection(store.images)]
+        marked = [f"variable {each}" for each in store.marks if container.variable(each)]
+        if store.port in container.ports and (signs := named or marked):
+            return Recognition(store, f"port {store.port} and {signs[0]}")
+        if marked and (volume := _data_volume(container, store)):
+            return Recognition(store, f"{marked[0]} and a volume at {volume}")
+        if store.port_suffices and not container.ports and len(named) > 1 and in_image.intersection(store.images):
+            return Recognition(store, f"{named[0]} and {named[1]}")
+    alone = (each for each in drilled if each.port_suffices and set(container.ports) == {each.port})
+    return next((Recognition(each, f"port {each.port}") for each in alone), None)
+
+
+def _data_volume(container: Container, store: Store) -> str:
+    directory = store.data_directory(container)
+    return next((each.path for each in container.mounts if each.path in {directory.path, directory.image_volume}), "")
+
+
+def _runs_something_else(container: Container, store: Store) -> bool:
+    program = PurePosixPath(text_of(container.words[0])).name if container.words else ""
+    if program in (*store.tools, *_IDLING) or store.is_companion(container):
+        return True
+    starts_it = re.search("|".join(filter(None, (store.programs, _STARTS_ANY_SERVER))), container.command_line)
+    return bool(container.spec.get("command")) and not container.ports and not starts_it
 
 
 def _words(text: str) -> set[str]:

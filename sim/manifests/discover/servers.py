@@ -2,26 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
 
-from sim.manifests.discover.credentials import credentials_of, option, setting
-from sim.manifests.discover.model import Container, Mount, Server, ServerKind, Service, Workload
-from sim.manifests.discover.recognition import DEFAULT_PORTS, parse_image, recognize
-
-_DATA_PATHS = {
-    ServerKind.MYSQL: "/var/lib/mysql",
-    ServerKind.RABBITMQ: "/var/lib/rabbitmq/mnesia",
-    ServerKind.REDIS: "/data",
-    ServerKind.OBJECT_STORE: "/data",
-}
-# A server's image also carries its clients. A container with a command is a server only if the command starts one.
-_STARTS_SERVER = re.compile(r"mysqld(?!ump)|mariadbd|-server\b|\bserver\b|entrypoint|run\.sh|start[\w-]*\.sh|versitygw")
-_CLIENTS = frozenset(
-    {"mysql", "mysqldump", "mysqladmin", "redis-cli", "redis-sentinel", "sleep", "tail", "rabbitmqadmin"}
-)
+from sim.manifests.discover.model import Server, Service, Workload
+from sim.manifests.discover.recognition import Recognition, recognize
+from sim.servers.container import Container, Mount
+from sim.servers.store import DataDirectory, Listener, Pod
 
 
 def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Server]:
@@ -29,59 +17,63 @@ def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Serv
     if workload.runs_to_completion:
         return
     running = [container for container in workload.containers if not container.init]
+    alone = len(running) == 1  # otherwise the pod's labels and name may be about another container
     seen = set()
     for container in running:
-        alone = len(running) == 1  # otherwise the pod's labels and name may be about another container
-        found = recognize(
-            container.image, container.ports, workload.labels if alone else {}, workload.name if alone else ""
-        )
-        if found is None or found.kind in seen or _is_client(container):
-            continue
-        seen.add(found.kind)
-        port = _port(found.kind, container)
-        credentials = credentials_of(found.kind, container.variables, container.words, container.files)
-        if parse_image(container.image).repository.removeprefix("docker.io/") in {"redis", "library/redis"}:
-            # Whatever the variable says, this image asks for no password unless its command or a file sets one.
-            ignored = not container.words and credentials.password == container.variables.get("REDIS_PASSWORD")
-            credentials = replace(credentials, password=None) if ignored else credentials
-        path = _data_path(found.kind, container)
-        leading = [each for each in services if any(own.target_in(workload) == port for own in each.ports)]
-        leading.sort(key=lambda each: (each.headless, each.id.name != workload.name, each.id.name))
-        yield Server(
-            found.kind, workload, container, port, tuple(leading), credentials, path, _under(path, container), found.by
-        )
+        found = recognize(container, workload.labels, workload.name) if alone else recognize(container)
+        if found is not None and found.store.kind not in seen:
+            seen.add(found.store.kind)
+            yield _server(found, workload, container, services)
 
 
-def _is_client(container: Container) -> bool:
-    words = [word.text or "" for word in container.words]
-    if "--sentinel" in words or (words and PurePosixPath(words[0]).name in _CLIENTS):
-        return True
-    return bool(container.spec.get("command")) and not container.ports and not _STARTS_SERVER.search(" ".join(words))
+def _server(found: Recognition, workload: Workload, container: Container, services: Sequence[Service]) -> Server:
+    store = found.store
+    listener, port_is_guess = _listener(found, container)
+    leading = [each for each in services if any(own.target_in(workload) == listener.port for own in each.ports)]
+    leading.sort(key=lambda each: (each.headless, each.id.name != workload.name, each.id.name))
+    directory = store.data_directory(container)
+    if not found.by_image:
+        directory = replace(directory, image_volume="", is_guess=True)
+    data = _volume_of(directory, container)
+    keeps_hostname = workload.id.kind not in {"Deployment", "ReplicaSet", "DaemonSet"} or bool(
+        workload.spec.get("hostname")
+    )
+    return Server(
+        kind=store.kind,
+        software=store.name,
+        workload=workload,
+        container=container,
+        port=listener.port,
+        services=tuple(leading),
+        credentials=store.credentials(container),
+        data_path=directory.path,
+        data=data,
+        recognized_by=found.by,
+        durability=store.durability(container, Pod(data is not None, keeps_hostname)),
+        known_image=found.by_image,
+        port_is_guess=port_is_guess,
+        data_path_is_guess=directory.is_guess or container.has_unread_settings,
+        obstacle=listener.obstacle,
+    )
 
 
-def _port(kind: ServerKind, container: Container) -> int:
-    given = option("address" if kind is ServerKind.OBJECT_STORE else "port", container.words, container.variables)
-    given = given or setting("port", container.files)
-    number = re.search(r"(?:^|:)([1-9][0-9]{0,4})$", given.text or "") if given else None
-    return int(number[1]) if number else DEFAULT_PORTS[kind]
+def _listener(found: Recognition, container: Container) -> tuple[Listener, bool]:
+    """Also whether it is a guess: a setting that sim has not understood may have moved the port."""
+    store = found.store
+    if given := store.listener(container):
+        return given, False
+    untouched = found.by_image and not container.files and not container.has_unread_settings
+    if untouched or store.port in container.ports:
+        return Listener(store.port), False
+    declared = [
+        port for port, name in container.ports.items() if port not in store.other_ports and "metric" not in name
+    ]
+    return Listener(declared[0] if len(declared) == 1 else store.port), True
 
 
-def _data_path(kind: ServerKind, container: Container) -> str:
-    name = "datadir" if kind is ServerKind.MYSQL else "dir"
-    given = option(name, container.words, container.variables) or setting(name, container.files)
-    given = given or container.variables.get("RABBITMQ_MNESIA_BASE")
-    if given and given.text and given.text.startswith("/"):
-        return given.text
-    if kind is ServerKind.OBJECT_STORE:
-        line = " ".join(word.text or "" for word in container.words)
-        if folder := re.search(r"\bserver\s+(/[\w./-]+)", line):
-            return folder[1]
-    usual = _DATA_PATHS[kind]
-    if _under(usual, container) is None:  # other makers' images, such as Bitnami's, have folders of their own
-        return next((each.path for each in container.mounts if each.path.startswith("/bitnami/")), usual)
-    return usual
-
-
-def _under(path: str, container: Container) -> Mount | None:
-    holding = [each for each in container.mounts if PurePosixPath(path).is_relative_to(each.path)]
-    return max(holding, key=lambda each: len(each.path), default=None)
+def _volume_of(directory: DataDirectory, container: Container) -> Mount | None:
+    """A pod gets a temporary directory at the image's volume, unless something is mounted just there."""
+    mount, declared = container.mount_over(directory.path), directory.image_volume
+    if mount and declared and PurePosixPath(directory.path).is_relative_to(declared):
+        return mount if PurePosixPath(mount.path).is_relative_to(declared) else None
+    return mount

@@ -11,11 +11,11 @@ from pathlib import Path
 from dotenv import dotenv_values
 
 from sim.errors import BadInput
-from sim.manifests.discover.credentials import credentials_of
 from sim.manifests.discover.model import Value
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.first_topology.part import Build, Part, Variable
 from sim.manifests.read.values import entries, mapping
+from sim.servers.container import Container
 from sim.topology.extending import merged
 from sim.topology.load import topology_text
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
@@ -119,8 +119,9 @@ class _Reader:
         command, args = self._words(service.get("entrypoint")), self._words(service.get("command"))
         readiness, probed = self._readiness(mapping(service.get("healthcheck")))
         ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed(build))))
+        container = Container(name, image, dict.fromkeys(ports, ""))
         # A folder that is built is the team's own program, whichever port it has.
-        server = recognize(image, ports, name=name) if image and not build else None
+        server = recognize(container, name=name) if image and not build else None
         networks = map(mapping, mapping(service.get("networks")).values())
         hosts = (service.get("container_name"), *(alias for one in networks for alias in entries(one.get("aliases"))))
         limits = mapping(mapping(mapping(service.get("deploy")).get("resources")).get("limits"))
@@ -145,7 +146,9 @@ class _Reader:
         if server is None:
             return part
         values = {key: Value(variable.text) for key, variable in variables.items()}
-        return replace(part, kind=server.kind, credentials=credentials_of(server.kind, values))
+        return replace(
+            part, kind=server.store.section, credentials=server.store.credentials(replace(container, variables=values))
+        )
 
     def _value(self, given: Plain) -> Variable:
         """With Compose's interpolation."""

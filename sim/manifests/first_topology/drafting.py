@@ -10,12 +10,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.manifests.discover.model import ServerKind, Value
-from sim.manifests.discover.recognition import parse_image
+from sim.manifests.discover.model import Value
 from sim.manifests.first_topology.commented_yaml import Entry, comment_lines, yaml_lines
 from sim.manifests.first_topology.links import Platform, Program, linked, url_name
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
+from sim.servers.container import parse_image
+from sim.servers.kinds import STORES
+from sim.servers.store import Section
 from sim.topology.consistency import MIN_LIMIT_BYTES
 from sim.topology.frameworks import FRAMEWORKS
 from sim.topology.load import load_topology
@@ -23,13 +25,6 @@ from sim.topology.names import server_names
 from sim.topology.quantities import format_memory
 
 GUESS = "Guess: "
-_SECTIONS = {
-    ServerKind.MYSQL: ("databaseServer", ("mysql", "mariadb")),
-    ServerKind.RABBITMQ: ("broker", ("rabbitmq",)),
-    ServerKind.OBJECT_STORE: ("objectStore", ("minio/minio", "quay.io/minio/minio")),
-    ServerKind.REDIS: ("cache", ("redis",)),
-}
-"""Kind → its key in a topology, and the repositories whose images sim knows how to start."""
 _LARAVEL = FRAMEWORKS["laravel"]
 _HEALTH_ROUTE = re.compile(r"""health:\s*['"](/[\w/-]*)['"]""")
 _HOST_NAME = re.compile(r"[a-z0-9]([-_.a-z0-9]{0,200}[a-z0-9])?")
@@ -102,7 +97,7 @@ class _Drafter:
         entries = {name: self._program(program) for name, program in platform.programs.items()}
         gateway = [entries.pop(self._gateway)] if self._gateway else []
         left_out = dict(platform.left_out)
-        unused = (s for s in platform.servers if s.kind is ServerKind.MYSQL and s.name not in self._owners)
+        unused = (s for s in platform.servers if s.kind is Section.DATABASE and s.name not in self._owners)
         for server in list(unused):
             if stand_in := self._stand_in(server):
                 entries[server.name] = stand_in
@@ -113,7 +108,7 @@ class _Drafter:
             *gateway,
             Entry("services", below=list(entries.values())),
             Entry("databases", below=self._databases),
-            *(self._server(kind) for kind in _SECTIONS),
+            *(self._server(kind) for kind in Section),
         )
         lines = comment_lines(f"Written by sim init from {origin}. Check each guess: see sim docs own-services.")
         lines += [line for note in notes for line in comment_lines(f"Left out: {note}")]
@@ -128,7 +123,7 @@ class _Drafter:
     def _program(self, program: Program) -> Entry:
         part, is_gateway = program.part, program.part.name == self._gateway
         guesses = list(program.guesses)
-        uses = frozenset(kind for kind in program.uses if kind is ServerKind.RABBITMQ or not is_gateway)
+        uses = frozenset(kind for kind in program.uses if kind is Section.BROKER or not is_gateway)
         if lost := [server.name for kind, server in program.uses.items() if kind not in uses]:
             guesses.append(f"it can do without {', '.join(lost)}: a gateway has no database, cache or bucket here")
         others = [name for name in (self._platform.programs if is_gateway else program.calls) if name != self._gateway]
@@ -150,7 +145,7 @@ class _Drafter:
             Entry("hostNames", self._names.free([part.name, *part.hosts])),
             *(() if is_gateway else self._stores(program)),
             Entry("dependsOn", None if is_gateway else [self._keys[name] for name in others] or None),
-            *(_queues() if ServerKind.RABBITMQ in uses else ()),
+            *(_queues() if Section.BROKER in uses else ()),
             Entry("env", below=[Entry(name, value) for name, value in env.items()]),
         ]
         return Entry("gateway" if is_gateway else self._keys[part.name], below=below, comments=comments)
@@ -185,15 +180,15 @@ class _Drafter:
 
     def _stores(self, program: Program) -> Iterator[Entry]:
         part, key = program.part, self._keys[program.part.name]
-        if server := program.uses.get(ServerKind.MYSQL):
+        if server := program.uses.get(Section.DATABASE):
             first = self._owners.setdefault(server.name, key)
             shared = [] if first == key else [f"{GUESS}it shared {server.name} with {first}; here each has its own"]
             self._databases.append(self._database(key, server, owns=first == key))
             yield Entry("database", key, comments=shared)
-        if ServerKind.REDIS in program.uses:
+        if Section.CACHE in program.uses:
             prefix = f"{GUESS}it signs in with REDIS_USERNAME, and its keys begin with REDIS_PREFIX; others are refused"
             yield Entry("cacheUse", "cache", comments=[] if _is_laravel(part) else [prefix])
-        if ServerKind.OBJECT_STORE in program.uses:
+        if Section.OBJECT_STORE in program.uses:
             named = (value.text or "" for name, value in part.variables.items() if name.upper().endswith("BUCKET"))
             name = self._bucket_names.take(Part(next(filter(None, named), key), "").label.ljust(3, "0"))
             bucket = {"name": name, "owner": key, "policy": "private", "versioning": False, "noncurrentExpiryDays": 30}
@@ -213,8 +208,9 @@ class _Drafter:
         hosts = self._names.free([server.name, *server.hosts]) if owns else None
         return Entry(key, below=[*(Entry(*pair) for pair in database.items()), Entry("hostNames", hosts)])
 
-    def _server(self, kind: ServerKind) -> Entry:
-        key, repositories = _SECTIONS[kind]
+    def _server(self, kind: Section) -> Entry:
+        recipes = (store.image for store in STORES.values() if store.section is kind and store.image)
+        repositories = [repository for recipe in recipes for repository in recipe.repositories]
         servers = [server for server in self._platform.servers if server.kind is kind]
         images = Counter(server.image for server in servers if server.image)
         by_repository = (
@@ -224,14 +220,14 @@ class _Drafter:
         comments = []
         if others := [image for image in images if image not in known[:1]]:
             comments.append(f"{GUESS}{known[0] if known else 'the documented image'} will do for {', '.join(others)}")
-        if len(servers) > 1 and kind is not ServerKind.MYSQL:
+        if len(servers) > 1 and kind is not Section.DATABASE:
             comments.append(f"{GUESS}one will do for {', '.join(server.name for server in servers)}")
-        hosts = [host for server in servers for host in (server.name, *server.hosts) if kind is not ServerKind.MYSQL]
+        hosts = [host for server in servers for host in (server.name, *server.hosts) if kind is not Section.DATABASE]
         below = [Entry("image", known[0] if known else None), Entry("hostNames", self._names.free(hosts))]
-        if kind is ServerKind.OBJECT_STORE and self._buckets:
+        if kind is Section.OBJECT_STORE and self._buckets:
             below.append(Entry("buckets", below=self._buckets, comments=[f"{GUESS}all are private, without versions"]))
         below = [entry for entry in below if entry.value or entry.below]
-        return Entry(key, None if below or not comments else {}, below, comments)
+        return Entry(kind.value, None if below or not comments else {}, below, comments)
 
 
 def _ports(program: Program, *, laravel: bool) -> Iterator[Entry]:

@@ -6,11 +6,11 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.discover.model import ServerKind
-from sim.manifests.discover.recognition import parse_image
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.variables import kind_in, named_parts
 from sim.manifests.first_topology.workloads import MIGRATES
+from sim.servers.container import parse_image
+from sim.servers.store import Section
 
 _REPLACED = {
     "sim has its own ingress": "nginx traefik haproxy caddy envoy",
@@ -28,7 +28,7 @@ class Program:
 
     part: Part
     speaks_http: bool
-    uses: dict[ServerKind, Part] = field(default_factory=dict)
+    uses: dict[Section, Part] = field(default_factory=dict)
     calls: list[str] = field(default_factory=list)
     guesses: list[str] = field(default_factory=list)
 
@@ -105,7 +105,7 @@ def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> No
     used |= {name for one in programs.values() for name in one.calls}
     for server in (server for server in (*servers, *others) if server.name not in used):
         # A database and a bucket have one owner.
-        for user in users if len(users) == 1 or server.kind not in {ServerKind.MYSQL, ServerKind.OBJECT_STORE} else ():
+        for user in users if len(users) == 1 or server.kind not in {Section.DATABASE, Section.OBJECT_STORE} else ():
             if server.kind is None:
                 user.calls.append(server.name)
             elif user.uses.setdefault(server.kind, server) is not server:

@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.manifests.discover.model import Credentials, ServerKind
+from sim.manifests.discover.model import Credentials
+from sim.servers.store import Section
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +49,7 @@ class Part:
     memory_bytes: int | None = None
     runs_once: bool = False
     not_taken: tuple[str, ...] = ()
-    kind: ServerKind | None = None
+    kind: Section | None = None
     credentials: Credentials = field(default_factory=Credentials)
 
     @property

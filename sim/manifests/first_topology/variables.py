@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from sim.manifests.discover.hosts import hosts_in
-from sim.manifests.discover.model import ServerKind
 from sim.manifests.first_topology.part import Part, Variable
+from sim.servers.store import Section
 from sim.topology.programs import ENDPOINT_HOST
 
-_MYSQL, _RABBITMQ, _REDIS, _STORE = ServerKind.MYSQL, ServerKind.RABBITMQ, ServerKind.REDIS, ServerKind.OBJECT_STORE
+_MYSQL, _RABBITMQ, _REDIS, _STORE = Section.DATABASE, Section.BROKER, Section.CACHE, Section.OBJECT_STORE
 _KINDS = {  # in this order, because of REDIS_DB
     _REDIS: re.compile(r"REDIS"),
     _RABBITMQ: re.compile(r"RABBIT|AMQP"),
@@ -26,7 +26,7 @@ _ENDINGS = {
     "path": "DATABASE|NAME|DB|VHOST|VIRTUAL_HOST|BUCKET",
     "url": "ENDPOINT|ENDPOINT_URL",
 }
-_GIVEN: Mapping[ServerKind, Mapping[str, str]] = {
+_GIVEN: Mapping[Section, Mapping[str, str]] = {
     _MYSQL: {
         "host": "DB_HOST",
         "port": "DB_PORT",
@@ -60,7 +60,7 @@ _TOKEN_KEY = "JWT_SECRET"  # noqa: S105 - the name of a variable, which a progra
 _VALID_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.]*")
 
 
-def kind_in(variable: str) -> ServerKind | None:
+def kind_in(variable: str) -> Section | None:
     """The kind of server that a variable's name speaks of."""
     return next((kind for kind, pattern in _KINDS.items() if pattern.search(variable.upper())), None)
 
@@ -102,7 +102,7 @@ class Rewriter:
     _secrets: dict[str, str] = field(default_factory=dict, repr=False)
 
     def rewritten(
-        self, part: Part, uses: frozenset[ServerKind], called: frozenset[str]
+        self, part: Part, uses: frozenset[Section], called: frozenset[str]
     ) -> tuple[dict[str, str], list[str]]:
         """(its ``env``, the names of the variables that are left out). What sim gives anyway is in neither."""
         env, left_out = {}, []
@@ -114,7 +114,7 @@ class Rewriter:
                 env[name] = value
         return env, left_out
 
-    def _value(self, name: str, variable: Variable, uses: frozenset[ServerKind], called: frozenset[str]) -> str | None:
+    def _value(self, name: str, variable: Variable, uses: frozenset[Section], called: frozenset[str]) -> str | None:
         text = variable.text or ""
         target = next((part for part, _ in named_parts(name, variable, self.by_host)), None)
         url = _URL.fullmatch(text)
@@ -146,12 +146,12 @@ class Rewriter:
         return f"${{secret.{self._secrets.setdefault(text, wanted) if text else wanted}}}"
 
 
-def _given_for(kind: ServerKind | None, name: str) -> str | None:
+def _given_for(kind: Section | None, name: str) -> str | None:
     roles = (role for role, endings in _ENDINGS.items() if re.search(rf"(^|_)({endings})$", name.upper()))
     return _GIVEN[kind].get(next(roles, "")) if kind else None
 
 
-def _of_server(kind: ServerKind | None, text: str, url: re.Match[str] | None) -> str | None:
+def _of_server(kind: Section | None, text: str, url: re.Match[str] | None) -> str | None:
     given = {role: f"${{{name}}}" for role, name in _GIVEN[kind].items()} if kind else {}
     if "host" not in given:
         return given["url"] + (url["path"] or "") if url else f"${{{ENDPOINT_HOST}}}"

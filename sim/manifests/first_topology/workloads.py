@@ -48,7 +48,7 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
         memory_bytes=_memory_bytes(container),
         runs_once=workload.runs_to_completion,
         not_taken=tuple(what for what, there in has.items() if there),
-        kind=server.kind if server else None,
+        kind=server.store.section if server else None,
         credentials=server.credentials if server else Credentials(),
     )
 

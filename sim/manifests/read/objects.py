@@ -3,33 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId as ObjectId  # noqa: PLC0414
 from sim.topology.policy.fields import Field
 from sim.topology.policy.files import FileDocument
 from sim.topology.policy.loading import DEPLOYED_AS_ONE
 from sim.topology.policy.tree import ManifestTree
-
-
-@dataclass(frozen=True, slots=True, order=True)
-class ObjectId:
-    """What identifies an object. The version of its API does not."""
-
-    namespace: str
-    kind: str
-    name: str
-    group: str = ""
-
-    @property
-    def created_in(self) -> str:
-        """The namespace that an API server puts it into, if its kind has one."""
-        return self.namespace or "default"
-
-    def __str__(self) -> str:
-        return f"{self.kind} {self.namespace}/{self.name}" if self.namespace else f"{self.kind} {self.name}"
-
 
 Objects = dict[ObjectId, dict[str, Plain]]
 

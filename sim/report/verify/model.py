@@ -159,7 +159,7 @@ def _tally(results: Sequence[Result]) -> str:
 def server_rows(inventory: Inventory) -> tuple[ServerRow, ...]:
     return tuple(
         ServerRow(
-            each.kind.value,
+            each.kind,
             str(each.workload.id),
             each.container.image,
             each.workload.replicas,
@@ -167,5 +167,5 @@ def server_rows(inventory: Inventory) -> tuple[ServerRow, ...]:
             each.recognized_by,
             inventory.locate(each.workload.id),
         )
-        for each in inventory.servers
+        for each in inventory.stateful
     )

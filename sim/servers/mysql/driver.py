@@ -107,22 +107,27 @@ def mysql_login(name: str, endpoint: Endpoint, user: str, password: str, databas
     return Answer(accepted=True, code="0")
 
 
-def connect(name: str, endpoint: Endpoint, user: str, password: str, database: str | None) -> Connection:
+def connect(
+    name: str, endpoint: Endpoint, user: str, password: str, database: str | None, *, tls: bool = False
+) -> Connection:
     """Connect and log in. Raises Refused with the server's code, or Unreachable."""
     with map_driver_errors(name):
-        return open_connection(endpoint, user, password, database)
+        return open_connection(endpoint, user, password, database, tls=tls)
 
 
 def thread_id(connection: Connection) -> int:
     return int(connection.thread_id())  # type: ignore[no-untyped-call] # missing in the stubs
 
 
-def open_connection(endpoint: Endpoint, user: str, password: str, database: str | None) -> Connection:
-    """As :func:`connect`, but raises the driver's own errors."""
+def open_connection(
+    endpoint: Endpoint, user: str, password: str, database: str | None, *, tls: bool = False
+) -> Connection:
+    """As :func:`connect`, but raises the driver's own errors. With ``tls`` the certificate is not verified."""
     # Creating a TLS context costs 40 ms of CPU and the pod network does not need TLS; a password is still sent
     # encrypted with the server's RSA key or as a hash.
     return pymysql.connect(
-        ssl_disabled=True,
+        ssl_disabled=not tls,
+        ssl={"check_hostname": False, "verify_mode": "none"} if tls else None,
         host=endpoint.host,
         port=endpoint.port,
         user=user,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.mysql.plan import plan_mysql
+from sim.servers.mysql.store import STORE
 from sim.servers.mysql.terminal import terminal
 from sim.servers.mysql.variables import variables
 
@@ -16,5 +17,6 @@ MYSQL = Kind(
     variables=variables,
     terminal=terminal,
     runs_as=(999, 999),
+    store=STORE,
     on_kubernetes="overlay",
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.rabbitmq.plan import HUNG_IMPORT, plan_rabbitmq
+from sim.servers.rabbitmq.store import STORE
 from sim.servers.rabbitmq.variables import variables
 
 RABBITMQ = Kind(
@@ -17,5 +18,6 @@ RABBITMQ = Kind(
     cluster_name="the broker",
     workload="StatefulSet",
     web_page=("management", "/"),
+    store=STORE,
     on_kubernetes="overlay",
 )

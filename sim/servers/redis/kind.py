@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.redis.plan import plan_redis
+from sim.servers.redis.store import STORE
 from sim.servers.redis.terminal import terminal
 from sim.servers.redis.variables import variables
 
@@ -16,5 +17,6 @@ REDIS = Kind(
     variables=variables,
     terminal=terminal,
     runs_as=(999, 1000),
+    store=STORE,
     on_kubernetes="overlay",
 )

@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, Server, ServerKind, Workload
-from sim.manifests.discover.recognition import parse_image
+from sim.manifests.discover.model import Container, Server, Workload
+from sim.servers.container import parse_image
+from sim.servers.store import Section
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "mysql", "mariadb", "cluster"})
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "service", "name", "app.kubernetes.io/component")
@@ -26,8 +27,13 @@ class Part:
     server: Server | None
 
     @property
-    def kind(self) -> ServerKind | None:
+    def kind(self) -> str | None:
         return self.server.kind if self.server else None
+
+    @property
+    def section(self) -> Section | None:
+        """Where a topology describes it; None for a program, and for a server that no topology has."""
+        return self.server.store.section if self.server else None
 
     @property
     def port(self) -> int | None:
@@ -53,9 +59,9 @@ def pair_workloads(documented: Inventory, found: Inventory) -> Pairing:
     wanted, given = _parts(documented), _parts(found)
     pairs = [
         pair
-        for kind in (None, *ServerKind)
+        for section in (None, *Section)
         for pair in _paired(
-            [each for each in wanted if each.kind is kind], [each for each in given if each.kind is kind]
+            [each for each in wanted if each.section is section], [each for each in given if each.section is section]
         )
     ]
     taken_documented = {pair.documented.workload.id for pair in pairs}
@@ -83,7 +89,7 @@ def _parts(inventory: Inventory) -> list[Part]:
 
 
 def _paired(wanted: Sequence[Part], given: Sequence[Part]) -> Iterator[Pair]:
-    alone = len(wanted) == 1 and wanted[0].kind is not None  # the one broker is the one broker, whatever its name
+    alone = len(wanted) == 1 and wanted[0].section is not None  # the one broker is the one broker, whatever its name
     images: dict[str, list[int]] = defaultdict(list)
     for at, each in enumerate(wanted):
         images[parse_image(each.container.image).repository].append(at)
@@ -93,7 +99,7 @@ def _paired(wanted: Sequence[Part], given: Sequence[Part]) -> Iterator[Pair]:
     for at, documented in enumerate(wanted):
         for other, found in enumerate(given):
             likeness = max(_likeness(own_words[at], words) for words in names[other])
-            same_image = found.kind is None and images.get(parse_image(found.container.image).repository) == [at]
+            same_image = found.section is None and images.get(parse_image(found.container.image).repository) == [at]
             same_name = found.workload.name == documented.workload.name
             if alone or same_image or same_name or likeness >= _LEAST_LIKENESS:
                 ports = len(documented.container.ports.keys() & found.container.ports.keys())

@@ -13,9 +13,9 @@ from sim.checks.verify.result import Result, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.recognition import parse_image
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, mapping, selector
+from sim.servers.container import parse_image
 from sim.topology.marked_yaml import Plain
 
 _Object = tuple[ObjectId, Mapping[str, Plain]]

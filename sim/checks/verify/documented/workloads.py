@@ -10,9 +10,10 @@ from sim.checks.verify.documented.pairing import Pair, Part
 from sim.checks.verify.documented.rules import Sides, compared
 from sim.checks.verify.result import Result, Severity
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import Container, FieldPath, Place, Server, ServerKind, Value
-from sim.manifests.discover.recognition import parse_image
+from sim.manifests.discover.model import Container, FieldPath, Place, Server, Value
 from sim.manifests.read.values import amount, entries
+from sim.servers.container import parse_image
+from sim.servers.store import Section
 from sim.topology.quantities import format_cpu, format_memory
 
 _NO_BINARY_LOG = ("--skip-log-bin", "--disable-log-bin")
@@ -36,7 +37,7 @@ def workload_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
     if documented.server and found.server:
         yield _storage(documented.server, found.server, found, sides)
         yield _credentials(found.server, found, sides)
-        if found.kind is ServerKind.MYSQL:
+        if found.section is Section.DATABASE:
             yield from _mysql(pair, found.server, sides)
 
 
@@ -143,7 +144,7 @@ def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Res
     if not (given and given.persistent):
         return row(("persistent volume", kind), f"its data is in {found.data_path}")
     # The topology gives a size for these two only.
-    if found.kind in {ServerKind.RABBITMQ, ServerKind.OBJECT_STORE} and wanted.size_bytes and given.size_bytes:
+    if found.store.section in {Section.BROKER, Section.OBJECT_STORE} and wanted.size_bytes and given.size_bytes:
         sizes, lacking = (
             (format_memory(wanted.size_bytes), format_memory(given.size_bytes)),
             wanted.size_bytes - given.size_bytes,

@@ -8,22 +8,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from sim.checks import operations as ledger_ops
-from sim.checks.durability import EVERYSEC_LOSS_S, DurabilityPromise, check_durability
+from sim.checks.durability import DurabilityPromise, check_durability
 from sim.checks.findings import DataFault, Findings
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.recovery import GOOD_WITHIN_S, recovery
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.history import Observation, Outcome, only
-from sim.manifests.discover.model import ServerKind
-
-ENTRIES: Mapping[ServerKind, str] = {
-    ServerKind.MYSQL: "rows",
-    ServerKind.RABBITMQ: "messages",
-    ServerKind.REDIS: "keys",
-    ServerKind.OBJECT_STORE: "objects",
-}
-"""What a ledger's entries are on each kind of server."""
+from sim.servers.kinds import STORES
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,13 +55,14 @@ class Drill:
             return 0.0  # only slower than before, as every answer is while pods start
         return measured.rto_s if asked[-1].outcome is Outcome.OK or self.healed.outcome is Outcome.OK else math.inf
 
-    def durability(self, kind: ServerKind) -> Findings | None:
+    def durability(self, kind: str) -> Findings | None:
         """None unless a ledger was written."""
-        if not only(self.seen, ledger_ops.WRITE):
+        ledger = STORES[kind].ledger
+        if ledger is None or not only(self.seen, ledger_ops.WRITE):
             return None
-        within_s = EVERYSEC_LOSS_S if kind is ServerKind.REDIS and not self.facts.replaces_pod else 0.0
+        within_s = 0.0 if self.facts.replaces_pod else ledger.crash_loss_s
         findings = Findings()
-        check_durability(DurabilityPromise(ENTRIES[kind], "a ledger was emptied", within_s), self.seen, findings)
+        check_durability(DurabilityPromise(ledger.entries, "a ledger was emptied", within_s), self.seen, findings)
         # That the server did not come back is a result of its own, and no loss.
         findings.inconclusive[:0] = (each for each in findings.failures if not isinstance(each, DataFault))
         findings.failures = [each for each in findings.failures if isinstance(each, DataFault)]

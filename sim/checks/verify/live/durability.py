@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 
 from sim.checks.findings import Findings
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.drills import ENTRIES, Drill
+from sim.checks.verify.live.drills import Drill
 from sim.checks.verify.live.subjects import Subjects
 from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import FieldPath, Server, ServerKind
+from sim.manifests.discover.model import FieldPath, Server
 from sim.manifests.read.values import entries
 from sim.verdict import Fidelity
 
@@ -38,13 +38,18 @@ def judge_ledger(
     details: Details = {"place": subjects.place(subject), "fidelity": Fidelity(before.detail["fidelity"])}
     opened = next(iter(only(seen, ops.LEDGER)), None)
     apart = next((each for each in only(seen, ops.SHARED) if each.outcome is not Outcome.OK), None)
-    if not before.detail["real_server"]:
+    unwritten = not before.detail["real_server"] or (opened is not None and opened.outcome is not Outcome.OK)
+    if unwritten and (predicted := predicted_loss(server, subjects)):
+        yield predicted
+    elif not before.detail["real_server"]:
         details |= {
             "origin": Origin.STAND_IN,
             "beyond_fidelity": True,
             "mend": "docker pull or docker build its image.",
         }
         yield WRITES_LOST.unknown(subject, "Nothing was written: a stand-in ran for its image.", **details)
+    elif opened is not None and opened.outcome is Outcome.INDETERMINATE:
+        yield not_drilled(server, opened.detail["message"], subjects)
     elif opened is None or opened.outcome is not Outcome.OK:
         details["mend"] = "Give it an account that other pods may use, in its variables or its configuration."
         refusal = opened.detail["message"] if opened else "not tried"
@@ -62,8 +67,29 @@ def judge_ledger(
                 yield _drill(server, drill, found, details | {"aspect": drill.name}, subjects)
 
 
+def not_drilled(server: Server, why: str, subjects: Subjects) -> Result:
+    place, message = subjects.inventory.locate(server.workload.id), f"Its writes were not checked: {why}."
+    return WRITES_LOST.unknown(server.workload.id, message, place=place, origin=Origin.SIM, beyond_fidelity=True)
+
+
+def predicted_loss(server: Server, subjects: Subjects) -> Result | None:
+    """For a server that no ledger was written to, where its manifest leaves no doubt."""
+    if not server.has_no_persistent_volume or server.data_path_is_guess or server.store.often_a_cache:
+        return None
+    if server.workload.replicas > 1 or server.durability.is_cache:  # the others may have copies
+        return None
+    fix, path = _volume_fix(server)
+    return WRITES_LOST.failed(
+        server.workload.id,
+        f"Predicted, not drilled: {server.store.title} loses all data when its pod is replaced.",
+        _storage(server),
+        place=subjects.inventory.locate(server.workload.id, *path),
+        mend=fix,
+    )
+
+
 def _drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
-    subject, numbers, what = str(server.workload.id), found.numbers, ENTRIES[server.kind]
+    subject, numbers, what = str(server.workload.id), found.numbers, server.store.ledger and server.store.ledger.entries
     details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
     when = drill.facts.when
     if found.failures:
@@ -71,9 +97,9 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
         if not drill.was_read:
             message, details["numbers"] = f"Its {what} could not be read after {when}.", {}
-        details["mend"], path = _mend(server, drill)
+        details["mend"], path = _fix(server, drill)
         details["place"] = subjects.place(subject, *path)
-        if server.kind is ServerKind.REDIS:
+        if server.store.often_a_cache:
             details["severity"] = Severity.WARNING
             details["mend"] += " Accept this finding if it is only a cache."
         return WRITES_LOST.failed(subject, message, *found.failures, _storage(server), **details)
@@ -88,24 +114,23 @@ def _storage(server: Server) -> str:
     return f"{server.data_path} is on {volume}"
 
 
-def _mend(server: Server, drill: Drill) -> tuple[str, FieldPath]:
-    """The change, and the field to make it in."""
-    container, workload, claim = (
-        server.container.path,
-        server.workload,
-        f"Keep {server.data_path} on a PersistentVolumeClaim.",
-    )
+def _volume_fix(server: Server) -> tuple[str, FieldPath]:
+    fix, workload = f"Keep {server.data_path} on a PersistentVolumeClaim.", server.workload
     if server.data is None:
-        return claim, (*container, "volumeMounts")
-    if server.kind is ServerKind.REDIS and (not drill.facts.replaces_pod or server.data.persistent):
-        return "Start it with --appendonly yes.", container
-    if not server.data.persistent or server.data.kind == "hostPath":
-        names = [at(each, "name") for each in entries(workload.spec.get("volumes"))]
-        index = [names.index(server.data.volume)] if server.data.volume in names else []
-        return claim, (*workload.path, "volumes", *index)
-    if server.kind is ServerKind.RABBITMQ and workload.id.kind == "Deployment":
-        return (
-            "Make it a StatefulSet, or set its hostname: RabbitMQ keeps its data under the node's name.",
-            workload.path,
-        )
-    return "Have it write to its volume before it acknowledges, and never run two pods on that volume.", container
+        return fix, (*server.container.path, "volumeMounts")
+    names = [at(each, "name") for each in entries(workload.spec.get("volumes"))]
+    index = [names.index(server.data.volume)] if server.data.volume in names else []
+    return fix, (*workload.path, "volumes", *index)
+
+
+def _fix(server: Server, drill: Drill) -> tuple[str, FieldPath]:
+    """The change, and the field to make it in."""
+    data, settings = server.data, server.durability
+    if data and settings.lost_in_crash and (not drill.facts.replaces_pod or data.persistent):
+        return settings.lost_in_crash.fix, server.container.path
+    if data is None or not data.persistent or data.kind == "hostPath":
+        return _volume_fix(server)
+    if settings.lost_with_pod:
+        return settings.lost_with_pod.fix, server.workload.path
+    fix = "Have it write to its volume before it acknowledges, and never run two pods on that volume."
+    return fix, server.container.path

@@ -11,7 +11,7 @@ from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, St
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Server, ServerKind
+from sim.manifests.discover.model import Server
 from sim.manifests.read.values import mapping
 from sim.topology.model import Topology
 from sim.verdict import Fidelity
@@ -35,12 +35,6 @@ SLOW_SERVICE = Rule(
 _ERROR_SHARE = 0.01
 """Without a topology."""
 _FEWEST_ANSWERS = 20
-_OPERATIONS = {
-    ServerKind.MYSQL: "commits",
-    ServerKind.RABBITMQ: "confirms",
-    ServerKind.REDIS: "SET commands",
-    ServerKind.OBJECT_STORE: "uploads",
-}
 
 
 def judge_fast(
@@ -49,29 +43,35 @@ def judge_fast(
     subjects, rates, loads = Subjects(inventory), only(observations, ops.RATE), only(observations, ops.HTTP_LOAD)
     objectives = topology.gateway.objectives if topology else None
     limits = (objectives.p99_s, objectives.error_share) if objectives else (GOOD_WITHIN_S, _ERROR_SHARE)
-    measured = {each.target: each for each in rates}
-    for rate in rates:
-        yield _server(rate.target, measured[rate.detail.get("same_as", rate.target)], limits, subjects)
+    for rate in (each for each in rates if "same_as" not in each.detail):
+        alike = [each.target for each in rates if each.detail.get("same_as") == rate.target]
+        yield _server(rate, alike, limits, subjects)
     for load in loads:
         yield _service(load, limits, subjects)
     if not rates and not loads:
-        message = "Nothing was measured: no MySQL, RabbitMQ, Redis or S3 server ran, and no --url was given."
+        message = "Nothing was measured: no server that sim can write to ran, and no --url was given."
         yield SLOW_SERVER.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
 
 
-def _server(subject: str, seen: Observation, limits: tuple[float, float], subjects: Subjects) -> Result:
-    server = subjects.servers[subject]
+def _server(seen: Observation, alike: Sequence[str], limits: tuple[float, float], subjects: Subjects) -> Result:
+    """``alike`` have the same image, settings and limits. They were not measured, so they get no result."""
+    subject, server = seen.target, subjects.servers[seen.target]
     details: Details = {"place": subjects.place(subject, *server.container.path, "resources")}
+    if seen.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {seen.detail['message']}.", **details)
     if seen.outcome is not Outcome.OK:
         return SLOW_SERVER.unknown(subject, "It took no writes.", seen.detail["message"], **details)
     details["fidelity"] = Fidelity(seen.detail["fidelity"])
     evidence = [f"{seen.detail['connections']} connections for {seen.detail['duration_s']:.0f} s; {_limits(server)}"]
-    if seen.target != subject:
-        evidence.append(f"measured on {subjects.name(seen.target)}, which has the same image, settings and limits")
+    if alike:
+        evidence.append(f"not measured, with the same image, settings and limits: {subjects.names(alike)}")
     if seen.detail["restarts"]:
         details["severity"] = Severity.ERROR
         return SLOW_SERVER.failed(subject, "It was restarted under the load.", *evidence, **details)
-    return _judged(SLOW_SERVER, subject, seen, _OPERATIONS[server.kind], limits, evidence=evidence, details=details)
+    return _judged(
+        SLOW_SERVER, subject, seen, server.store.ledger.operations, limits, evidence=evidence, details=details
+    )
 
 
 def _limits(server: Server) -> str:

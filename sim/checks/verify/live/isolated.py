@@ -12,7 +12,7 @@ from sim.checks.verify.live.subjects import Subjects, counted, listed
 from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import ServerKind
+from sim.servers.store import Section
 from sim.topology.model import Topology
 
 AS_WRITTEN = Rule(
@@ -151,7 +151,7 @@ class _Ban:
 
 def _bans(subjects: Subjects, topology: Topology | None, parts: Mapping[str, str]) -> Iterator[_Ban]:
     servers = subjects.servers
-    databases = [name for name, each in servers.items() if each.kind is ServerKind.MYSQL] if topology else []
+    databases = [name for name, each in servers.items() if each.store.section is Section.DATABASE] if topology else []
     yield _Ban(
         OPEN_SERVER,
         sorted(name for name, each in servers.items() if name not in databases and each.workload.replicas),

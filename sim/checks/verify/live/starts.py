@@ -12,7 +12,7 @@ from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import FieldPath, Workload
-from sim.manifests.discover.recognition import parse_image
+from sim.servers.container import parse_image
 from sim.verdict import Fidelity
 
 NOT_STARTED = Rule(

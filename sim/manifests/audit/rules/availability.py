@@ -10,11 +10,11 @@ from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.recognition import parse_image
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import mapping, selector, texts
+from sim.servers.container import parse_image
 
 _ONE_NODE = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 _TARGET = ("spec", "scaleTargetRef")

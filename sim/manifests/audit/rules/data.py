@@ -4,39 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from pathlib import PurePosixPath
 
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import content_of
-from sim.manifests.discover.model import Container, ServerKind, Workload
-from sim.manifests.discover.recognition import parse_image
 from sim.manifests.discover.secrets import names_a_secret, passwords_in
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import mapping
+from sim.servers.kinds import STORES
 
-_NAMES = {
-    ServerKind.MYSQL: "MySQL",
-    ServerKind.RABBITMQ: "RabbitMQ",
-    ServerKind.REDIS: "Redis",
-    ServerKind.OBJECT_STORE: "the object store",
-}
-# Servers that discovery does not know: image → name, and the folders in which its usual images keep data.
-_OTHER_SERVERS = {
-    image: (name, folders)
-    for images, name, folders in (
-        (("postgres", "postgresql", "postgis", "timescaledb"), "PostgreSQL", ("/var/lib/postgresql", "/bitnami")),
-        (("mongo", "mongodb"), "MongoDB", ("/data/db", "/bitnami")),
-        (("kafka", "cp-kafka"), "Kafka", ("/var/lib/kafka", "/bitnami")),
-        (("elasticsearch",), "Elasticsearch", ("/usr/share/elasticsearch/data", "/bitnami")),
-        (("opensearch",), "OpenSearch", ("/usr/share/opensearch/data", "/bitnami")),
-        (("cassandra",), "Cassandra", ("/var/lib/cassandra", "/bitnami")),
-        (("clickhouse", "clickhouse-server"), "ClickHouse", ("/var/lib/clickhouse", "/bitnami")),
-    )
-    for image in images
-}
-_ONLY_A_CACHE = re.compile(r"""--save\s+(?:""|''|--|$)|^save\s+(?:""|'')""", re.MULTILINE)
 _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\{\{.*|\w+:/.*", re.IGNORECASE)
 _PLACEHOLDER = re.compile(
     r"change[-_ ]?(?:me|this|it\b)|replace[-_ ]?(?:me|this)|(?<![a-z])your[-_]?(?:company|domain|org)|(?:^|:)your[-_]"
@@ -49,51 +26,43 @@ _PUBLIC_BUCKET = re.compile(
 _ANYONE_MAY = {"download": "list and read", "upload": "write to", "public": "list, read and write"}
 
 
-def _stores(audited: Audited) -> Iterator[tuple[Workload, Container, str, tuple[str, ...]]]:
-    """Each server that keeps data, its name, and the folders in which that may be."""
-    for each in audited.inventory.servers:
-        settings = "\n".join(value.text or "" for value in each.container.files.values())
-        words = " ".join(word.text or '""' for word in each.container.words)
-        unsaved = each.data is None or _ONLY_A_CACHE.search(words) or _ONLY_A_CACHE.search(settings)
-        if each.kind is ServerKind.REDIS and unsaved and "appendonly yes" not in f"{words}\n{settings}":
-            continue
-        yield each.workload, each.container, _NAMES[each.kind], (each.data_path,)
-    for workload, container in audited.containers():
-        server = _OTHER_SERVERS.get(parse_image(container.image).name)
-        if server and not (
-            workload.runs_to_completion or container.init or (container.spec.get("command") and not container.ports)
-        ):
-            moved = container.variables.get("PGDATA")
-            yield workload, container, server[0], (moved.text,) if moved and moved.text else server[1]
-
-
 def _not_persistent(audited: Audited) -> Iterator[Remark]:
-    for workload, container, name, folders in _stores(audited):
-        holding = [
-            mount
-            for mount in container.mounts
-            for folder in folders
-            if PurePosixPath(folder).is_relative_to(mount.path) or PurePosixPath(mount.path).is_relative_to(folder)
-        ]
-        temporary = next((mount for mount in holding if mount.kind in {"emptyDir", "ephemeral"}), None)
-        if any(mount.persistent for mount in holding):
+    for server in audited.inventory.stateful:
+        workload, container, data, name = server.workload, server.container, server.data, server.store.title
+        if server.durability.is_cache or not server.has_no_persistent_volume:
             continue
-        if temporary is not None:
+        if server in audited.inventory.operated:
+            yield Remark(workload.id, f"the data of {name} is on no PersistentVolumeClaim", workload.path)
+        elif data is not None and data.kind in {"emptyDir", "ephemeral"}:
             volumes = members(workload.spec, workload.path, "volumes")
-            path = next((path for path, each in volumes if each.get("name") == temporary.volume), workload.path)
+            path = next((path for path, each in volumes if each.get("name") == data.volume), workload.path)
+            yield Remark(workload.id, f"the data of {name} in {data.path} is on {data.kind}", (*path, data.kind))
+        elif not (server.data_path_is_guess and any(mount.persistent for mount in container.mounts)):
+            above = container.mount_over(server.data_path)
+            hidden = f": the image's own volume hides the one at {above.path}" if above and above.persistent else ""
             yield Remark(
-                workload.id, f"the data of {name} in {temporary.path} is on {temporary.kind}", (*path, temporary.kind)
+                workload.id, f"the data of {name} in {server.data_path} is on no volume{hidden}", container.path
             )
-        elif not any(mount.persistent for mount in container.mounts):  # otherwise it may be configured to use that
-            yield Remark(workload.id, f"the data of {name} in {folders[0]} is on no volume", container.path)
 
 
 def _diverging(audited: Audited) -> Iterator[Remark]:
-    for workload, _, name, _ in _stores(audited):
-        if workload.id.kind == "Deployment" and workload.replicas > 1 and name in {"MySQL", "PostgreSQL", "MongoDB"}:
-            yield Remark(
-                workload.id, f"{workload.replicas} replicas of {name}, each with data of its own", ("spec", "replicas")
-            )
+    for server in audited.inventory.servers:
+        workload = server.workload
+        if workload.id.kind == "Deployment" and workload.replicas > 1 and server.store.is_database:
+            message = f"{workload.replicas} replicas of {server.store.title}, each with data of its own"
+            yield Remark(workload.id, message, ("spec", "replicas"))
+
+
+def _lost_and_found(audited: Audited) -> Iterator[Remark]:
+    for server in audited.inventory.servers:
+        data, container = server.data, server.container
+        if data and data.claim and data.path == server.data_path and not data.sub_path and server.known_image:
+            cleaned = any("lost+found" in each.command_line for each in server.workload.containers)
+            if server.store.data_directory(container).must_be_empty and not cleaned:
+                message = f"a PVC is mounted directly at {data.path}, which {server.store.title} needs to be empty"
+                yield Remark(
+                    server.workload.id, message, (*container.path, "volumeMounts", container.mounts.index(data))
+                )
 
 
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
@@ -150,9 +119,8 @@ RULES = (
         "data-not-persistent",
         Severity.WARNING,
         "A server's data is lost with its pod",
-        "A node drain, an eviction or any update deletes it. Checked: MySQL, RabbitMQ, Redis, S3 servers, PostgreSQL, "
-        "MongoDB, Kafka, Elasticsearch, OpenSearch, Cassandra and ClickHouse. A Redis without a volume or with saving "
-        "switched off counts as a cache.",
+        "A node drain, an eviction or any update deletes it. A Redis without a volume or with saving switched off "
+        "counts as a cache. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
         "Mount a PersistentVolumeClaim there; in a StatefulSet, use volumeClaimTemplates.",
         _not_persistent,
     ),
@@ -163,6 +131,15 @@ RULES = (
         "They do not replicate. A Service spreads connections over them, so a row that was written seems to vanish.",
         "Run one replica, or a cluster that an operator manages.",
         _diverging,
+    ),
+    Rule(
+        "data-directory-not-empty",
+        Severity.WARNING,
+        "A database may refuse its new volume",
+        "A new ext4 disk has the directory `lost+found`, and the server does not initialise a data directory with "
+        "anything in it. Volumes that are plain directories, as on sim's own cluster, do not show that.",
+        "Mount a subdirectory with subPath, or move the data directory below the mount path, as with PGDATA.",
+        _lost_and_found,
     ),
     Rule(
         "bucket-public",

@@ -8,12 +8,10 @@ from collections.abc import Iterator
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import ServerKind
 from sim.manifests.read.values import mapping, texts
 
 PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
 _REFERENCE = re.compile(r"(?<!\$)\$\(([A-Za-z_]\w*)\)")
-_SLOW_SERVERS = {ServerKind.MYSQL: "MySQL", ServerKind.RABBITMQ: "RabbitMQ"}
 _SLOW_START_S = 30
 
 
@@ -23,7 +21,7 @@ def _number(probe: Data, key: str, default: int) -> int:
 
 
 def _killed_early(audited: Audited) -> Iterator[Remark]:
-    servers = {(each.workload.id, each.container.name): each.kind for each in audited.inventory.servers}
+    servers = {(each.workload.id, each.container.name): each.store for each in audited.inventory.servers}
     for workload, container in audited.containers():
         key = next((key for key in PROBES[:2] if container.spec.get(key)), None)
         if key is None:
@@ -38,8 +36,8 @@ def _killed_early(audited: Audited) -> Iterator[Remark]:
             yield Remark(
                 workload.id, f"{kills}, but readinessProbe expects it to need {expected_s} s", (*container.path, key)
             )
-        elif server in _SLOW_SERVERS and killed_s <= _SLOW_START_S:
-            message = f"{kills}; {_SLOW_SERVERS[server]} can need longer for its first start or a recovery"
+        elif server and server.starts_slowly and killed_s <= _SLOW_START_S:
+            message = f"{kills}; {server.title} can need longer for its first start or a recovery"
             yield Remark(workload.id, message, (*container.path, key))
 
 

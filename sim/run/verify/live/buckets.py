@@ -5,11 +5,13 @@ from __future__ import annotations
 from sim.checks.verify.live import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.manifests.discover.model import ServerKind
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
-from sim.run.verify.live.stores import SCRATCH_BUCKET, route_to, s3_server
+from sim.run.verify.live.stores import login_to
 from sim.servers.object_store.client import S3Server
+from sim.servers.object_store.ledger import s3_server
+from sim.servers.object_store.store import SCRATCH_BUCKET
+from sim.servers.store import Section
 
 _KEY, _BODY = "sim-verify-probe", b"written by sim verify\n"
 
@@ -18,8 +20,8 @@ def try_buckets(platform: Deployed, recorder: Recorder) -> None:
     """A new bucket of sim's is the control: it must refuse all three."""
     running = {each.id for each in platform.running()}
     for server in platform.real_servers():
-        if server.kind is ServerKind.OBJECT_STORE and server.workload.id in running:
-            store, subject = s3_server(server, route_to(platform, server)), str(server.workload.id)
+        if server.store.section is Section.OBJECT_STORE and not server.obstacle and server.workload.id in running:
+            store, subject = s3_server(login_to(platform, server)), str(server.workload.id)
             try:
                 store.make_bucket(SCRATCH_BUCKET)
                 for bucket in store.buckets():

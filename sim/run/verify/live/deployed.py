@@ -6,7 +6,7 @@ import math
 import os
 import time
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
@@ -20,6 +20,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.causes import Cause, cause_of
 from sim.run.verify.live.recording import Recorder
+from sim.run.verify.live.replication import Replication
 from sim.run.verify.live.view import View
 from sim.verdict import Fidelity, furthest
 
@@ -44,6 +45,10 @@ class Deployed:
     provided: Mapping[ObjectId, Mapping[str, Provided | None]]
     say: Callable[[str], None]
     absent: tuple[ObjectId, ...] = ()
+    replication: Replication = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.replication = Replication(self.view, self.relay.endpoint, self.recorder.clock)
 
     @property
     def workloads(self) -> list[Workload]:

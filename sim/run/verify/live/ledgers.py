@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import secrets
 from contextlib import closing, suppress
 
 from sim.actions.load.writing import Entries, put
 from sim.checks import operations as ledger_ops
 from sim.checks.verify.live import operations as ops
-from sim.errors import Refused, SimError, Unreachable
+from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
-from sim.run.verify.live.stores import backends_of, ledger_store, route_to
-from sim.servers.ledger_store import LedgerStore
+from sim.run.verify.live.stores import backends_of, login_to
+from sim.servers.ledger_store import LedgerAccess, LedgerStore
 from sim.support.waiting import poll
 
 _FIRST_WRITE_S = 30.0
@@ -24,7 +25,29 @@ _CONTROL = "control"
 
 
 def open_ledger(platform: Deployed, server: Server, name: str, pod: str = "", *, direct: bool = False) -> LedgerStore:
-    return ledger_store(server, route_to(platform, server, pod, direct=direct), name, platform.recorder.clock)
+    return _access(server).open(login_to(platform, server, pod, direct=direct), name)
+
+
+def _access(server: Server) -> LedgerAccess:
+    if server.store.ledger is None:
+        raise RigError(f"sim has no client for {server.store.title}.")
+    return server.store.ledger.access
+
+
+def why_not_written(platform: Deployed, server: Server) -> str:
+    """Why no write is even tried; empty if one is."""
+    account = server.credentials
+    passwords = [each for each in (account.password, account.root_password) if each]
+    if server.store.ledger is None:
+        return f"sim has no client for {server.store.title}"
+    if server.obstacle:
+        return server.obstacle
+    if passwords and all(each.text is None for each in passwords):
+        return "its password is in no Secret that sim could read"
+    alike = [each for each in platform.real_servers() if each.software == server.software]
+    if len(alike) > 1 and platform.replication.has_only_replicas(server):
+        return "its pods are read-only replicas"
+    return ""
 
 
 def first_write(platform: Deployed, store: LedgerStore) -> str:
@@ -42,19 +65,42 @@ def first_write(platform: Deployed, store: LedgerStore) -> str:
 
 def try_ledger(platform: Deployed, recorder: Recorder, server: Server, name: str = _CONTROL) -> bool:
     """Whether drills can use it: it takes writes, and all its pods have them. Also the control: a loss is seen."""
-    subject, pods = str(server.workload.id), [each.pod for each in backends_of(platform, server)]
+    subject = str(server.workload.id)
+    if why := why_not_written(platform, server):
+        recorder.record(ops.LEDGER, subject, Outcome.INDETERMINATE, kind=server.kind, message=why)
+        return False
+    pods = [each.pod for each in backends_of(platform, server)]
     with closing(open_ledger(platform, server, name, pods[0] if pods else "")) as store:
         refusal = first_write(platform, store)
-        recorder.record(ops.LEDGER, subject, outcome_of(not refusal), kind=server.kind.value, message=refusal)
+        recorder.record(ops.LEDGER, subject, outcome_of(not refusal), kind=server.kind, message=refusal)
         if refusal:
             return False
         entries = Entries(ledger_ops.CONTROL_WRITE, subject, _CONTROL, 1.0)
         put(recorder, entries, store, _CONTROL, recorder.clock.now_s())
         shared = all(_has_control(platform, recorder, server, name, pod) for pod in pods[1:])
+        platform.replication.add_replicas(server, _replicas_of(platform, server, store, _CONTROL))
         with suppress(SimError):  # the inventory then shows no loss, and the drills are not trusted
             store.clear()
-        take_inventory(recorder, subject, store, ledger_ops.CONTROL_INVENTORY)
+        take_inventory(recorder, server, store, ledger_ops.CONTROL_INVENTORY)
     return shared
+
+
+def _replicas_of(platform: Deployed, server: Server, store: LedgerStore, name: str) -> list[Server]:
+    """The other workloads on which a write to its ledger ``name`` arrives."""
+    replication, mark = platform.replication, f"mark-{secrets.token_hex(8)}"
+    others = (each for each in platform.real_servers() if each.software == server.software and each is not server)
+    candidates = [each for each in others if not each.obstacle and replication.has_only_replicas(each)]
+
+    def has_mark(replica: Server) -> bool:
+        for backend in replication.ready(replica)[:1]:
+            with suppress(SimError), closing(_access(replica).open(replication.login(replica, backend), name)) as copy:
+                return mark in copy.inventory()
+        return False
+
+    if not candidates or store.write(mark).outcome is not Outcome.OK:
+        return []
+    poll(lambda: all(map(has_mark, candidates)), platform.recorder.clock, deadline_s=_SHARED_S, poll_s=_RETRY_S)
+    return list(filter(has_mark, candidates))
 
 
 def _has_control(platform: Deployed, recorder: Recorder, server: Server, name: str, pod: str) -> bool:
@@ -75,8 +121,9 @@ def _has_control(platform: Deployed, recorder: Recorder, server: Server, name: s
     return found
 
 
-def take_inventory(recorder: Recorder, subject: str, store: LedgerStore, op: str = ledger_ops.INVENTORY) -> None:
+def take_inventory(recorder: Recorder, server: Server, store: LedgerStore, op: str = ledger_ops.INVENTORY) -> None:
     """Records what the store has, and then empties it."""
+    subject = str(server.workload.id)
     try:
         found = poll(
             store.inventory,
@@ -88,7 +135,8 @@ def take_inventory(recorder: Recorder, subject: str, store: LedgerStore, op: str
         )
     except SimError as error:
         message = f"{error.what} {error.evidence}"
-        recorder.record(op, subject, Outcome.FAILED, message=message, rig_error=not isinstance(error, Refused))
+        damaged = isinstance(error, Refused) and _access(server).shows_damage(error)
+        recorder.record(op, subject, Outcome.FAILED, message=message, rig_error=not damaged)
         return
     whole, broken = ([entry for entry, is_whole in found.items() if is_whole is wanted] for wanted in (True, False))
     recorder.record(op, subject, Outcome.OK, whole=whole, broken=broken)

@@ -12,20 +12,12 @@ from sim.backends.kubernetes.probing.prober import full_name
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.preview import own_objects
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Server, ServerKind, Workload
+from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.live import caution, disruptions
 from sim.run.verify.live.finding import find_workloads
 from sim.run.verify.live.isolating import probed_pod
-from sim.run.verify.live.stores import SCRATCH, SCRATCH_BUCKET
 from sim.run.verify.live.view import View
-
-_SCRATCH = {
-    ServerKind.MYSQL: f"rows in tables {SCRATCH}_*",
-    ServerKind.RABBITMQ: f"messages in queues {SCRATCH}_*",
-    ServerKind.REDIS: f"keys {SCRATCH}:*",
-    ServerKind.OBJECT_STORE: f"objects in the bucket {SCRATCH_BUCKET}, and one called sim-verify-probe in each bucket",
-}
 
 
 def preview(inventory: Inventory, remit: Remit, options: LiveOptions) -> list[str]:
@@ -56,8 +48,10 @@ def _lines(inventory: Inventory, remit: Remit, options: LiveOptions, view: View)
         yield from _part("Creates the pods sim-stranger and sim-canary, and the NetworkPolicy sim-to-canary", [""])
         yield from _part("Probes from an ephemeral container, whose entry stays until the pod is replaced", probed)
     if remit.does(Activity.LEDGERS):
-        written = [f"{each.workload.name}: {_SCRATCH[each.kind]}" for each in servers]
-        yield from _part("Reads the pods' Secrets, and writes; undo: deleted, while the empty container stays", written)
+        written = [
+            f"{each.workload.name}: {own.entries} in {own.place}" for each in servers if (own := each.store.ledger)
+        ]
+        yield from _part("Reads the pods' Secrets, and writes; undo: deleted", written)
     yield from _faults(remit, view, drilled, servers)
     if remit.does(Activity.LOAD) and options.url:
         pods = ["sim-load-leader", *(f"sim-load-{n}" for n in range(1, (options.workers or 1) + 1))]

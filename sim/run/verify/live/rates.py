@@ -21,7 +21,7 @@ from sim.manifests.discover.model import Server
 from sim.run.verify.context import Verification
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.http_load import load_service
-from sim.run.verify.live.ledgers import first_write, open_ledger
+from sim.run.verify.live.ledgers import first_write, open_ledger, why_not_written
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.starting import deployed
 
@@ -42,6 +42,8 @@ def fast_enough(context: Verification) -> Iterator[Result]:
         subject, settings = str(server.workload.id), _settings(server)
         if server.workload.id not in running:
             recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
+        elif obstacle := why_not_written(platform, server):
+            recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
         elif settings in measured:
             recorder.record(ops.RATE, subject, Outcome.OK, same_as=measured[settings])
         elif _measure(platform, recorder, server):
@@ -84,7 +86,7 @@ def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
             ops.RATE,
             subject,
             Outcome.OK,
-            kind=server.kind.value,
+            kind=server.kind,
             connections=_WRITERS,
             duration_s=round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
             acknowledged=len(good),

@@ -190,7 +190,8 @@ class _Start:
 
     def _closed_port(self, workload: Workload) -> str:
         """A server without a readiness probe is Ready long before it listens."""
-        ports = [each.port for each in self.platform.real_servers() if each.workload.id == workload.id]
+        servers = (each for each in self.platform.real_servers() if each.workload.id == workload.id)
+        ports = [each.port for each in servers if not each.port_is_guess]
         for pod in self.platform.view.ready_pods(workload):
             for port in ports:
                 if refusal := self.platform.relay.refusal(pod["status"]["podIP"], port):

@@ -208,7 +208,7 @@ class _Drills:
 
     def _inventory(self, recorder: Recorder, server: Server) -> None:
         with closing(open_ledger(self.platform, server, _ledger_name(recorder.part))) as store:
-            take_inventory(recorder, str(server.workload.id), store)
+            take_inventory(recorder, server, store)
 
 
 @dataclass(slots=True)

@@ -1,0 +1,77 @@
+"""MinIO and other S3 servers in anybody's manifests."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from sim.servers.container import Container, Value, text_of
+from sim.servers.login import Credentials
+from sim.servers.object_store.plan import DATA_PATH
+from sim.servers.store import (
+    ONLY_TLS,
+    DataDirectory,
+    ImageRecipe,
+    Ledger,
+    Listener,
+    Operator,
+    Section,
+    Store,
+    directory_of,
+    listener_at,
+)
+
+SCRATCH_BUCKET = "sim-verify"
+_PORT = 9000
+_DRIVE = re.compile(r"\bserver\s+(?:--\S+\s+(?:[^/\s]\S*\s+)?)*(?:https?://[^/\s]+)?(/[\w./-]+)(\{?)")
+
+
+def _listener(container: Container) -> Listener | None:
+    given = listener_at(container.option("address") or container.variable("MINIO_API_PORT_NUMBER", "MINIO_ADDRESS"))
+    certified = any(each.path.endswith("/certs") and each.kind in {"secret", "projected"} for each in container.mounts)
+    if certified or text_of(container.variable("MINIO_SCHEME")) == "https":
+        return Listener(given.port if given else _PORT, ONLY_TLS)
+    return given
+
+
+def _credentials(container: Container) -> Credentials:
+    user, password = ("minio", "miniosecret") if container.is_bitnami else ("minioadmin", "minioadmin")
+    return Credentials(
+        container.variable("MINIO_ROOT_USER", "MINIO_ACCESS_KEY", "ROOT_ACCESS_KEY", default=user),
+        container.variable("MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY", "ROOT_SECRET_KEY", default=password),
+    )
+
+
+def _data_directory(container: Container) -> DataDirectory:
+    drive = _DRIVE.search(container.command_line)
+    if drive and drive[2]:  # /data{1...4}: the first drive stands for all
+        mounted = (each.path for each in container.mounts if each.path.startswith(drive[1]))
+        return DataDirectory(next(mounted, drive[1]), is_guess=True)
+    given = Value(drive[1]) if drive else container.variable("MINIO_DATA_DIR")
+    usual = DataDirectory(DATA_PATH, DATA_PATH, is_guess=True)
+    return directory_of(container, given, usual, ("/bitnami/minio/data", DATA_PATH))
+
+
+STORE = Store(
+    name="object-store",
+    title="the object store",
+    section=Section.OBJECT_STORE,
+    images=("minio", "versitygw", "seaweedfs"),
+    port=_PORT,
+    other_ports=(9001, 9090),
+    programs=r"\bserver\b|versitygw",
+    tools=("mc",),
+    operators=(Operator("minio.min.io", "Tenant", "pools.servers"),),
+    listener=_listener,
+    credentials=_credentials,
+    data_directory=_data_directory,
+    ledger=Ledger(__package__, "objects", "uploads", f"the bucket {SCRATCH_BUCKET}"),
+    # Manifests run MinIO's own command line, which the single store's stand-in does not have.
+    image=ImageRecipe(
+        "object-store-cluster",
+        "minio",
+        ("minio/minio", "quay.io/minio/minio"),
+        Path(__file__).with_name("official"),
+        tools=(("CLIENT", "object-store-client"),),
+    ),
+)

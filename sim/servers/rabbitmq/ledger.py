@@ -1,0 +1,23 @@
+"""A ledger on a user's RabbitMQ, in a quorum queue of sim's."""
+
+from __future__ import annotations
+
+from sim.servers.container import text_of
+from sim.servers.ledger_store import SCRATCH, LedgerAccess, LedgerStore
+from sim.servers.login import Login
+from sim.servers.rabbitmq.amqp import AmqpLogin, dial
+from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
+
+_ABOUT_THE_SESSION = frozenset({"403", "530"})
+"""The login, a permission, or a limit on connections."""
+
+
+def _open(login: Login, name: str) -> LedgerStore:
+    account = login.account
+    amqp = AmqpLogin(text_of(account.user), text_of(account.password), text_of(account.database) or "/")
+    return QueueLedgerStore(
+        f"{SCRATCH}_{name}", lambda wait_s: dial(login.server, login.route(), amqp, wait_s), login.clock
+    )
+
+
+LEDGER = LedgerAccess(_open, lambda refusal: refusal.code not in _ABOUT_THE_SESSION)

@@ -1,0 +1,105 @@
+"""RabbitMQ in anybody's manifests."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from sim.servers.container import Container, Value, parse_image, text_of
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.login import Credentials
+from sim.servers.store import (
+    ONLY_TLS,
+    DataDirectory,
+    Durability,
+    ImageRecipe,
+    Ledger,
+    Listener,
+    Pod,
+    Section,
+    Setting,
+    Store,
+    directory_of,
+    listener_at,
+)
+from sim.topology.resolved_image import ResolvedImage
+
+DATA_PATH = "/var/lib/rabbitmq/mnesia"
+_PORT, _TLS_PORT = 5672, 5671
+_BITNAMI = ("/bitnami/rabbitmq/mnesia", "/opt/bitnami/rabbitmq/.rabbitmq/mnesia")
+
+
+def _listener(container: Container) -> Listener | None:
+    only_declared = _TLS_PORT in container.ports and _PORT not in container.ports
+    if only_declared or text_of(container.setting("listeners.tcp")) == "none":
+        return listener_at(container.setting("listeners.ssl.default"), ONLY_TLS) or Listener(_TLS_PORT, ONLY_TLS)
+    given = container.variable("RABBITMQ_NODE_PORT", "RABBITMQ_NODE_PORT_NUMBER")
+    return listener_at(given or container.setting("listeners.tcp.default"))
+
+
+def _credentials(container: Container) -> Credentials:
+    def given(official: str, bitnami: str, default: str | None) -> Value:
+        variable = container.variable(f"RABBITMQ_DEFAULT_{official.upper()}", f"RABBITMQ_{bitnami}")
+        return variable or container.setting(f"default_{official}") or Value(default)
+
+    user, password = ("user", None) if container.is_bitnami else ("guest", "guest")
+    return _defined_administrator(container.files) or Credentials(
+        given("user", "USERNAME", user), given("pass", "PASSWORD", password), given("vhost", "VHOST", "/")
+    )
+
+
+def _defined_administrator(files: Mapping[str, Value]) -> Credentials | None:
+    """RabbitMQ creates no default user when it imports definitions."""
+    for file in (file for path, file in files.items() if path.endswith(".json")):
+        with suppress(ValueError, RecursionError, TypeError, KeyError, AttributeError):  # any other JSON
+            definitions = json.loads(text_of(file))
+            vhosts = {each["user"]: each["vhost"] for each in reversed(definitions["permissions"])}
+            for user in definitions["users"]:
+                if "administrator" in str(user.get("tags")) and user.get("password") and user["name"] in vhosts:
+                    texts = (user["name"], user["password"], vhosts[user["name"]])
+                    name, password, vhost = (replace(file, text=str(text)) for text in texts)
+                    return Credentials(name, password, vhost)
+    return None
+
+
+def _data_directory(container: Container) -> DataDirectory:
+    given = container.variable("RABBITMQ_MNESIA_DIR", "RABBITMQ_MNESIA_BASE")
+    return directory_of(container, given, DataDirectory(DATA_PATH, "/var/lib/rabbitmq"), _BITNAMI)
+
+
+def _durability(container: Container, pod: Pod) -> Durability:
+    named = container.variable("RABBITMQ_NODENAME", "RABBITMQ_NODE_NAME")
+    if pod.keeps_hostname or "@" in text_of(named):
+        return Durability()
+    why = "RabbitMQ keeps its data under the node's name, and a new pod has another"
+    is_certain = not named and not container.is_bitnami
+    return Durability(lost_with_pod=Setting(why, "Make it a StatefulSet, or set its hostname.", is_certain))
+
+
+def _arguments(_build: ResolvedImage, reference: str) -> Mapping[str, str]:
+    managed = "management" in parse_image(reference).tag or reference.startswith("sim/")
+    return {"PLUGINS": "rabbitmq_management,rabbitmq_prometheus" if managed else "rabbitmq_prometheus"}
+
+
+STORE = Store(
+    name="rabbitmq",
+    title="RabbitMQ",
+    section=Section.BROKER,
+    images=("rabbitmq",),
+    port=_PORT,
+    port_suffices=True,
+    other_ports=(4369, 15671, 15672, 15691, 15692, 25672, 1883, 5552, 61613),
+    marks=("RABBITMQ_DEFAULT_PASS", "RABBITMQ_ERLANG_COOKIE"),
+    programs=r"rabbitmq-server",
+    tools=("rabbitmqadmin", "rabbitmqctl"),
+    listener=_listener,
+    credentials=_credentials,
+    data_directory=_data_directory,
+    durability=_durability,
+    starts_slowly=True,
+    ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),
+    image=ImageRecipe("rabbitmq", "rabbitmq", ("rabbitmq",), Path(__file__).with_name("official"), _arguments),
+)

@@ -1,0 +1,127 @@
+"""Redis in anybody's manifests: alone, or as a primary with replicas that Sentinel watches."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from sim.servers.container import Container, parse_image, text_of
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.login import Credentials
+from sim.servers.store import (
+    ONLY_TLS,
+    DataDirectory,
+    Durability,
+    ImageRecipe,
+    Ledger,
+    Listener,
+    Operator,
+    Pod,
+    Section,
+    Setting,
+    Store,
+    directory_of,
+    listener_at,
+)
+
+DATA_PATH = "/data"
+EVERYSEC_LOSS_S = 2.0
+"""How much a Redis with ``appendfsync everysec`` may lose when it is killed.
+
+It syncs once a second, but while one sync is in progress it delays further writes for up to two seconds
+(``flushAppendOnlyFile`` in its ``src/aof.c``).
+"""
+_PORT, _SENTINEL_PORT = 6379, 26379
+_STARTS_SENTINEL = re.compile(
+    r"(?:^|[;&\n]|\bexec |\s-\w*c )\s*(?:\S*/)?(?:redis|valkey)-sentinel\s|\s--sentinel\b|start-sentinel\.sh"
+)
+_SAVES_NOTHING = re.compile(r"""--save\s+(?:""|''|--|$)|^save\s+(?:""|'')""", re.MULTILINE)
+_MAY_SET_A_PASSWORD = re.compile(r"^[^#\n]*(?:requirepass|aclfile)|(?:^\s*|--)(?:user|include)\s", re.MULTILINE)
+
+
+def _is_official(container: Container) -> bool:
+    return parse_image(container.image).repository.removeprefix("docker.io/") in {"redis", "library/redis"}
+
+
+def _is_sentinel(container: Container) -> bool:
+    by_port = _SENTINEL_PORT in container.ports and _PORT not in container.ports
+    return by_port or bool(_STARTS_SENTINEL.search(container.command_line))
+
+
+def _listener(container: Container) -> Listener | None:
+    port = container.configured("port") or container.variable("REDIS_PORT_NUMBER")
+    tls_port = container.configured("tls-port") or container.variable("REDIS_TLS_PORT_NUMBER", "REDIS_TLS_PORT")
+    if text_of(port) == "0" or text_of(container.variable("REDIS_TLS_ENABLED")) in {"yes", "true"}:
+        return listener_at(tls_port, ONLY_TLS) or Listener(_PORT, ONLY_TLS)
+    return listener_at(port)
+
+
+def _settings(container: Container) -> str:
+    return "\n".join((container.command_line, *map(text_of, container.files.values())))
+
+
+def _credentials(container: Container) -> Credentials:
+    # The official image ignores REDIS_PASSWORD; images that start through a script of their own read it.
+    direct = any("-server" in text_of(word) or text_of(word).startswith("--") for word in container.words)
+    ignored = direct or (_is_official(container) and not container.words)
+    password = (
+        container.configured("requirepass")
+        or (None if ignored else container.variable("REDIS_PASSWORD", "VALKEY_PASSWORD"))
+        or next((file for file in container.files.values() if file.text is None and file.from_secret), None)
+    )
+    hidden = container.has_unread_settings or _MAY_SET_A_PASSWORD.search(_settings(container))
+    return Credentials(password=password, asks_no_password=password is None and not hidden)
+
+
+def _data_directory(container: Container) -> DataDirectory:
+    bitnami = ("/bitnami/redis/data", "/bitnami/valkey/data", DATA_PATH)
+    return directory_of(container, container.configured("dir"), DataDirectory(DATA_PATH, DATA_PATH), bitnami)
+
+
+def _durability(container: Container, pod: Pod) -> Durability:
+    if text_of(container.configured("appendonly")) == "yes":
+        return Durability()
+    unsaved = _SAVES_NOTHING.search(container.command_line) or _SAVES_NOTHING.search(_settings(container))
+    # Other images, such as Bitnami's, have other defaults; a script may write the configuration.
+    fix, is_certain = "Start it with --appendonly yes.", _is_official(container) and not _may_hide_settings(container)
+    return Durability(
+        is_cache=bool(unsaved) or not pod.has_volume,
+        lost_in_crash=Setting("sim sees no append-only file among Redis' settings", fix, is_certain),
+        lost_with_pod=Setting("Redis has snapshots switched off", fix, is_certain) if unsaved else None,
+    )
+
+
+def _may_hide_settings(container: Container) -> bool:
+    return container.has_unread_settings or "appendonly yes" in _settings(container) or ".sh" in container.command_line
+
+
+_OPSTREE = "redis.redis.opstreelabs.in"
+
+STORE = Store(
+    name="redis",
+    title="Redis",
+    section=Section.CACHE,
+    images=("redis", "redis-stack", "redis-stack-server", "valkey", "keydb"),
+    port=_PORT,
+    port_suffices=True,
+    other_ports=(16379, _SENTINEL_PORT, 8001),
+    programs=r"(?:redis|valkey|keydb)-server",
+    tools=("redis-cli", "valkey-cli"),
+    is_companion=_is_sentinel,
+    operators=(
+        Operator(
+            "databases.spotahome.com", "RedisFailover", "redis.replicas", "", "redis.storage.persistentVolumeClaim"
+        ),
+        *(
+            Operator(_OPSTREE, kind, "clusterSize", persistent="storage.volumeClaimTemplate")
+            for kind in ("Redis", "RedisReplication", "RedisCluster")
+        ),
+    ),
+    listener=_listener,
+    credentials=_credentials,
+    data_directory=_data_directory,
+    durability=_durability,
+    often_a_cache=True,
+    ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),
+    image=ImageRecipe("redis", "redis", ("redis",), Path(__file__).with_name("official")),
+)
