@@ -13,7 +13,7 @@ from sim.cli.options import Command
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.drilled import Activity
+    from sim.backends.kubernetes.drilled import Work
 
 _NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "disposable")
 
@@ -76,7 +76,7 @@ def refuse_misuse(name: str | None, others: Iterable[str]) -> None:
             )
 
 
-def print_role(namespaces: Iterable[str], activities: Collection[Activity]) -> None:
+def print_role(namespaces: Iterable[str], activities: Collection[Work]) -> None:
     from sim.backends.kubernetes.shared.rights import smallest_roles  # noqa: PLC0415 - loads the client
 
     roles = smallest_roles(namespaces, activities)

@@ -177,6 +177,7 @@ def verify_manifests(**given: Any) -> int:
         ):
             context = Verification(inventory, topology, environment, steps, folder, progress, live)
             context.manifests, context.values, context.server = manifests, sources.values, given["server"]
+            context.local_command = sources.command() + " --no-topology" * (topology is None)
             context.notes += [f"on {live.shared.consent}"] if live.shared else []
             if topology is not None:
                 context.documented = _documented(

@@ -32,6 +32,6 @@ def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[St
     consent = ask_consent(api, namespaces_of(inventory), activities, given["disposable"])
     remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
     if given["dry_run"]:
-        click.echo("\n".join(preview(inventory, remit, live)))
+        click.echo("\n".join(preview(inventory, remit, steps, live)))
         return None
     return remit

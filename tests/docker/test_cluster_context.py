@@ -20,7 +20,7 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
-from sim.run.verify.live.disruptions import RESTARTED
+from sim.run.verify.drills.rollout import RESTARTED
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM

@@ -87,8 +87,9 @@ def test_drills_stop_above_the_error_limit_and_without_measurements(failed: int 
 
 def test_a_quarter_of_the_workloads_is_hit_at_once() -> None:
     workloads: Any = list(range(5))
-    assert in_batches(workloads, 8) == [[0, 1], [2, 3], [4]]
-    assert in_batches(workloads[:2], 2) == [[0], [1]]
+    assert in_batches(workloads, 8, lambda _: ()) == [[0, 1], [2, 3], [4]]
+    assert in_batches(workloads[:2], 2, lambda _: ()) == [[0], [1]]
+    assert in_batches(workloads, 8, lambda each: ["one PDB"] * (each < 2)) == [[0, 2], [1, 3], [4]]
 
 
 @pytest.mark.parametrize("field", ["hostPID", "shareProcessNamespace"])

@@ -10,7 +10,10 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.needs import judge_needs
-from sim.history import Observation
+from sim.clock import SystemClock
+from sim.history import History, Observation
+from sim.run.verify.live.buckets import record_buckets_made
+from sim.run.verify.live.recording import Recorder
 from sim.topology.load import load_topology
 from sim.verdict import Status
 
@@ -85,7 +88,9 @@ def host_name(workload: Object, resolved: str, reach: str, **detail: Any) -> Obs
         ("db:3307", "connected", "refused", {}, "error", "no such port"),
         ("db", "connected", "refused", {"target_runs": False}, "UNKNOWN", "did not start"),
         ("db", "prober failed", "", {}, "UNKNOWN", "could not be tried"),
-        ("mysql", "name not found", "", {}, "error", "does not resolve"),
+        ("mysql:3306", "name not found", "", {}, "error", "does not resolve"),
+        ("orders-db", "name not found", "", {}, "error", "does not resolve"),
+        ("swoole", "name not found", "", {}, "warning", "does not resolve"),
         ("jaeger.tracing.svc", "name not found", "", {}, "warning", "does not resolve"),
     ],
 )
@@ -137,6 +142,8 @@ def test_a_job_that_succeeds_without_its_buckets_fails() -> None:
     script = "mc mb -p s3/products\nmc mb s3/sav --ignore-existing; mc mb s3/of-$NAME; echo done"
     job = deployment("set-up", "minio/mc", pod={"restartPolicy": "Never"}, command=["sh", "-c", script])
     completed, inventory = seen(ops.START, job, stand_ins=[], log="i/o timeout"), inventory_of(STORE, job)
-    *_, result = judge_buckets([completed, bucket("control"), bucket("products")], inventory, None)
+    recorder = Recorder(History(), SystemClock(), 0.0, ())
+    record_buckets_made(recorder, inventory)
+    *_, result = judge_buckets([completed, *recorder.history, bucket("control"), bucket("products")], inventory, None)
     assert (result.message.endswith("do not exist: sav."), result.evidence) == (True, ("log: i/o timeout",))
     assert not list(judge_buckets([completed], inventory, None))

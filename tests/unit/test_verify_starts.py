@@ -69,7 +69,7 @@ def test_a_failure_has_its_log_and_the_field_to_change() -> None:
     ("workload", "detail", "doubt"),
     [
         (WEB, {"reason": "Unhealthy", "outside_share": 0.9}, "busy"),
-        (deployment("web", env=env(DB_HOST="db.example.com")), {}, "outside the cluster"),
+        (deployment("web", env=env(DB_HOST="db.example.com")), {"log": "no db.example.com"}, "outside the cluster"),
         (deployment("web", env=env(DB_HOST="db")), {}, "leads to a stand-in"),
         (WEB, {"log": "connect to db:5432: bad greeting"}, "its log names db"),
         (deployment("web", securityContext={"privileged": True}), {}, "without the privileges"),
@@ -93,7 +93,9 @@ def test_a_dead_port_is_certain_only_with_the_real_program(stand_in: bool, sever
 
 def test_a_kind_without_operator_is_no_failure_but_a_removed_version_is() -> None:
     custom, old = made("Gateway", "edge", "networking.istio.io/v1"), made("Ingress", "old", "extensions/v1beta1")
-    history = [seen(ops.APPLY, each, ok=False, message="no matches", no_kind=True) for each in (custom, old)]
+    history = [
+        seen(ops.APPLY, each, ok=False, message="no matches", no_operator=each is custom) for each in (custom, old)
+    ]
     found = outcomes(judge_starts(history, inventory_of(custom, old)), "not-applied")
     assert found == [("UNKNOWN", "edge"), ("error", "old")]
 

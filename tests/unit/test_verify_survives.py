@@ -10,7 +10,7 @@ import pytest
 from sim.checks import operations as ledger
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.fast import judge_fast
-from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
+from sim.checks.verify.live.survives import DRAINED, judge_survives, lost_with_its_pod
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.run.verify.live.http_load import target_of
@@ -26,7 +26,7 @@ _FACTS = {"when": "a drain deleted its pod", "all_at_once_fix": "Add a PodDisrup
 _INJECTED: Object = {"evidence": "", "by_budget": False, "facts": _FACTS}
 
 
-def drill(target: Object, *, gap_s: float, left: int = 0, name: str = ops.DRAIN, **cause: Any) -> list[Observation]:
+def drill(target: Object, *, gap_s: float, left: int = 0, name: str = DRAINED, **cause: Any) -> list[Observation]:
     """Sampled for 20 s, and disrupted at 5 s. With a ``cause`` it does not come back."""
     wanted = target["spec"]["replicas"]
     before: Object = {"wanted": wanted, "fidelity": "documented", "service": "web", "real_server": target is DATABASE}
@@ -56,13 +56,13 @@ def with_ledger(*, loses: bool, control: bool = True) -> list[Observation]:
         seen(ops.LEDGER, DATABASE, part=ops.SURVIVES, message=""),
         seen(ledger.CONTROL_WRITE, DATABASE, part=ops.SURVIVES, id="control"),
         seen(ledger.CONTROL_INVENTORY, DATABASE, part=ops.SURVIVES, whole=[] if control else ["control"], broken=[]),
-        seen(ledger.LOAD, DATABASE, part=ops.DRAIN, of=ledger.WRITE, attempted=len(writes), rate_per_s=4),
-        seen(ledger.INVENTORY, DATABASE, part=ops.DRAIN, whole=kept, broken=[]),
+        seen(ledger.LOAD, DATABASE, part=DRAINED, of=ledger.WRITE, attempted=len(writes), rate_per_s=4),
+        seen(ledger.INVENTORY, DATABASE, part=DRAINED, whole=kept, broken=[]),
     ]
 
 
 def unread(**why: bool) -> list[Observation]:
-    failed = seen(ledger.INVENTORY, DATABASE, ok=False, part=ops.DRAIN, message="Table is corrupt", **why)
+    failed = seen(ledger.INVENTORY, DATABASE, ok=False, part=DRAINED, message="Table is corrupt", **why)
     return [*with_ledger(loses=False)[:-1], failed]
 
 
@@ -133,7 +133,7 @@ def test_a_busy_machine_excuses_only_a_gap_while_a_pod_was_left(share: float, le
 @pytest.mark.parametrize(("definite", "outcome"), [(True, "error"), (False, "UNKNOWN")])
 def test_on_a_busy_machine_only_a_definite_cause_fails(definite: bool, outcome: str) -> None:
     cause: Object = {"reason": "FailedAttachVolume", "message": "", "definite": definite, "outside_share": 0.9}
-    history = drill(WEB, gap_s=0, left=2, name=ops.ROLLOUT, **cause)
+    history = drill(WEB, gap_s=0, left=2, name="rollout", **cause)
     assert outcomes(judge_survives(history, SHOP), "does-not-recover") == [(outcome, "web")]
 
 
@@ -144,7 +144,7 @@ def test_a_client_that_never_reconnects_fails() -> None:
 
 def test_a_budget_that_allows_no_eviction_fails() -> None:
     *history, injected, healed = drill(WEB, gap_s=0)
-    refused = seen(ledger.FAULT, WEB, ok=False, part=ops.DRAIN, **{**injected.detail, "by_budget": True})
+    refused = seen(ledger.FAULT, WEB, ok=False, part=DRAINED, **{**injected.detail, "by_budget": True})
     assert [each.rule.name for each in judge_survives([*history, refused, healed], SHOP)] == ["drain-blocked"]
 
 

@@ -12,6 +12,7 @@ from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
+from sim.backends.kubernetes.permissions import Disruption
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
@@ -37,17 +38,16 @@ class Provided:
 
 
 class Activity(StrEnum):
-    """What sim does in a cluster. Each needs rights of its own."""
+    """What sim does in a cluster beside its drills. Each needs permissions of its own."""
 
     OBSERVE = "watch workloads and run sim's own pods"
     PROBE = "probe from inside pods"
     LEDGERS = "log in to the servers"
-    KILL = "kill a container"
-    DELETE = "delete a pod"
-    ROLL_OUT = "restart a rollout"
-    DRAIN = "drain a node"
     LOAD = "send load from pods"
     COMMANDS = "run commands in pods"
+
+
+Work = Activity | Disruption
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,7 @@ class DrilledCluster(Protocol):
     namespaces: Sequence[str]
     home: str
     probe_image: str
-    left_out: Mapping[Activity, str]
+    left_out: Mapping[Work, str]
 
     def create(self, resource: Resource, new: Object) -> Object:
         """An object of sim's own, which does not outlast the verification."""
@@ -84,8 +84,6 @@ class DrilledCluster(Protocol):
     def endpoint(self, address: str, port: int) -> Endpoint | None:
         """Where this process reaches a pod's port without the API server in between; None if it does not."""
         ...
-
-    def may_drain(self, node: str) -> bool: ...
 
     def remember(self, undo: Undo) -> None:
         """Before its fault: it is applied even if this process dies."""

@@ -40,7 +40,16 @@ def health_of(live: Object | None) -> str:
     return HEALTHY if done else PROGRESSING
 
 
+def holds_updates_back(controller: Object) -> bool:
+    """Whether some pods keep an older template on purpose."""
+    spec = controller["spec"]
+    strategy = spec.get("updateStrategy") or {}
+    partition = (strategy.get("rollingUpdate") or {}).get("partition")
+    return bool(spec.get("paused") or strategy.get("type") == "OnDelete" or partition)
+
+
 def _rolled_out(live: Object, wanted: int, counts: Iterable[str]) -> bool:
+    counts = [each for each in counts if not (each.startswith("updated") and holds_updates_back(live))]
     status = live.get("status") or {}
     observed = status.get("observedGeneration", 0) >= live["metadata"]["generation"]
     return observed and all(status.get(count, 0) == wanted for count in counts)

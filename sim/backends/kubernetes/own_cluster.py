@@ -11,7 +11,7 @@ from sim.backends.containers import host
 from sim.backends.containers.engine import connect
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
-from sim.backends.kubernetes.drilled import Activity, Provided, Undo, is_stand_in
+from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
@@ -48,7 +48,7 @@ class OwnCluster:
         self.namespaces: Sequence[str] = ("",)
         self.home = _HOME
         self.probe_image = PYTHON_IMAGE
-        self.left_out: Mapping[Activity, str] = {}
+        self.left_out: Mapping[Work, str] = {}
         self._client = client
         self._images = NodeImages(client, running.cluster, progress)
         self._pods = NodePods(client, running.cluster)
@@ -64,9 +64,6 @@ class OwnCluster:
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:
         return Endpoint(address, port)
-
-    def may_drain(self, node: str) -> bool:  # noqa: ARG002 - any
-        return True
 
     def remember(self, undo: Undo) -> None:
         pass

@@ -3,9 +3,32 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
-from sim.checks.verify.result import Result, Severity
+from sim.checks.verify.result import Result, Rule, Severity, Step
 from sim.verdict import Status, worst
+
+
+@dataclass(frozen=True, slots=True)
+class Coverage:
+    """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``."""
+
+    workloads: int
+    own_programs: int
+    disrupted: int
+    stateful_servers: int
+    drilled_servers: int
+
+    def __str__(self) -> str:
+        ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
+        were = "server was" if self.stateful_servers == 1 else "servers were"
+        drilled = f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
+        return f"{self.own_programs} of {self.workloads} {ran} own program{drilled * bool(self.stateful_servers)}"
+
+
+def no_evidence(step: Step) -> Rule:
+    """The rule of the UNKNOWN of a step that had something to show, and showed none of it."""
+    return Rule(f"{step}-without-evidence", step, Severity.ERROR, "The step has no evidence")
 
 
 def counted_status(result: Result, *, strict: bool) -> Status | None:

@@ -16,6 +16,7 @@ from sim.topology.model import EnvironmentName, Topology
 
 if TYPE_CHECKING:
     from sim.backends.kubernetes.shared.cluster import Remit
+    from sim.checks.verify.live.judging import Evidence
 
 T = TypeVar("T")
 
@@ -63,6 +64,10 @@ class Verification:
     """The manifests that sim renders from the topology for the environment."""
     server: bool | None = None
     """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
+    local_command: str = "sim verify PATH"
+    """Verifies the same manifests on a cluster of sim's own."""
+    evidence: Callable[[], Evidence] | None = None
+    """What the live steps have seen so far; None until one of them has a cluster."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     def once(self, opener: Callable[[Verification], AbstractContextManager[T]]) -> T:

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
-from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.drilled import Activity, Work
 from sim.checks.verify.result import Step
 from sim.manifests.discover.inventory import Inventory
+from sim.run.verify.drills.table import DRILLS
 
-_ACTIVITIES = {
+_ACTIVITIES: Mapping[Step, Sequence[Work]] = {
     Step.STARTS: (),
     Step.ISOLATED: (Activity.PROBE, Activity.LEDGERS),
-    Step.SURVIVES: (Activity.LEDGERS, Activity.KILL, Activity.DRAIN, Activity.DELETE, Activity.ROLL_OUT),
+    Step.SURVIVES: (Activity.LEDGERS, *(each.permissions for each in DRILLS)),
     Step.FAST: (Activity.LOAD,),
 }
 
 
-def activities_of(steps: Sequence[Step]) -> tuple[Activity, ...]:
+def activities_of(steps: Sequence[Step]) -> tuple[Work, ...]:
     """Empty if no step uses a cluster."""
     live = [step for step in steps if step in _ACTIVITIES]
     return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *_ACTIVITIES[step])))

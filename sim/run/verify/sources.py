@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -41,6 +42,13 @@ class Sources:
     release: str = "release-name"
     namespace: str = ""
     base: Path = field(default_factory=Path.cwd)
+
+    def command(self) -> str:
+        """The command line that verifies them."""
+        words = [*map(str, self.paths), *(word for each in self.values for word in ("--values", str(each)))]
+        words += ["--release", self.release] * (self.release != "release-name")
+        words += ["--namespace", self.namespace] * bool(self.namespace)
+        return f"sim verify {shlex.join(words)}"
 
     def read(self) -> tuple[ManifestSet, Inventory]:
         """Raises BadInput for a wrong argument. What does not build or parse is in the manifests' ``unread``."""

@@ -6,7 +6,9 @@ import importlib
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 
+from sim.checks.verify.live.judging import judge_step
 from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
 from sim.errors import SimError
 from sim.run.verify.accepted import accepted
@@ -17,11 +19,14 @@ StepFunction = Callable[[Verification], Iterable[Result]]
 
 
 def _live(module: str, function: str) -> StepFunction:
-    """Loaded when it runs: the servers' drivers would double the time that steps 1 and 2 take to begin."""
+    """Loaded when it runs: the servers' drivers would double the time that steps 1 and 2 take to begin.
+
+    It only writes history. That is judged afterwards, also when the step was cut short.
+    """
 
     def step(context: Verification) -> Iterable[Result]:
-        loaded: StepFunction = getattr(importlib.import_module(f"sim.run.verify.live.{module}"), function)
-        return loaded(context)
+        getattr(importlib.import_module(f"sim.run.verify.live.{module}"), function)(context)
+        return ()
 
     return step
 
@@ -46,11 +51,12 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
             context.say(f"{step.number} {step.question}")
             began_s, results = time.monotonic(), list[Result]()
             try:
-                results.extend(_results(step, context))
+                results.extend(_results(step, context, STEPS[step]))
             except KeyboardInterrupt:
                 results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
                 raise
             finally:
+                results[:0] = _results(step, context, partial(_judged, step, finished=not results))
                 yield StepRun(step, tuple(results), time.monotonic() - began_s)
     finally:
         try:
@@ -59,9 +65,13 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
             context.notes.append(f"not everything was removed: {error.what} Try: sim sweep")
 
 
-def _results(step: Step, context: Verification) -> Iterator[Result]:
+def _judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:
+    return judge_step(step, context.steps, context.evidence(), finished=finished) if context.evidence else ()
+
+
+def _results(step: Step, context: Verification, function: StepFunction) -> Iterator[Result]:
     try:
-        yield from STEPS[step](context)
+        yield from function(context)
     except SimError as error:
         evidence = filter(None, [error.evidence])
         yield unfinished(step).unknown("", error.what, *evidence, mend=error.next_step, origin=Origin.SIM)

@@ -63,6 +63,12 @@ class PodProber:
         server = named[1] if named else "127.0.0.1"
         return self._ask(pod, "resolve", 1, names=[(NODE, name, "UDP")], timeout_s=timeout_s, server=server)[0]
 
+    def search_domains(self, pod: str) -> list[str]:
+        """Those of the pod's ``resolv.conf``; none if its prober did not start."""
+        session = self._sessions[pod]
+        lines = re.findall(r"^search\s+(.*)", session.resolv_conf, re.MULTILINE) if isinstance(session, Session) else []
+        return [domain.removesuffix(".") for line in lines[-1:] for domain in line.split()]
+
     def _ask(self, pod: str, operation: str, count: int, **request: object) -> list[Answer]:
         session = self._sessions[pod]
         if isinstance(session, SimError):

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.drilled import Activity, Provided, Undo, is_stand_in
+from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
+from sim.backends.kubernetes.permissions import RBAC, Disruption
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.containers import source_of
 from sim.backends.kubernetes.probing.relay import ready_pod
@@ -34,7 +35,7 @@ from sim.support.waiting import wait_until
 _GUARD = "guard"
 _WATCHING_S = 60.0
 _ROLES, _BINDINGS, _CLUSTER_ROLES, _CLUSTER_BINDINGS = (
-    Resource(f"{rights.RBAC}/v1", f"{kind.lower()}s", kind)
+    Resource(f"{RBAC}/v1", f"{kind.lower()}s", kind)
     for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
 )
 
@@ -44,10 +45,10 @@ class Remit:
     """What is to be done, where, and within which limits."""
 
     consent: Consent
-    activities: Collection[Activity]
+    activities: Collection[Work]
     limits: Limits
 
-    def does(self, activity: Activity) -> bool:
+    def does(self, activity: Work) -> bool:
         return activity in self.activities and activity not in self.consent.left_out
 
 
@@ -59,7 +60,7 @@ class SharedCluster:
         self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
         self.home = remit.consent.home
         self.probe_image = remit.limits.probe_image
-        self.left_out: Mapping[Activity, str] = remit.consent.left_out
+        self.left_out: Mapping[Work, str] = remit.consent.left_out
         self._remit = remit
         self._hold = hold
 
@@ -71,9 +72,6 @@ class SharedCluster:
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:  # noqa: ARG002 - none
         return None
-
-    def may_drain(self, node: str) -> bool:
-        return node in self._remit.consent.nodes
 
     def remember(self, undo: Undo) -> None:
         self.require_leave()
@@ -123,13 +121,13 @@ def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None
             "metadata": {
                 key: role["metadata"][key] for key in ("name", "namespace", "labels") if key in role["metadata"]
             },
-            "roleRef": {"apiGroup": rights.RBAC, "kind": role["kind"], "name": name_of(role)},
+            "roleRef": {"apiGroup": RBAC, "kind": role["kind"], "name": name_of(role)},
             "subjects": [{"kind": SERVICE_ACCOUNTS.kind, "name": account, "namespace": home}],
         }
 
     rules = [
         *(rule | {"resourceNames": [lease.NAME]} for rule in rights.rules_of(rights.LEASE)),
-        *rights.rules_of(right for each in allowed for right in rights.UNDOING.get(each, ())),
+        *rights.rules_of(right for each in allowed if isinstance(each, Disruption) for right in each.undoing),
     ]
     for namespace in cluster.namespaces:
         role = cluster.create(_ROLES, {"metadata": own_pods.named(_GUARD, namespace), "rules": rules})
@@ -138,7 +136,7 @@ def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None
         name = f"sim-{_GUARD}-{secrets.token_hex(3)}"
         rules = [
             {"apiGroups": [""], "resources": ["nodes"], "verbs": ["patch"], "resourceNames": list(remit.consent.nodes)},
-            {"apiGroups": [rights.RBAC], "resources": ["clusterroles"], "verbs": ["delete"], "resourceNames": [name]},
+            {"apiGroups": [RBAC], "resources": ["clusterroles"], "verbs": ["delete"], "resourceNames": [name]},
         ]
         role = hold.create(
             _CLUSTER_ROLES, {"metadata": {"name": name, "labels": {own_pods.ROLE: _GUARD}}, "rules": rules}

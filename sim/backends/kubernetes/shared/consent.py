@@ -8,9 +8,10 @@ from dataclasses import dataclass
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.drilled import Activity, Work
+from sim.backends.kubernetes.permissions import Disruption, Right
 from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, uid_of
-from sim.backends.kubernetes.shared.rights import Right, missing_rights
+from sim.backends.kubernetes.shared.rights import missing_rights
 from sim.errors import BadInput
 
 LABEL, ALLOWED, NEVER = "sim.local/drills", "allowed", "never"
@@ -29,7 +30,7 @@ class Consent:
     server: str
     namespaces: Mapping[str, str]
     refused: Mapping[str, str]
-    left_out: Mapping[Activity, str]
+    left_out: Mapping[Work, str]
     nodes: tuple[str, ...]
     disposable: frozenset[str] = frozenset()
 
@@ -50,12 +51,12 @@ def label_of(found: Object | None) -> str:
 
 
 def ask_consent(
-    api: KubernetesApi, namespaces: Iterable[str], activities: Collection[Activity], disposable: Collection[str] = ()
+    api: KubernetesApi, namespaces: Iterable[str], activities: Collection[Work], disposable: Collection[str] = ()
 ) -> Consent:
     """Changes nothing. The first of ``namespaces`` that is allowed gets sim's pods. Raises BadInput if none is."""
     allowed: dict[str, str] = {}
     refused: dict[str, str] = {}
-    left_out: dict[Activity, str] = {}
+    left_out: dict[Work, str] = {}
     for name in dict.fromkeys(namespaces):
         missing = missing_rights(api, name, (Activity.OBSERVE, *activities))
         found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
@@ -82,10 +83,10 @@ def ask_consent(
                 evidence=refused.get(name, "none of the platform's workloads is there"),
                 next_step=f"one of {', '.join(allowed)}; the flag does not replace the label {LABEL}={ALLOWED}",
             )
-    drains = Activity.DRAIN in activities and Activity.DRAIN not in left_out
+    drains = [each for each in activities if isinstance(each, Disruption) and each.cordons and each not in left_out]
     nodes = tuple(map(name_of, api.items(NODES, labelSelector=f"{LABEL}={ALLOWED}"))) if drains else ()
-    if drains and not nodes:
-        left_out[Activity.DRAIN] = f"no node has the label {LABEL}={ALLOWED}"
+    if not nodes:
+        left_out |= dict.fromkeys(drains, f"no node has the label {LABEL}={ALLOWED}")
     return Consent(api.context.name, api.server, allowed, refused, left_out, nodes, frozenset(disposable))
 
 

@@ -4,81 +4,56 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 
 from sim.backends.kubernetes.api import REVIEWS, KubernetesApi
-from sim.backends.kubernetes.drilled import Activity
+from sim.backends.kubernetes.drilled import Activity, Work
+from sim.backends.kubernetes.permissions import IN_PODS, RBAC, Disruption, Right, permissions
 from sim.backends.kubernetes.resources import Object
 
-RBAC = "rbac.authorization.k8s.io"
 _AT_ONCE = 8
 
 
-@dataclass(frozen=True, slots=True, order=True)
-class Right:
-    group: str
-    resource: str
-    verb: str
-    cluster_wide: bool = False
-
-    def __str__(self) -> str:
-        return f"{self.verb} {self.resource}"
-
-
-def _rights(group: str, resources: str, verbs: str, *, cluster_wide: bool = False) -> list[Right]:
-    return [Right(group, each, verb, cluster_wide) for each in resources.split() for verb in verbs.split()]
-
-
 _CONTROLLERS = "deployments statefulsets daemonsets"
-LEASE = _rights("coordination.k8s.io", "leases", "get patch delete")
-# A stream is opened with GET, and newer servers ask for create as well.
-_IN_PODS = [*_rights("", "pods/ephemeralcontainers", "patch"), *_rights("", "pods/attach", "get create")]
-UNDOING: Mapping[Activity, Sequence[Right]] = {
-    Activity.ROLL_OUT: _rights("apps", _CONTROLLERS, "patch"),
-}
-"""What the guard needs beside the Lease."""
+LEASE = permissions("coordination.k8s.io", "leases", "get patch delete")
 NEEDS: Mapping[Activity, Sequence[Right]] = {
     Activity.OBSERVE: [
-        *_rights("", "namespaces pods pods/log", "get"),
-        *_rights("", "pods services events", "list watch"),
-        *_rights("", "pods/portforward", "get create"),
-        *_rights("", "serviceaccounts", "create"),
-        *_rights("apps", _CONTROLLERS, "list watch"),
-        *_rights("apps", "deployments", "create"),
-        *_rights("batch", "jobs", "list watch"),
-        *_rights("discovery.k8s.io", "endpointslices", "list watch"),
-        *_rights("networking.k8s.io", "networkpolicies", "list create"),
-        *_rights("coordination.k8s.io", "leases", "create"),
-        *_rights("coordination.k8s.io", "leases/finalizers", "update"),  # some servers ask it of a blocking dependent
-        *_rights(RBAC, "roles rolebindings", "create"),
+        *permissions("", "namespaces pods pods/log", "get"),
+        *permissions("", "pods services events", "list watch"),
+        *permissions("", "pods/portforward", "get create"),
+        *permissions("", "serviceaccounts", "create"),
+        *permissions("apps", _CONTROLLERS, "list watch"),
+        *permissions("apps", "deployments", "create"),
+        *permissions("batch", "jobs", "list watch"),
+        *permissions("discovery.k8s.io", "endpointslices", "list watch"),
+        *permissions("networking.k8s.io", "networkpolicies", "list create"),
+        *permissions("coordination.k8s.io", "leases", "create"),
+        *permissions(
+            "coordination.k8s.io", "leases/finalizers", "update"
+        ),  # some servers ask it of a blocking dependent
+        *permissions(RBAC, "roles rolebindings", "create"),
         *LEASE,
     ],
     Activity.PROBE: [
-        *_IN_PODS,
-        *_rights("", "pods", "create"),
-        *_rights("networking.k8s.io", "networkpolicies", "patch"),
+        *IN_PODS,
+        *permissions("", "pods", "create"),
+        *permissions("networking.k8s.io", "networkpolicies", "patch"),
     ],
-    Activity.LEDGERS: _rights("", "secrets", "get"),
-    Activity.KILL: _IN_PODS,
-    Activity.DELETE: _rights("", "pods", "delete"),
-    Activity.ROLL_OUT: UNDOING[Activity.ROLL_OUT],
-    Activity.DRAIN: [
-        *_rights("", "pods/eviction", "create"),
-        *_rights("", "nodes", "list patch", cluster_wide=True),
-        *_rights(RBAC, "clusterroles", "create delete", cluster_wide=True),
-        *_rights(RBAC, "clusterrolebindings", "create", cluster_wide=True),
-    ],
-    Activity.LOAD: _rights("", "pods", "create"),
+    Activity.LEDGERS: permissions("", "secrets", "get"),
+    Activity.LOAD: permissions("", "pods", "create"),
     Activity.COMMANDS: [
-        *_rights("", "pods/exec", "get create"),
-        *_rights("external-secrets.io", "externalsecrets", "list"),
+        *permissions("", "pods/exec", "get create"),
+        *permissions("external-secrets.io", "externalsecrets", "list"),
     ],
 }
 
 
-def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Activity]) -> dict[Activity, list[Right]]:
+def needs_of(work: Work) -> Sequence[Right]:
+    return work.needs if isinstance(work, Disruption) else NEEDS[work]
+
+
+def missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
     """Only the activities that lack some. Asking changes nothing in the cluster."""
-    wanted = {activity: NEEDS[activity] for activity in activities}
+    wanted = {activity: needs_of(activity) for activity in activities}
 
     def is_allowed(right: Right) -> bool:
         resource, _, subresource = right.resource.partition("/")
@@ -105,9 +80,9 @@ def rules_of(rights: Iterable[Right]) -> list[Object]:
     return [{"apiGroups": [group], "resources": of, "verbs": list(its)} for (group, its), of in resources.items()]
 
 
-def smallest_roles(namespaces: Iterable[str], activities: Collection[Activity]) -> list[Object]:
+def smallest_roles(namespaces: Iterable[str], activities: Collection[Work]) -> list[Object]:
     """A Role for each namespace, and a ClusterRole if an activity needs one."""
-    rights = [right for activity in activities for right in NEEDS[activity]]
+    rights = [right for activity in activities for right in needs_of(activity)]
     inside, beyond = (rules_of(each for each in rights if each.cluster_wide is wide) for wide in (False, True))
     roles = [("Role", {"name": "sim", "namespace": each}, inside) for each in namespaces]
     roles += [("ClusterRole", {"name": "sim-drains"}, beyond)] if beyond else []

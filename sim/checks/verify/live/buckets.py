@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
@@ -11,7 +10,6 @@ from sim.checks.verify.live.subjects import Subjects, listed, log_lines
 from sim.checks.verify.result import Details, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Place
 from sim.topology.model import Topology
 
 OPEN_BUCKET = Rule(
@@ -29,7 +27,6 @@ MISSING_BUCKET = Rule(
     "A Job succeeds without making its buckets",
     "Let the policies pass its connection to the store, and begin its script with set -e.",
 )
-_MAKES_BUCKET = re.compile(r"\bmc\s+mb\s+(?:-\S+\s+)*[\w-]+/([a-z0-9][a-z0-9.-]+)(?![^\s;&|])")
 
 
 def judge_buckets(
@@ -48,17 +45,17 @@ def judge_buckets(
             for seen in (each for each in own if not each.detail["control"]):
                 yield _bucket(seen, documented.get(seen.detail["bucket"], ""), subjects)
     if tried and all(each.outcome is Outcome.OK for each in tried):
-        yield from _missing(only(observations, ops.START), {each.detail["bucket"] for each in tried}, subjects)
+        yield from _missing(observations, {each.detail["bucket"] for each in tried}, subjects)
 
 
-def _missing(starts: Sequence[Observation], existing: set[str], subjects: Subjects) -> Iterator[Result]:
-    for start in (each for each in starts if each.outcome is Outcome.OK and not each.detail["stand_ins"]):
-        workload = subjects.workloads[start.target]
-        for container in workload.containers if workload.runs_to_completion else ():
-            if missing := set(_MAKES_BUCKET.findall(" ".join(word.text or "" for word in container.words))) - existing:
-                message = f"It has completed, but these buckets do not exist: {listed(missing)}."
-                place = subjects.place(start.target, *container.path, "args" if "args" in container.spec else "command")
-                yield MISSING_BUCKET.failed(start.target, message, *log_lines(start.detail), place=place)
+def _missing(observations: Sequence[Observation], existing: set[str], subjects: Subjects) -> Iterator[Result]:
+    starts = only(observations, ops.START)
+    completed = {each.target: each for each in starts if each.outcome is Outcome.OK and not each.detail["stand_ins"]}
+    for job in (each for each in only(observations, ops.BUCKETS_MADE) if each.target in completed):
+        if missing := set(job.detail["buckets"]) - existing:
+            message = f"It has completed, but these buckets do not exist: {listed(missing)}."
+            place = subjects.place(job.target, *job.detail["path"])
+            yield MISSING_BUCKET.failed(job.target, message, *log_lines(completed[job.target].detail), place=place)
 
 
 def _is_closed(seen: Observation) -> bool:
@@ -69,7 +66,7 @@ def _bucket(seen: Observation, documented: str, subjects: Subjects) -> Result:
     bucket, statuses = seen.detail["bucket"], seen.detail["statuses"]
     allowed = [action for action, status in statuses.items() if status == HTTPStatus.OK]
     evidence = "without credentials: " + ", ".join(f"{action} {status}" for action, status in statuses.items())
-    details: Details = {"aspect": bucket, "place": _opened_at(bucket, seen.target, subjects)}
+    details: Details = {"aspect": bucket, "place": subjects.place(*seen.detail.get("opened_by") or [seen.target])}
     message = f"Anybody can {' and '.join(allowed)} the objects of the bucket {bucket}"
     if "write" in allowed or (allowed and documented == "private"):
         return OPEN_BUCKET.failed(
@@ -83,13 +80,3 @@ def _bucket(seen: Observation, documented: str, subjects: Subjects) -> Result:
     if seen.outcome is Outcome.OK and _is_closed(seen):
         return OPEN_BUCKET.passed(seen.target, f"The bucket {bucket} is private.", evidence, **details)
     return OPEN_BUCKET.unknown(seen.target, f"The bucket {bucket} gave no clear answer.", evidence, **details)
-
-
-def _opened_at(bucket: str, server: str, subjects: Subjects) -> Place:
-    """The command that sets its policy, if the manifests have one; else the server."""
-    sets_policy = re.compile(rf"\b(?:anonymous|policy)\b[^\n]*/{re.escape(bucket)}(?![\w.-])")
-    for name, workload in subjects.workloads.items():
-        for container in workload.containers:
-            if sets_policy.search(" ".join(word.text or "" for word in container.words)):
-                return subjects.place(name, *container.path, "args" if "args" in container.spec else "command")
-    return subjects.place(server)

@@ -17,3 +17,26 @@ class DrillFacts:
     replaces_pod: bool = True
     not_back: str = ""
     all_at_once_fix: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """A loss that follows from a server's spec. ``field`` leads from its container to what has to change."""
+
+    container: str
+    fix: str
+    is_cache: bool = False
+    field: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Reason:
+    """Why a drill spares a workload. ``unless_disposable``: ``--disposable`` lifts it.
+
+    ``blocks_drains``: its PDB would refuse every eviction.
+    """
+
+    why: str
+    unless_disposable: bool = False
+    loss: Loss | None = None
+    blocks_drains: bool = False

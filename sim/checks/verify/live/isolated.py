@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from sim.backends.probing.model import Reach
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, counted, listed
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.checks.verify.live.subjects import Subjects, counted, is_shared, listed
+from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.store import Section
@@ -74,18 +74,23 @@ def judge_isolated(
 ) -> Iterator[Result]:
     """``parts``: a workload → the name of the topology's workload whose part it plays."""
     probes, subjects = only(observations, ops.PROBE), Subjects(inventory)
+    if not canary_doubt(observations) and only(observations, ops.NOTHING_TO_PROBE):
+        message = "No connection was measured: no pod has a TCP port that another could be tried on."
+        yield AS_WRITTEN.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+        return
     if doubt := canary_doubt(observations) or ("" if probes else "no pod with a port was running"):
         yield AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
         return
-    yield _as_written(probes, subjects)
+    shared = is_shared(observations)
+    yield _as_written(probes, subjects, shared=shared)
     by_target: dict[str, list[Observation]] = defaultdict(list)
     for probe in probes:
         by_target[probe.target].append(probe)
     for ban in _bans(subjects, topology, parts):
-        yield from ban.judge(by_target, subjects)
+        yield from ban.judge(by_target, subjects, shared=shared)
 
 
-def _as_written(probes: Sequence[Observation], subjects: Subjects) -> Result:
+def _as_written(probes: Sequence[Observation], subjects: Subjects, *, shared: bool) -> Result:
     """The cluster enforces the policies, so a difference is never the fault of the manifests."""
 
     def agrees(probe: Observation) -> bool:
@@ -94,11 +99,18 @@ def _as_written(probes: Sequence[Observation], subjects: Subjects) -> Result:
     if others := [each for each in probes if not agrees(each)]:
         evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in others[:5]]
         message = f"{len(others)} of {len(probes)} probes did not end as the policies say."
+        if shared and (foreign := subjects.foreign_policy(_ends(others))):
+            message = f"{message} {foreign} decides too, and sim does not read its kind."
+            return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, beyond_fidelity=True)
         return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
     opened = sum(bool(each.detail["allowed"]) for each in probes)
     message = f"{opened} connections are open and {len(probes) - opened} closed, each as the policies say."
     numbers = {"open": float(opened), "closed": float(len(probes) - opened)}
     return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
+
+
+def _ends(probes: Sequence[Observation]) -> set[str]:
+    return {end for each in probes for end in (each.detail["source"], each.target)}
 
 
 def _edge(probe: Observation, subjects: Subjects) -> str:
@@ -113,7 +125,9 @@ class _Ban:
     targets: Sequence[str]
     forbids: Callable[[str, str, int], bool]
 
-    def judge(self, by_target: Mapping[str, Sequence[Observation]], subjects: Subjects) -> Iterator[Result]:
+    def judge(
+        self, by_target: Mapping[str, Sequence[Observation]], subjects: Subjects, *, shared: bool
+    ) -> Iterator[Result]:
         """One failure for each cause: a policy that admits too much, or a workload that no policy isolates."""
         policies = {
             f"{known.created_in}/{known.name}": str(known) for known, _ in subjects.inventory.of("NetworkPolicy")
@@ -128,25 +142,36 @@ class _Ban:
             if tried and all(each.detail["reach"] == Reach.DROPPED.value for each in tried):
                 message = f"{counted(len(tried), 'forbidden connection')} tried, and none got through."
                 yield self.rule.passed(target, message, place=subjects.place(target))
-            elif not reached and (tried or target not in by_target):
+            elif not reached and (tried or (target not in by_target and not shared)):
                 yield self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
         for cause, probes in by_cause.items():
-            yield self._failure(cause, probes, subjects)
+            if not shared and (foreign := subjects.foreign_policy(_ends(probes))):
+                message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
+                details: Details = {"place": subjects.place(cause), "origin": Origin.SIM, "beyond_fidelity": True}
+                details["mend"] = "--context, on a cluster that enforces it."
+                yield self.rule.unknown(cause, message, **details)
+            else:
+                yield self._failure(cause, probes, subjects)
 
     def _failure(self, cause: str, probes: Sequence[Observation], subjects: Subjects) -> Result:
-        sources, numbers = subjects.names(each.detail["source"] for each in probes), {"connections": float(len(probes))}
+        sources = subjects.names(each.detail["source"] for each in probes)
+        details: Details = {
+            "numbers": {"connections": float(len(probes))},
+            "extent": {f"{each.detail['source']} → {each.target}:{each.detail['port']}": 1.0 for each in probes},
+        }
         evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in probes[:3]]
         if cause in subjects.workloads:
             mend = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
             message = f"No policy isolates it: it is reached from {sources}."
-            return self.rule.failed(cause, message, *evidence, place=subjects.place(cause), mend=mend, numbers=numbers)
+            details |= {"place": subjects.place(cause), "mend": mend}
+            return self.rule.failed(cause, message, *evidence, **details)
         message = f"It lets {sources} reach {subjects.names(each.target for each in probes)}."
         evidence.append(
             f"{counted(len(probes), 'connection')} in all, to ports {listed(str(p.detail['port']) for p in probes)}"
         )
         mend = f"Policies add up, so no other policy takes back what this one allows. {self.rule.mend}"
-        place = subjects.place(cause, "spec", "ingress")
-        return self.rule.failed(cause, message, *evidence, place=place, mend=mend, numbers=numbers)
+        details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": mend}
+        return self.rule.failed(cause, message, *evidence, **details)
 
 
 def _bans(subjects: Subjects, topology: Topology | None, parts: Mapping[str, str]) -> Iterator[_Ban]:

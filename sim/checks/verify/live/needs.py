@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -9,7 +10,7 @@ from dataclasses import dataclass
 from sim.backends.probing.model import Reach
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.isolated import canary_doubt
-from sim.checks.verify.live.subjects import Subjects, container_named, counted, listed
+from sim.checks.verify.live.subjects import Subjects, container_named, counted, is_shared, listed
 from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
@@ -24,39 +25,64 @@ UNREACHABLE = Rule(
     "A pod cannot reach a host that its environment names",
     promise="Pods reach the hosts that their environments name",
 )
+_ALIKE = 0.75
 
 
 @dataclass(frozen=True, slots=True)
 class _Problem:
-    """``certain``: it is the fault of the manifests, even if more is deployed beside them. None: nothing is known."""
+    """``certain``: it is the fault of the manifests, even if more is deployed beside them. None: nothing is known.
+
+    ``beyond``: nothing could be known here.
+    """
 
     what: str
     mend: str = ""
     certain: bool | None = True
+    beyond: bool = False
 
 
 def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     """A variable of a ConfigMap or Secret that several pods take whole is reported once, there."""
     if canary_doubt(observations):
         return
-    subjects = Subjects(inventory)
+    subjects, shared = Subjects(inventory), is_shared(observations)
     tried: dict[str, list[Observation]] = defaultdict(list)
     problems: dict[tuple[str, str, _Problem], list[HostReference]] = defaultdict(list)
     for seen in only(observations, ops.HOST_NAME):
-        tried[seen.target].append(seen)
         host = inventory.hosts[seen.detail["number"]]
-        if seen.outcome is not Outcome.OK:
+        why = _why_not_checked(seen, "" if shared else subjects.foreign_policy(_ends(host)))
+        if seen.outcome is Outcome.OK and not why:
+            tried[seen.target].append(seen)
+        else:
+            problem = _Problem(why, certain=None, beyond=True) if why else _problem(seen, host, subjects)
             subject = seen.target if _is_used(host) or host.source is None else str(host.source)
-            problems[subject, host.variable, _problem(seen, host, subjects)].append(host)
+            problems[subject, host.variable, problem].append(host)
     for (subject, variable, problem), hosts in problems.items():
         yield _result(subject, variable, problem, hosts, subjects)
     for workload, all_seen in tried.items():
-        if reached := [each.detail["variable"] for each in all_seen if each.outcome is Outcome.OK]:
-            message = f"{counted(len(reached), 'host')} resolved and reached: {listed(reached)}."
-            yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
+        reached = [each.detail["variable"] for each in all_seen]
+        message = f"{counted(len(reached), 'host')} resolved and reached: {listed(reached)}."
+        yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
     if outside := [each.variable for each in inventory.hosts if not each.in_cluster]:
         message = f"Hosts outside the cluster were not tried: {listed(outside)}."
         yield UNREACHABLE.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+
+
+def _ends(host: HostReference) -> list[str]:
+    return [str(each.id) for each in (host.workload, *host.targets)]
+
+
+def _why_not_checked(seen: Observation, foreign_policy: str) -> str:
+    detail = seen.detail
+    if detail.get("udp") and detail["resolved"] == Reach.CONNECTED.value:
+        return "the name resolves; its port is UDP, which was not tried"
+    if detail.get("mesh") and seen.outcome is Outcome.OK:
+        return f"the name resolves; only the proxy of {detail['mesh']} is known to have answered"
+    if detail.get("by_operator") and seen.outcome is not Outcome.OK:
+        return "an operator would create it, and this cluster does not have that operator"
+    if foreign_policy and Reach.DROPPED.value in {detail["resolved"], detail["reach"]}:
+        return f"it is blocked here, but {foreign_policy} may allow it, and this cluster ignores that"
+    return ""
 
 
 def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
@@ -82,7 +108,17 @@ def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _P
     ]:
         return _Problem("the name does not resolve", f"Name the Service with its namespace: {name}.{others[0]}.")
     mend = "Add a Service of that name, correct the name, or remove the variable."
-    return _Problem("the name does not resolve", mend, certain=namespace == host.workload.namespace)
+    certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
+    return _Problem("the name does not resolve", mend, certain)
+
+
+def _is_meant_as_host(host: HostReference, subjects: Subjects) -> bool:
+    """A bare word may choose a mode or a program, unless it has a port, is in a URL, or nearly names a Service."""
+    if host.port or "." in host.host or host.variable.upper().endswith(("URL", "URI", "DSN")):
+        return True
+    names = [each.id.name for each in subjects.inventory.services]
+    shares_a_word = any(set(host.host.split("-")) & set(each.split("-")) for each in names)
+    return shares_a_word or bool(difflib.get_close_matches(host.host, names, cutoff=_ALIKE))
 
 
 def _refused(seen: Observation, host: HostReference) -> _Problem:
@@ -118,6 +154,8 @@ def _result(
     message = f"{variable}{named}: {problem.what}."
     evidence = f"tried from {listed(each.workload.name for each in hosts)}"
     details: Details = {"aspect": f"{variable}: {problem.what}", "place": _place(host, subjects), "mend": problem.mend}
+    if problem.beyond:
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
     if problem.certain is None:
         return UNREACHABLE.unknown(subject, message, evidence, **details)
     details["severity"] = Severity.ERROR if problem.certain and _is_used(host) else Severity.WARNING

@@ -2,27 +2,32 @@
 
 from __future__ import annotations
 
-# Parts of the history: an observation's ``scenario``. A drill's name is also the aspect of its results.
+# Parts of the history: an observation's ``scenario``. Each drill is one too, under its name.
 STARTS = "starts"
 ISOLATED = "isolated"
 SURVIVES = "survives"
-KILL = "pod killed"
-DRAIN = "node drained"
-DELETE = "pod deleted"
-ROLLOUT = "rollout"
 FAST = "fast"
-DRILLS = (KILL, DRAIN, DELETE, ROLLOUT)
-OF_SURVIVES = (SURVIVES, *DRILLS)
 
 # Operations, beside those of every ledger and fault.
+CLUSTER = "cluster"
+"""Once for a run: whose cluster it is, and the command that verifies the manifests locally."""
+LEFT_OUT = "left-out"
+"""What a step did not try; OK if on purpose."""
 APPLY = "apply"
 """Only refusals are recorded."""
 START = "start"
 SERVICE_PORT = "service-port"
 CANARY = "canary"
 PROBE = "probe"
+NOTHING_TO_PROBE = "nothing-to-probe"
+PARTS = "parts"
+"""The workloads that play a part of the topology."""
 HOST_NAME = "host-name"
 BUCKET = "bucket"
+BUCKETS_MADE = "buckets-made"
+"""The buckets that a Job's command creates."""
+SPARED = "spared"
+"""A workload that a drill leaves alone, with the reason."""
 SUBJECT = "subject"
 """A workload before the drills; OK if it runs."""
 DROPPED_OUT = "dropped-out"

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, is_shared, log_lines
 from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
@@ -29,6 +29,13 @@ CRASHED_FIRST = Rule(
     Severity.WARNING,
     "A server starts only at the second try",
     "Mend what its log names. After a failed init script, the rest of the set-up is never done.",
+)
+RESTARTED = Rule(
+    "server-restarted",
+    Step.STARTS,
+    Severity.WARNING,
+    "A server crashed before this run",
+    "If that still matters, fix what its log names; after OOMKilled, raise its memory limit.",
 )
 NOT_APPLIED = Rule(
     "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Mend what the API server names."
@@ -61,19 +68,32 @@ _CAUSES: dict[str, tuple[str, FieldPath, str]] = {
 """Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""
 _OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
 _OF_THE_NODES = ("this node", "node affinity", "anti-affinity", "Insufficient")
+_CRASHES = frozenset({"CrashLoopBackOff", "BackoffLimitExceeded"})
+NETWORK_ERROR = re.compile(
+    r"timed? ?out|refused|unreachable|no route|no such host|unknown ?host|resol(?:ve|ution)|getaddrinfo|not known"
+    r"|\bE(?:CONN[A-Z]+|NOTFOUND|AI_AGAIN|PIPE)\b|connect|\bdial\b|\bdns\b|socket|handshake|\beof\b|deadline exceeded"
+    r"|network|communications link",
+    re.IGNORECASE,
+)
+"""How programs say that they could not reach something."""
+_NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)
+"""A stand-in for an init container writes none of the files that the real one would."""
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 
 
 def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    subjects = Subjects(inventory)
+    subjects, shared = Subjects(inventory), is_shared(observations)
     for refusal in only(observations, ops.APPLY):
         yield _refused(refusal, subjects)
     started = only(observations, ops.START)
     stand_ins = {each.target for each in started if each.detail["stand_ins"]}
     for start in started:
-        yield _started(start, subjects) if start.outcome is Outcome.OK else _not_started(start, subjects, stand_ins)
+        if start.outcome is Outcome.OK:
+            yield _started(start, subjects)
+        else:
+            yield _not_started(start, subjects, stand_ins, shared=shared)
         if "exit_code" in start.detail:
-            yield _crashed_first(start, subjects)
+            yield _crashed(start, subjects, shared=shared)
     for port in only(observations, ops.SERVICE_PORT):
         yield _service_port(port, subjects)
     if not started:
@@ -82,7 +102,7 @@ def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> I
 
 def _refused(seen: Observation, subjects: Subjects) -> Result:
     place, words = subjects.place(seen.target), str(seen.detail["message"])
-    if seen.detail["no_kind"] and "." in (known := subjects.ids[seen.target]).group and "k8s.io" not in known.group:
+    if seen.detail["no_operator"]:
         message = "This cluster has no operator for its kind, so nothing was made of it."
         return NOT_APPLIED.unknown(seen.target, message, words, place=place, origin=Origin.SIM, beyond_fidelity=True)
     return NOT_APPLIED.failed(seen.target, "The API server refused it.", words, place=place)
@@ -107,16 +127,18 @@ def _started(seen: Observation, subjects: Subjects) -> Result:
     return NOT_STARTED.passed(seen.target, f"{what} after {detail['after_s']:.0f} s{restarts}.", **details)
 
 
-def _crashed_first(seen: Observation, subjects: Subjects) -> Result:
-    message = f"It ended with exit code {seen.detail['exit_code']} before it became Ready."
+def _crashed(seen: Observation, subjects: Subjects, *, shared: bool) -> Result:
+    """In the user's cluster the crash may be of any age: a pod keeps its last one for life."""
+    when = f"at {seen.detail['ended_at']}, and was restarted" if shared else "before it became Ready"
+    message = f"It ended with exit code {seen.detail['exit_code']} {when}."
     place = subjects.place(seen.target, *subjects.servers[seen.target].container.path)
     evidence = log_lines(seen.detail)[-2:]
-    return CRASHED_FIRST.failed(
+    return (RESTARTED if shared else CRASHED_FIRST).failed(
         seen.target, message, *evidence, place=place, fidelity=Fidelity(seen.detail["fidelity"])
     )
 
 
-def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str]) -> Result:
+def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str], *, shared: bool) -> Result:
     workload, detail = subjects.workloads[seen.target], seen.detail
     reason, words = str(detail["reason"]), str(detail["message"])
     meaning, field, mend = _CAUSES.get(reason, ("does not become Ready", (), ""))
@@ -126,7 +148,11 @@ def _not_started(seen: Observation, subjects: Subjects, stand_ins: set[str]) -> 
     place = subjects.place(seen.target, *(container.path if container else workload.path), *field)
     message, evidence = f"It {meaning} ({reason}).", (words, *log_lines(detail))
     details: Details = {"place": place, "fidelity": Fidelity(detail["fidelity"]), "mend": mend or NOT_STARTED.mend}
-    if doubt := next(_doubts(seen, workload, subjects, stand_ins), ""):
+    if missing := detail.get("operators_object"):
+        message = f"It needs {missing}, which an operator would create. This cluster does not have that operator."
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True, "mend": "--context, on a cluster that has it."}
+        return NOT_STARTED.unknown(seen.target, message, words, **details)
+    if doubt := detail.get("doubt") or ("" if shared else next(_doubts(seen, workload, subjects, stand_ins), "")):
         return NOT_STARTED.unknown(seen.target, f"It {meaning} here ({reason}), but {doubt}.", *evidence, **details)
     return NOT_STARTED.failed(seen.target, message, *evidence, **details)
 
@@ -150,10 +176,26 @@ def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects
         yield busy_note(detail)
     if any(at(each.spec, "securityContext", "privileged") for each in workload.containers):
         yield "it ran without the privileges that it asks for"
-    if detail["stand_ins"]:
+    yield from _doubts_of_neighbours(seen, workload, subjects, stand_ins)
+    container = container_named(workload, detail["container"])
+    line, version = parse_image(container.image).line if container else "", detail["versions"].get(detail["container"])
+    if line and version and not f"{version}.".startswith(f"{line}."):
+        yield f"it ran as version {version}, not {line}"
+
+
+def _doubts_of_neighbours(
+    seen: Observation, workload: Workload, subjects: Subjects, stand_ins: set[str]
+) -> Iterator[str]:
+    """A program that hangs may be waiting for anything. One that crashes for lack of a connection says so."""
+    detail = seen.detail
+    log = f"{detail['log']}\n{detail.get('evidence', '')}"
+    may_lack = detail["reason"] not in _CRASHES or not detail["definite"] or NETWORK_ERROR.search(log)
+    if detail["container"] in detail["stand_ins"] or (detail["stand_ins"] and (may_lack or _NO_FILE.search(log))):
         yield "its pod has a stand-in for an image"
     for host in (each for each in subjects.inventory.hosts if each.workload.id == workload.id):
-        if not host.in_cluster:
+        if host.variable in detail.get("operators_hosts", ()) and (may_lack or host.host in log):
+            yield f"{host.variable} names what an operator would create, and that is not here"
+        if not host.in_cluster and (may_lack or host.host in log):
             yield f"{host.variable} names a host outside the cluster, which pods do not reach here"
         if any(str(each.id) in stand_ins for each in host.targets):
             yield f"{host.variable} leads to a stand-in"
@@ -161,10 +203,6 @@ def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects
     for service in (each for each in subjects.inventory.services if each.id.name in said):
         if any(str(each.id) in stand_ins for each in service.workloads):
             yield f"its log names {service.id.name}, which leads to a stand-in"
-    container = container_named(workload, detail["container"])
-    line, version = parse_image(container.image).line if container else "", detail["versions"].get(detail["container"])
-    if line and version and not f"{version}.".startswith(f"{line}."):
-        yield f"it ran as version {version}, not {line}"
 
 
 def _service_port(seen: Observation, subjects: Subjects) -> Result:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from sim.checks.findings import is_busy
+from sim.checks.verify.live import operations as ops
+from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import NOWHERE, Container, Place, Workload
+from sim.topology.policy.kinds import decides_elsewhere
 
 _MOST_NAMES = 4
 
@@ -22,11 +25,22 @@ class Subjects:
     def place(self, subject: str, *path: str | int) -> Place:
         return self.inventory.locate(self.ids[subject], *path) if subject in self.ids else NOWHERE
 
+    def foreign_policy(self, subjects: Iterable[str]) -> str:
+        """An object that may decide on these workloads' connections, and that only Cilium or its like enforces."""
+        namespaces = {self.ids[each].created_in for each in subjects if each in self.ids}
+        foreign = (known for known in self.ids.values() if decides_elsewhere(known.kind, known.group))
+        return next((str(each) for each in foreign if not each.namespace or each.namespace in namespaces), "")
+
     def name(self, subject: str) -> str:
         return self.ids[subject].name if subject in self.ids else subject
 
     def names(self, subjects: Iterable[str]) -> str:
         return listed(map(self.name, subjects))
+
+
+def is_shared(observations: Sequence[Observation]) -> bool:
+    """Whether they are of the user's own cluster, which has everything that sim's lacks."""
+    return any(each.detail["shared"] for each in only(observations, ops.CLUSTER))
 
 
 def listed(names: Iterable[str]) -> str:

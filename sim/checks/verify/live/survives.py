@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
+from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
-from sim.checks.verify.live.durability import judge_ledger
-from sim.checks.verify.live.subjects import Subjects, busy_note, log_lines
-from sim.checks.verify.result import Details, Result, Rule, Severity, Step
+from sim.checks.verify.live.durability import WRITES_LOST, judge_ledger, not_drilled, predicted_loss
+from sim.checks.verify.live.spared import judge_spared, reason_of
+from sim.checks.verify.live.subjects import Subjects, busy_note, is_shared, log_lines
+from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
-from sim.verdict import Fidelity
+from sim.verdict import Fidelity, Status
 
 SINGLE_POINT = Rule(
     "single-point-of-failure",
@@ -34,7 +36,7 @@ NO_RETURN = Rule(
     Step.SURVIVES,
     Severity.ERROR,
     "A workload does not come back",
-    "Mend what its event or its log names.",
+    "Fix what its event or its log names.",
     "Workloads come back by themselves",
 )
 DRAIN_BLOCKED = Rule(
@@ -44,29 +46,56 @@ DRAIN_BLOCKED = Rule(
     "A node cannot be drained",
     "Let its PodDisruptionBudget allow one eviction: maxUnavailable: 1, or more replicas than minAvailable.",
 )
+CANNOT_MOVE = Rule(
+    "pod-cannot-move",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "A pod is down for as long as its node is",
+    "Remove what ties it to one node: the scheduler's message names it.",
+)
+DRAINED = "node drained"
+"""The aspect of ``drain-blocked``, whether an eviction was refused or not tried."""
 
+_NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
+_OF_THESE_NODES = ("anti-affinity", "Insufficient", "topology spread", "free ports")
 _NOTICED_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
 _WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
 _VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs the volume that the old one holds."
 
 
+def of_drills(observations: Iterable[Observation]) -> list[Observation]:
+    """Step 5's own, and those of each drill."""
+    return [each for each in observations if each.scenario not in {ops.STARTS, ops.ISOLATED, ops.FAST}]
+
+
 def judge_survives(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    subjects = Subjects(inventory)
-    if not only(observations, ops.SUBJECT):
+    subjects, shared = Subjects(inventory), is_shared(observations)
+    if not only(observations, ops.SUBJECT) and not only(observations, ops.SPARED):
         yield NO_RETURN.unknown("", "No workload was disrupted.")
+    spared = list(judge_spared(observations, subjects))
+    predicted = {each.subject for each in spared if each.status is Status.FAIL}
+    yield from spared
+    for server in inventory.operated:
+        yield predicted_loss(server, subjects) or not_drilled(server, "an operator makes its pods", subjects)
     for subject, seen in by_workload(observations).items():
         before = next(iter(only(seen, ops.SUBJECT)), None)
         drills = list(drills_in(seen))
+        yield from _never_evicted(seen, subjects)
         for cause in only(seen, ops.DROPPED_OUT):
             details: Details = {"aspect": "others disrupted", "place": subjects.place(subject)}
             yield _not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
-        if before is None or before.outcome is not Outcome.OK or not drills:
-            why = "no drill of it was finished" if before and before.outcome is Outcome.OK else "it was not running"
-            yield NO_RETURN.unknown(subject, f"It was not disrupted: {why}.", place=subjects.place(subject))
+        if before is None:
+            continue
+        yield from _bound_to_node(before, drills, subjects, shared=shared)
+        if before.outcome is not Outcome.OK or not drills:
+            yield _not_disrupted(before, seen, subjects)
             continue
         if subject in subjects.servers:
-            yield from judge_ledger(before, seen, drills, subjects)
+            of_ledger = judge_ledger(before, seen, drills, subjects)
+            yield from (
+                each for each in of_ledger if each.aspect or each.rule is not WRITES_LOST or subject not in predicted
+            )
         yield from _recoveries(before, drills, subjects)
         done = [each for each in drills if each.took_place]
         if before.detail["wanted"] > 1:
@@ -87,6 +116,41 @@ def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory)
     }
 
 
+def _not_disrupted(before: Observation, seen: Sequence[Observation], subjects: Subjects) -> Result:
+    why = "no drill of it was finished" if before.outcome is Outcome.OK else "it was not running"
+    details: Details = {"place": subjects.place(before.target)}
+    details["beyond_fidelity"] = any(each.detail.get("operators_object") for each in only(seen, ops.START))
+    return NO_RETURN.unknown(before.target, f"It was not disrupted: {why}.", **details)
+
+
+def _never_evicted(seen: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
+    """In the user's cluster no eviction is tried where the PDB's status says how it would end."""
+    blocked = [each for each in only(seen, ops.SPARED) if reason_of(each).blocks_drains]
+    for each in blocked[:1]:
+        message = "Its pod would never be evicted, although all its pods are ready."
+        evidence = (
+            reason_of(each).why,
+            f"so these drills were left out: {', '.join(e.detail['drill'] for e in blocked)}",
+        )
+        yield DRAIN_BLOCKED.failed(each.target, message, *evidence, aspect=DRAINED, place=subjects.place(each.target))
+
+
+def _bound_to_node(
+    before: Observation, drills: Sequence[Drill], subjects: Subjects, *, shared: bool
+) -> Iterator[Result]:
+    subject, stranded = before.target, [why for each in drills if (why := each.injected.detail.get("stranded"))]
+    details: Details = {"place": subjects.place(subject)}
+    if volume := before.detail.get("node_bound"):
+        details["mend"] = "Use a storage class whose volumes can be attached to other nodes, or replicate the data."
+        yield CANNOT_MOVE.failed(subject, f"Its data is on {volume}, which stays on its node.", *stranded, **details)
+    elif stranded and not shared and any(each in stranded[0] for each in _OF_THESE_NODES):
+        message = "Its new pod fitted on no other node during the drain, but your nodes may be other than these three."
+        yield CANNOT_MOVE.unknown(subject, message, stranded[0], **details | _NOT_CHECKED)
+    elif stranded:
+        message = "Its new pod fitted on no other node for as long as its node was cordoned."
+        yield CANNOT_MOVE.failed(subject, message, stranded[0], **details)
+
+
 def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects) -> Iterator[Result]:
     subject, fidelity = before.target, Fidelity(before.detail["fidelity"])
     back = [each.name for each in drills if each.took_place and each.healed.outcome is Outcome.OK]
@@ -98,6 +162,8 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
         refusal = drill.injected.detail["evidence"]
         if drill.injected.detail["by_budget"]:
             message = "Its pod is never evicted, although all its pods are ready."
+            if "more than one" in refusal:
+                details["mend"] = "Let only one PodDisruptionBudget select its pods."
             yield DRAIN_BLOCKED.failed(subject, message, refusal, **details)
         elif not drill.took_place:
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
@@ -109,6 +175,8 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
 def _not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
+    if cause.get("doubt"):
+        return NO_RETURN.unknown(subject, message, *evidence, cause["doubt"], **details)
     if busy_note(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
         return NO_RETURN.unknown(subject, message, *evidence, busy_note(cause), **details)
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
@@ -132,6 +200,7 @@ def _measured_by(before: Observation, drill: Drill) -> str:
     if any(each.op == ops.LEDGER and each.outcome is Outcome.OK for each in drill.seen):
         return "measured by acknowledged writes"
     how = f"connections to the Service {before.detail['service']}" if before.detail["service"] else "ready pods"
+    how += f", since the proxy of {before.detail['mesh']} accepts every connection" if before.detail.get("mesh") else ""
     starts = "; a stand-in starts sooner than a real program" * (before.detail["fidelity"] == Fidelity.STAND_IN.value)
     return f"measured by {how}{starts}"
 
@@ -172,6 +241,9 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
     if _NOTICED_S <= outage_s < math.inf and (busy := busy_note(drill.healed.detail)):
         details["beyond_fidelity"] = True  # all pods restart on this one machine; a warning would not fail, either
         return INTERRUPTED.unknown(subject, f"{what}, but {busy}.", *evidence, **details)
+    if outage_s < _NOTICED_S and before.detail.get("mesh") and not only(drill.seen, ledger_ops.WRITE):
+        message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
+        return INTERRUPTED.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
     if outage_s >= _NOTICED_S:
         details["mend"] = "Have its other pods take over." if subject in subjects.servers else _WITH_PODS_LEFT
         return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)

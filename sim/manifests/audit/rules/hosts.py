@@ -9,7 +9,7 @@ from functools import cache, lru_cache
 
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
-from sim.manifests.discover.hosts import hosts_in, resolve
+from sim.manifests.discover.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import ObjectId
@@ -85,6 +85,8 @@ def _in_commands(audited: Audited) -> Iterator[_Use]:
         text = " ".join(word.text or "" for word in container.words if word.source is None)
         path = (*container.path, "args" if "://" in str(container.spec.get("args")) else "command")
         for host, port in dict.fromkeys(hosts_in("", text) if "://" in text else ()):
+            if host in host_aliases(workload):
+                continue
             service = resolve(host, workload.namespace, audited.services)
             if service is not None or "." not in host or _QUALIFIED.fullmatch(host):
                 yield _Use(workload.id, path, "its command", host, port, service, client=workload)

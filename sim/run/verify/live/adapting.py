@@ -17,7 +17,9 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Container, Workload
 from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
 from sim.manifests.read.objects import ObjectId
+from sim.manifests.read.values import entries
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
+from sim.topology.marked_yaml import Plain
 from sim.verdict import Fidelity
 
 _NOT_APPLIED = {
@@ -33,6 +35,12 @@ _NOT_APPLIED = {
 }
 _OF_ONE_VOLUME = ("storageClassName", "volumeName", "selector", "dataSource", "dataSourceRef")
 _SCALED = frozenset({"Deployment", "StatefulSet", "ReplicaSet"})
+_CLASSES = {
+    "priorityClassName": ("PriorityClass", ("priority", "preemptionPolicy")),
+    "runtimeClassName": ("RuntimeClass", ("overhead",)),
+}
+"""A field of the pod → the kind that it names, and the fields that must agree with that object."""
+_BUILT_IN_CLASSES = ("system-cluster-critical", "system-node-critical")
 _NO_IMAGE = "neither in the local engine nor built by sim: docker pull or docker build it to run its program"
 
 
@@ -118,6 +126,7 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
     selector = _below(pod, "nodeSelector")
     for key in [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]:
         adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)} dropped: no node here has that label")
+    _drop_absent_classes(adapted, inventory, workload, pod)
     adapted.provided[workload.id] = {}
     for container in workload.containers:
         spec = pod if workload.id.kind == RABBITMQ_CLUSTER else _below(found, *container.path)
@@ -134,6 +143,41 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
         elif provided.fidelity is not Fidelity.DOCUMENTED:
             used = f"{provided.software} {provided.version}"
             adapted.replacements.append(Replacement(str(workload.id), image, used, provided.fidelity, provided.reason))
+
+
+def _drop_absent_classes(adapted: Adapted, inventory: Inventory, workload: Workload, pod: Object) -> None:
+    """They are cluster-wide and often installed separately, and admission rejects a pod that names an unknown one."""
+    for key, (kind, derived) in _CLASSES.items():
+        name = pod.get(key)
+        if name and name not in _BUILT_IN_CLASSES and all(known.name != name for known, _ in inventory.of(kind)):
+            for each in (key, *derived):
+                pod.pop(each, None)
+            adapted.note(workload.id, f"{key} {name} dropped: the manifests have no such {kind}")
+
+
+def node_bound_volume(inventory: Inventory, workload: Workload) -> str:
+    """The PersistentVolume of the manifests, if any, that keeps one of its PVCs on one node."""
+    used = {mount.claim for container in workload.containers for mount in container.mounts}
+    pvcs = [
+        dict(data)
+        for known, data in inventory.of("PersistentVolumeClaim")
+        if known.created_in == workload.namespace and known.name in used
+    ]
+    claims = [*pvcs, *entries(at(inventory.objects[workload.id], "spec", "volumeClaimTemplates"))]
+    for known, volume in inventory.of("PersistentVolume") if workload.id.kind != "DaemonSet" else ():
+        kind = next((each for each in ("local", "hostPath") if at(volume, "spec", each)), "")
+        if kind and any(_may_bind(claim, known.name, volume) for claim in claims):
+            return f"the {kind} PersistentVolume {known.name}"
+    return ""
+
+
+def _may_bind(claim: Plain, name: str, volume: Mapping[str, Plain]) -> bool:
+    if chosen := at(claim, "spec", "volumeName"):
+        return chosen == name
+    if reserved_for := at(volume, "spec", "claimRef", "name"):
+        return reserved_for == at(claim, "metadata", "name")
+    storage_class = at(claim, "spec", "storageClassName")
+    return storage_class is not None and storage_class == (at(volume, "spec", "storageClassName") or "")
 
 
 def _declare_ports(spec: Object, inventory: Inventory, workload: Workload, container: Container) -> None:

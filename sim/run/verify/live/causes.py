@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from sim.backends.kubernetes.resources import Object, name_of, uid_of
@@ -15,6 +15,7 @@ _WAITING_FOR_GOOD = frozenset(
 )
 _OF_VOLUMES = frozenset({"FailedMount", "FailedAttachVolume"})
 _CRASHES = 2
+UNSCHEDULABLE = "Unschedulable"
 ENDED_BY_PROBE = frozenset({0, 137, 143})
 """The exit codes of a container that its node has stopped."""
 
@@ -25,6 +26,7 @@ class Cause:
 
     ``seen_at_s`` (since the epoch) is the latest time at which it was certainly still so: infinite for what only a
     change of the manifests ends, the start of the run that crashed, and 0 for what time may heal.
+    ``quoted``: the parts of ``message`` that the pod's programs wrote. ``doubt``: why a longer wait might have helped.
     """
 
     reason: str
@@ -33,6 +35,8 @@ class Cause:
     pod: str = ""
     container: str = ""
     previous: bool = False
+    quoted: tuple[str, ...] = ()
+    doubt: str = ""
 
     @property
     def may_be_a_time_out(self) -> bool:
@@ -47,7 +51,7 @@ def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Obje
         if condition["type"] in {"ReplicaFailure", "Failed"} and condition["status"] == "True":
             crashed = next((each for each in found if each.container), Cause("", ""))
             message = "; ".join(filter(None, (condition.get("message"), crashed.message)))
-            return Cause(condition["reason"], message, math.inf, crashed.pod, crashed.container, crashed.previous)
+            return replace(crashed, reason=condition["reason"], message=message, seen_at_s=math.inf)
     if not unready and controller:
         refusals = (each for each in _about(controller, warnings) if each["reason"] == "FailedCreate")
         found += [Cause("FailedCreate", each["message"], math.inf) for each in refusals]
@@ -57,15 +61,22 @@ def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Obje
     return max(found, key=lambda cause: cause.seen_at_s, default=Cause("NoPod", "no pod was created"))
 
 
+def why_unschedulable(pod: Object) -> str:
+    """The scheduler's words; empty unless it has found no node."""
+    conditions = (each for each in pod["status"].get("conditions", ()) if each["type"] == "PodScheduled")
+    return next(
+        (each.get("message") or UNSCHEDULABLE for each in conditions if each.get("reason") == UNSCHEDULABLE), ""
+    )
+
+
 def _about(found: Object, events: Sequence[Object]) -> list[Object]:
     return [each for each in events if each["involvedObject"].get("uid") == uid_of(found)]
 
 
 def _of_pod(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
     status, name = pod["status"], name_of(pod)
-    for condition in status.get("conditions", ()):
-        if condition["type"] == "PodScheduled" and condition.get("reason") == "Unschedulable":
-            yield Cause("Unschedulable", condition.get("message", ""), math.inf, name)
+    if why := why_unschedulable(pod):
+        yield Cause(UNSCHEDULABLE, why, math.inf, name)
     containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
     if not status.get("podIP"):  # a pod gets its address once it has its volumes
         for event in (each for each in warnings if each["reason"] in _OF_VOLUMES):
@@ -79,7 +90,7 @@ def _of_pod(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
 
 def _of_container(pod: str, container: Object, probe: str, *, has_failed: bool) -> Iterator[Cause]:
     state, name = container["state"], container["name"]
-    waiting = state.get("waiting", {})
+    waiting, output = state.get("waiting", {}), probe.partition(": ")[2]
     if waiting.get("reason") in _WAITING_FOR_GOOD:
         yield Cause(waiting["reason"], waiting.get("message", ""), math.inf, pod, name)
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
@@ -90,6 +101,7 @@ def _of_container(pod: str, container: Object, probe: str, *, has_failed: bool) 
         message = "; ".join(filter(None, (how, ended.get("message"), probe if by_probe else "")))
         repeated = (container["restartCount"] >= _CRASHES or has_failed) and ended.get("startedAt")
         began_s = datetime.fromisoformat(ended["startedAt"]).timestamp() if repeated else 0.0
-        yield Cause(reason, message, began_s, pod, name, previous="terminated" not in state)
+        yield Cause(reason, message, began_s, pod, name, "terminated" not in state, (ended.get("message", ""), output))
     elif "running" in state:
-        yield Cause("Unhealthy" if probe else "NotReady", probe or f"container {name} is not ready", 0.0, pod, name)
+        reason, message = ("Unhealthy", probe) if probe else ("NotReady", f"container {name} is not ready")
+        yield Cause(reason, message, 0.0, pod, name, quoted=(output,))

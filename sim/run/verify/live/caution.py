@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from typing import TypeVar
 
 from sim.backends.kubernetes.health import HEALTHY, health_of
-from sim.backends.kubernetes.shared.consent import NEVER, label_of
+from sim.backends.kubernetes.shared.consent import LABEL, NEVER, label_of
 from sim.errors import RigError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Workload
@@ -18,17 +19,28 @@ from sim.run.verify.live.view import View
 
 SHARE_AT_ONCE = 0.25
 _WINDOW_S = 15.0
+_T = TypeVar("_T")
 
 
-def is_spared(view: View, workload: Workload) -> bool:
-    """By its owner's label, or because nothing would replace its pod."""
+def why_spared(view: View, workload: Workload) -> str:
+    """Why sim neither disrupts it, writes to it nor adds a container to its pods; empty if it may."""
     controller = view.controller(workload)
-    return not controller or NEVER in map(label_of, (controller, *view.pods(workload)))
+    if NEVER in map(label_of, (controller, *view.pods(workload))):
+        return f"it has the label {LABEL}={NEVER}"
+    return "" if controller else "no controller would replace its pod"
 
 
-def in_batches(workloads: Sequence[Workload], of_all: int) -> list[Sequence[Workload]]:
-    size = math.ceil(SHARE_AT_ONCE * of_all)
-    return [workloads[first : first + size] for first in range(0, len(workloads), size or 1)]
+def in_batches(items: Sequence[_T], of_all: int, pdbs_of: Callable[[_T], Collection[object]]) -> list[list[_T]]:
+    """No two of a batch are under the same PDB, which may allow only one disruption."""
+    size, batches = math.ceil(SHARE_AT_ONCE * of_all), list[list[_T]]()
+    for item in items:
+        with_room = (each for each in batches if len(each) < size)
+        apart = (each for each in with_room if not any(pdb in pdbs_of(item) for one in each for pdb in pdbs_of(one)))
+        if (batch := next(apart, None)) is None:
+            batches.append([item])
+        else:
+            batch.append(item)
+    return batches
 
 
 def unhealthy(view: View, workloads: Sequence[Workload]) -> list[Workload]:
@@ -41,10 +53,11 @@ def require_health(platform: Deployed) -> None:
     view = platform.view
     causes = platform.wait_for(platform.workloads, lambda each: not unhealthy(view, [each]), "waiting for health")
     if causes:
+        named = [each for each in platform.workloads if each.id in causes][:3]
         raise RigError(
             f"A drill starts only from health, and {len(causes)} of the workloads are not healthy.",
-            evidence="; ".join(f"{known.name}: {cause.message}" for known, cause in list(causes.items())[:3]),
-            next_step="mend them, or let their rollout finish",
+            evidence="; ".join(f"{each.name}: {platform.message_of(each, causes[each.id])}" for each in named),
+            next_step="fix them, or let their rollout finish",
         )
 
 

@@ -6,19 +6,22 @@ import math
 import os
 import time
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import PODS, uid_of
+from sim.backends.kubernetes.resources import PODS, name_of, uid_of
+from sim.checks.verify.live.starts import NETWORK_ERROR
 from sim.errors import Refused
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.objects import ObjectId
-from sim.run.verify.live.causes import Cause, cause_of
+from sim.run.verify.live.causes import UNSCHEDULABLE, Cause, cause_of
+from sim.run.verify.live.finding import has_unread_secrets
+from sim.run.verify.live.mesh import mesh_of
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.replication import Replication
 from sim.run.verify.live.view import View
@@ -26,16 +29,23 @@ from sim.verdict import Fidelity, furthest
 
 _POLL_S = 0.25
 _QUIET_S = 120.0
-"""A wait ends when no workload has arrived for this long, beyond what their probes allow."""
+"""A wait ends when no workload has arrived for this long, beyond what their probes and grace periods allow."""
 _CONFIRMED_S = 15.0
 """For how long a cause must stay: operators make Secrets late, and the scheduler tries again only after 10 s."""
 _MOST_PATIENCE = 3.0
-_LOG_LINES = 8
+_NEW_NODE_S = 600.0
+_LONGEST_S = 1800.0
+"""No wait is longer, whatever the probes allow. What has not arrived by then is UNKNOWN."""
+_LOG_LINES, _SEARCHED_LINES = 8, 200
+WITHHELD = "(not quoted: sim has not read this pod's Secrets, and could not redact them)"
 
 
 @dataclass(slots=True)
 class Deployed:
-    """``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adapting.Adapted`."""
+    """``inventory`` has the Secrets of the cluster too. ``provided``: see :class:`.adapting.Adapted`.
+
+    ``note`` adds to the report. ``read_secrets``: namespace and name of those whose values are redacted.
+    """
 
     cluster: DrilledCluster
     relay: Relay
@@ -44,7 +54,8 @@ class Deployed:
     inventory: Inventory
     provided: Mapping[ObjectId, Mapping[str, Provided | None]]
     say: Callable[[str], None]
-    absent: tuple[ObjectId, ...] = ()
+    note: Callable[[str], None]
+    read_secrets: Collection[tuple[str, str]] = ()
     replication: Replication = field(init=False)
 
     def __post_init__(self) -> None:
@@ -69,18 +80,42 @@ class Deployed:
     def fidelity(self, workload: Workload) -> Fidelity:
         return furthest(each.fidelity if each else Fidelity.STAND_IN for each in self.provided[workload.id].values())
 
+    def runs_own_program(self, workload: Workload) -> bool:
+        """A stand-in for a sidecar does not count against it."""
+        is_server = any(each.workload.id == workload.id for each in self.real_servers())
+        return is_server or any(self.provided[workload.id][each.name] for each in workload.containers[:1])
+
+    def mesh(self, workload: Workload) -> str:
+        """The service mesh that its pods are in. sim's own cluster has none."""
+        return next(filter(None, map(mesh_of, self.view.pods(workload))), "") if self.cluster.shared else ""
+
     def cause(self, workload: Workload) -> Cause:
-        view = self.view
-        return cause_of(view.controller(workload), view.pods(workload), view.warnings(workload.namespace))
+        """In the user's cluster a pod that fits on no node is what makes an autoscaler add one."""
+        view, pods = self.view, self.view.pods(workload)
+        cause = cause_of(view.controller(workload), pods, view.warnings(workload.namespace))
+        if cause.reason != UNSCHEDULABLE or not self.cluster.shared:
+            return cause
+        is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
+        return replace(cause, seen_at_s=0.0, doubt="the cluster was still adding a node for it" if is_coming else "")
+
+    def message_of(self, workload: Workload, cause: Cause) -> str:
+        """Without what its programs wrote, unless that can be redacted."""
+        message = cause.message
+        for text in () if self._may_quote(workload) else filter(None, cause.quoted):
+            message = message.replace(text, WITHHELD)
+        return message
 
     def described(self, workload: Workload, cause: Cause) -> dict[str, Any]:
-        """A cause as the details of an observation, with the end of its container's log."""
+        """A cause as the details of an observation. ``evidence``: the last network error in its container's log."""
+        lines = self._log_lines(workload, cause.pod, cause.container, previous=cause.previous)
         return {
             "reason": cause.reason,
-            "message": cause.message,
+            "message": self.message_of(workload, cause),
             "container": cause.container,
             "definite": cause.seen_at_s > 0,
-            "log": self.log(workload.namespace, cause.pod, cause.container, previous=cause.previous),
+            "doubt": cause.doubt,
+            "log": "\n".join(lines[-_LOG_LINES:]),
+            "evidence": next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
             "outside_share": self._outside_load_now(workload) if cause.may_be_a_time_out else None,
         }
 
@@ -99,16 +134,25 @@ class Deployed:
         self.recorder.clock.sleep_s(SAMPLE_S)
         return outside_share()
 
-    def log(self, namespace: str, pod: str, container: str, *, previous: bool = False) -> str:
+    def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
         """The last lines of that run of the container, or else of the other."""
+        return "\n".join(self._log_lines(workload, pod, container, previous=previous)[-_LOG_LINES:])
+
+    def _log_lines(self, workload: Workload, pod: str, container: str, *, previous: bool) -> list[str]:
+        if container and not self._may_quote(workload):
+            return [WITHHELD]
         for which in (previous, not previous) if container else ():
-            asked = {"container": container, "tailLines": str(_LOG_LINES), "previous": str(which).lower()}
+            asked = {"container": container, "tailLines": str(_SEARCHED_LINES), "previous": str(which).lower()}
             try:
-                answer = self.cluster.api.request("GET", PODS.path(namespace, pod, "log"), parameters=asked)
+                answer = self.cluster.api.request("GET", PODS.path(workload.namespace, pod, "log"), parameters=asked)
             except Refused:
                 continue
-            return answer.text.strip()
-        return ""
+            return answer.text.strip().splitlines()
+        return []
+
+    def _may_quote(self, workload: Workload) -> bool:
+        pods = self.view.pods(workload)
+        return not self.cluster.shared or not any(has_unread_secrets(pod, self.read_secrets) for pod in pods)
 
     def wait_for(
         self,
@@ -135,15 +179,22 @@ class Deployed:
             if len(waiting) != said:
                 said, more = len(waiting), f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
                 self.say(f"{doing}: waiting for {waiting[0].name}{more}")
-            if any(self.cause(each).seen_at_s < arrived_at_s for each in waiting):
+            causes = {each.id: self.cause(each) for each in waiting}
+            if any(cause.seen_at_s < arrived_at_s for cause in causes.values()):
                 hopeful_s = waited_s
             elif all(has_condition(self.view.controller(each), "Failed") for each in waiting):
                 hopeful_s = -math.inf  # Jobs that have given up
-            allowed_s = _QUIET_S + max(map(_probes_allow_s, waiting))
-            if waited_s - hopeful_s > _CONFIRMED_S or waited_s - arrived_s > allowed_s:
-                return {each.id: self.cause(each) for each in waiting}
+            allowed_s = {each.id: self._allowed_s(each, causes[each.id]) for each in waiting}
+            if waited_s - hopeful_s > _CONFIRMED_S or waited_s - arrived_s > max(allowed_s.values()):
+                return causes
+            if waited_s - arrived_s > _LONGEST_S:
+                return {known: _cut_short(cause, allowed_s[known]) for known, cause in causes.items()}
             clock.sleep_s(_POLL_S)
             waited_s += _POLL_S / self._patience()
+
+    def _allowed_s(self, workload: Workload, cause: Cause) -> float:
+        between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
+        return float(_QUIET_S + _spec_allows_s(workload) + between_pods_s + (_NEW_NODE_S if cause.doubt else 0.0))
 
     def _patience(self) -> float:
         """Time counts for less while more than two processes want each core."""
@@ -151,8 +202,23 @@ class Deployed:
         return min(max(1.0, host.running / host.cpus / 2), _MOST_PATIENCE) if host else 1.0
 
 
-def _probes_allow_s(workload: Workload) -> float:
-    """The time for which its pods wait on purpose, one after the other."""
-    probes = (each.spec.get(kind) for each in workload.containers for kind in ("startupProbe", "readinessProbe"))
-    delays = (probe.get("initialDelaySeconds") for probe in probes if isinstance(probe, dict))
-    return sum(delay for delay in delays if isinstance(delay, int)) * workload.replicas
+def _cut_short(cause: Cause, allowed_s: float) -> Cause:
+    if cause.seen_at_s or allowed_s <= _LONGEST_S:
+        return cause
+    return replace(cause, doubt=f"sim waited {_LONGEST_S:.0f} s, and its probes and grace period allow longer")
+
+
+def _spec_allows_s(workload: Workload) -> float:
+    """The time that its pods may take on purpose to end and to start, one after the other."""
+
+    def whole(spec: object, key: str, default: int = 0) -> int:
+        value = spec.get(key) if isinstance(spec, Mapping) else None
+        return value if isinstance(value, int) else default
+
+    each_s = whole(workload.spec, "terminationGracePeriodSeconds")
+    for container in workload.containers:
+        startup, readiness = (container.spec.get(kind) for kind in ("startupProbe", "readinessProbe"))
+        each_s += whole(startup, "initialDelaySeconds") + whole(readiness, "initialDelaySeconds")
+        each_s += whole(startup, "failureThreshold", 3) * whole(startup, "periodSeconds", 10) if startup else 0
+        each_s += whole(readiness, "successThreshold", 1) * whole(readiness, "periodSeconds")
+    return each_s * workload.replicas

@@ -56,6 +56,17 @@ def secrets_of(api: KubernetesApi, pods: Collection[Object]) -> list[Object]:
     return [secret for key in names if (secret := api.get(SECRETS, *key))]
 
 
+def has_unread_secrets(pod: Object, read: Collection[tuple[str, str]]) -> bool:
+    """Also those that reach it past the API server: from the Secrets Store CSI driver, or by an injector."""
+    annotations, volumes = pod["metadata"].get("annotations") or {}, pod["spec"].get("volumes", ())
+    from_outside = any("secrets-store" in (each.get("csi") or {}).get("driver", "") for each in volumes)
+    from_outside |= any(key.startswith(_INJECTORS) for key in annotations)
+    return from_outside or any((namespace_of(pod), name) not in read for name in _secret_names(pod["spec"]))
+
+
+_INJECTORS = ("vault.hashicorp.com/", "vault.security.banzaicloud.io/", "openbao.org/")
+
+
 def _secret_names(value: object) -> Iterator[str]:
     if isinstance(value, list):
         for each in value:

@@ -2,29 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.drilled import Activity
 from sim.backends.kubernetes.policies import namespace_from, pod_of, policy_of
 from sim.backends.kubernetes.probing.own_pods import is_own
 from sim.backends.kubernetes.probing.prober import PodProber, full_name, probing_from
 from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, namespace_of
-from sim.backends.kubernetes.shared.consent import NEVER, label_of
 from sim.backends.probing.model import Answer, Edge, Question, Reach
 from sim.checks.verify.documented.pairing import pair_workloads
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.buckets import judge_buckets
-from sim.checks.verify.live.isolated import judge_isolated
-from sim.checks.verify.live.left_out import left_out
-from sim.checks.verify.live.needs import judge_needs
-from sim.checks.verify.result import Result, Step
+from sim.history import Outcome
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.run.verify.context import Verification
 from sim.run.verify.live.buckets import try_buckets
 from sim.run.verify.live.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
+from sim.run.verify.live.caution import why_spared
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.mesh import accepts_everything, mesh_of
 from sim.run.verify.live.needs import try_host_names
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.starting import deployed
@@ -33,34 +31,53 @@ from sim.topology.policy.objects import Cluster, Protocol
 from sim.topology.policy.verdict import Oracle, oracle_of
 
 
-def isolated(context: Verification) -> Iterator[Result]:
-    platform = context.once(deployed)
-    recorder = platform.recorder.of(ops.ISOLATED)
-    cluster = platform.cluster
+def isolated(context: Verification) -> None:
+    platform, remit = context.once(deployed), context.options.shared
+    recorder, cluster = platform.recorder.of(ops.ISOLATED), platform.cluster
     if why := cluster.left_out.get(Activity.LEDGERS):
-        yield left_out(Step.ISOLATED, "the buckets", why)
+        recorder.leave_out("the buckets", why)
     else:
         platform.say("trying the buckets")
-        try_buckets(platform, recorder)
-        yield from judge_buckets(recorder.observations(ops.STARTS, ops.ISOLATED), platform.inventory, context.topology)
+        try_buckets(platform, recorder, remit.consent if remit else None)
     if why := cluster.left_out.get(Activity.PROBE):
-        yield left_out(Step.ISOLATED, "the connections between pods", why)
+        recorder.leave_out("the connections between pods", why, owed=True)
         return
     if cluster.shared:
-        yield left_out(Step.ISOLATED, "connections from other namespaces", "sim's pods are in one of the platform's")
+        recorder.leave_out("connections from other namespaces", "sim's pods are in one of the platform's")
 
     platform.say("probing between the pods")
+    recorder.record(ops.PARTS, "", Outcome.OK, parts=_parts(context))
     stranger, canary = canary_pods(platform)
     # A pod that is not ready has its address and its policies too, and may be unready because of them.
     pods = {str(each.id): pod for each in platform.workloads if (pod := probed_pod(platform.view, each))}
-    with probing_from(cluster.api, [*pods.values(), stranger], cluster.probe_image, also_to=[canary]) as prober:
+    sources = dict(pods)
+    for workload in (each for each in platform.workloads if cluster.shared and str(each.id) in pods):
+        if why := why_not_probed_from(platform.view, workload):
+            recorder.leave_out(f"the connections from {workload.id}", why, owed=True)
+            del sources[str(workload.id)]
+        else:
+            cluster.permit(Effect.ADDS_TEST_DATA, workload.namespace)
+    targets = [canary, *pods.values()]
+    with probing_from(cluster.api, [*sources.values(), stranger], cluster.probe_image, also_to=targets) as prober:
         closed_as = try_canary(platform, recorder, prober, stranger, canary)
-        sources = pods if cluster.shared else pods | {ops.STRANGER: stranger}
-        _probe_all(platform, recorder, prober, sources, rejects=closed_as in REJECTED)
-        try_host_names(platform, recorder, prober, pods, platform.inventory.hosts)
-    seen = recorder.observations(ops.ISOLATED)
-    yield from judge_isolated(seen, platform.inventory, context.topology, _parts(context))
-    yield from judge_needs(seen, platform.inventory)
+        from_outside = {} if cluster.shared else {ops.STRANGER: stranger}
+        ends = _Ends(sources | from_outside, pods)
+        _probe_all(platform, recorder, prober, ends, rejects=closed_as in REJECTED)
+        try_host_names(platform, recorder, prober, sources, platform.inventory.hosts)
+
+
+def why_not_probed_from(view: View, workload: Workload) -> str:
+    """In the user's cluster. An ephemeral container cannot be removed from its pod."""
+    mesh = next(filter(None, map(mesh_of, view.pods(workload))), "")
+    return why_spared(view, workload) or (accepts_everything(mesh) if mesh else "")
+
+
+@dataclass(frozen=True, slots=True)
+class _Ends:
+    """Workload → its pod."""
+
+    sources: Mapping[str, Object]
+    targets: Mapping[str, Object]
 
 
 def _parts(context: Verification) -> dict[str, str]:
@@ -72,7 +89,7 @@ def _parts(context: Verification) -> dict[str, str]:
 
 def probed_pod(view: View, workload: Workload) -> Object | None:
     """One for all: they have the same labels."""
-    pods = [] if workload.runs_to_completion else [pod for pod in view.pods(workload) if label_of(pod) != NEVER]
+    pods = [] if workload.runs_to_completion else view.pods(workload)
     placed = [pod for pod in pods if pod["status"].get("podIP") and not is_ending(pod) and not has_ended(pod)]
     return max(placed, key=is_ready, default=None)
 
@@ -113,30 +130,33 @@ class _Policies:
         return {"allowed": True, "admitted_by": [n for n in isolating if self._alone[n].decide(*ends).ingress.rule]}
 
 
-def _probe_all(
-    platform: Deployed, recorder: Recorder, prober: PodProber, pods: Mapping[str, Object], *, rejects: bool
-) -> None:
+def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: _Ends, *, rejects: bool) -> None:
     """``rejects``: the network answers what it denies, so a refusal by a port that is open is a policy's."""
+    pods = {**ends.targets, **ends.sources}
     policies = _Policies(platform, list(pods.values()))
     edges = {
         Edge(full_name(pods[source]), full_name(pods[str(target.id)]), Protocol.TCP, port): (source, str(target.id))
         for target in platform.workloads
         if str(target.id) in pods
         for port in _ports(platform, target, pods[str(target.id)])
-        for source in pods
+        for source in ends.sources
         if source != str(target.id)
     }
+    if not edges and all(str(each.id) in pods for each in platform.workloads if _may_listen(platform, each)):
+        recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)
     answers: dict[Edge, Answer] = dict(
         zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True)
     )
     doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
     answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
-    inside = sorted({replace(edge, source=edge.target) for edge in edges}) if rejects else []
+    with_prober = set(map(full_name, ends.sources.values()))
+    inside = sorted({replace(edge, source=edge.target) for edge in edges if rejects and edge.target in with_prober})
     is_open = {
         (e.target, e.port)
         for e, a in zip(inside, probe_twice(prober, inside), strict=True)
         if a.reach is Reach.CONNECTED
     }
+    is_open |= {(e.target, e.port) for e, a in answers.items() if a.reach is Reach.CONNECTED}
     for edge, (source, target) in edges.items():
         reach = answers[edge].reach
         if rejects and reach in REJECTED:
@@ -145,6 +165,12 @@ def _probe_all(
             reach = Reach.DROPPED
         detail = {"source": source, "port": edge.port, "reach": reach.value, **policies.said_of(edge)}
         recorder.record(ops.PROBE, target, outcome_of(reach is not Reach.PROBER_FAILED), actor="prober", **detail)
+
+
+def _may_listen(platform: Deployed, workload: Workload) -> bool:
+    selected = any(workload.id == one.id for each in platform.inventory.services for one in each.workloads)
+    is_server = any(each.workload.id == workload.id for each in platform.inventory.servers)
+    return not workload.runs_to_completion and (selected or is_server or any(one.ports for one in workload.containers))
 
 
 def _ports(platform: Deployed, workload: Workload, pod: Object) -> list[int]:

@@ -4,78 +4,113 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator, Sequence
+from functools import partial
 
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import Activity, is_stand_in
 from sim.backends.kubernetes.probing.prober import full_name
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.preview import own_objects
+from sim.checks.verify.live.drill_facts import Reason
+from sim.checks.verify.result import Step
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.context import LiveOptions
-from sim.run.verify.live import caution, disruptions
-from sim.run.verify.live.finding import find_workloads
-from sim.run.verify.live.isolating import probed_pod
+from sim.run.verify.drills.drill import Target
+from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
+from sim.run.verify.drills.sparing import effect_on
+from sim.run.verify.drills.survey import Survey, read_pdbs
+from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.live import caution
+from sim.run.verify.live.buckets import object_stores, own_name
+from sim.run.verify.live.finding import find_workloads, secrets_of
+from sim.run.verify.live.isolating import probed_pod, why_not_probed_from
+from sim.run.verify.live.ledger_keeping import own_suffix
 from sim.run.verify.live.view import View
 
 
-def preview(inventory: Inventory, remit: Remit, options: LiveOptions) -> list[str]:
+def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: LiveOptions) -> list[str]:
     """Only reads."""
     api, stopping = KubernetesApi(Context(remit.consent.context)), threading.Event()
     try:
         view = View(Cache(api, stopping, tuple(remit.consent.namespaces)))
         view.wait_until_synced()
-        return [*own_objects(api, remit), *_lines(inventory, remit, options, view)]
+        return [*own_objects(api, remit), *_lines(api, view, inventory, remit, steps), *_load(remit, options)]
     finally:
         stopping.set()
 
 
-def _lines(inventory: Inventory, remit: Remit, options: LiveOptions, view: View) -> Iterator[str]:
+def _lines(api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, steps: Sequence[Step]) -> Iterator[str]:
     notes: list[str] = []
     found = find_workloads(inventory, view, remit.consent.namespaces, notes.append)
-    present = [each for each in found.inventory.workloads if each.id in found.present and each.replicas]
-    drilled = [each for each in present if not caution.is_spared(view, each)]
-    servers = [
-        each for each in found.inventory.servers if each.workload in present and not is_stand_in(each.container.image)
-    ]
+    inventory = found.inventory
+    if remit.does(Activity.LEDGERS):  # a server's settings may be in one
+        pods = [pod for each in inventory.workloads if each.id in found.present for pod in view.pods(each)]
+        inventory = inventory.with_objects(secrets_of(api, pods))
+    present = [each for each in inventory.workloads if each.id in found.present and each.replicas]
+    servers = [each for each in inventory.servers if each.workload in present and not is_stand_in(each.container.image)]
     yield from _part("Not deployed there", [str(each) for each in found.absent])
     yield from _part("Not healthy, so no drill would start", [each.name for each in caution.unhealthy(view, present)])
-    yield from _part("Spared", [each.name for each in present if each not in drilled])
     yield from _part("Differences from the manifests", notes)
+    yield from _part("Reads the Secrets that the pods use", [""] * remit.does(Activity.LEDGERS))
+    if Step.ISOLATED in steps:
+        yield from _probes(view, remit, present, servers)
+    if Step.SURVIVES in steps:
+        drills = allowed_drills(DRILLS, remit.consent)
+        pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
+        survey = Survey(view, inventory, servers, pdbs, remit.consent)
+        yield from plan_lines(plan(drills, survey, present), survey, remit)
+
+
+def _probes(view: View, remit: Remit, present: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
+    if remit.does(Activity.LEDGERS):
+        stores = [each for each in object_stores(servers) if not caution.why_spared(view, each.workload)]
+        written = [f"{each.workload.name}: {own_name(remit.consent, each)}" for each in stores]
+        yield from _part("Creates a bucket, and an object of the same name in each bucket; undo: deleted", written)
     if remit.does(Activity.PROBE):
-        probed = [full_name(pod) for each in present if (pod := probed_pod(view, each))]
+        sources = (each for each in present if not why_not_probed_from(view, each))
+        probed = [full_name(pod) for each in sources if (pod := probed_pod(view, each))]
         yield from _part("Creates the pods sim-stranger and sim-canary, and the NetworkPolicy sim-to-canary", [""])
         yield from _part("Probes from an ephemeral container, whose entry stays until the pod is replaced", probed)
-    if remit.does(Activity.LEDGERS):
-        written = [
-            f"{each.workload.name}: {own.entries} in {own.place}" for each in servers if (own := each.store.ledger)
-        ]
-        yield from _part("Reads the pods' Secrets, and writes; undo: deleted", written)
-    yield from _faults(remit, view, drilled, servers)
+
+
+def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iterator[str]:
+    servers = servers_hit(planned, survey) if remit.does(Activity.LEDGERS) else []
+    suffix = partial(own_suffix, remit.consent)
+    written = [
+        f"{each.workload.name}: {own.entries} in {own.place}, marked {suffix(each.workload.namespace)}"
+        for each in servers
+        if (own := each.store.ledger) and not each.obstacle
+    ]
+    yield from _part("Writes ledgers; undo: deleted", written)
+    for each in planned:
+        drill = each.drill
+        lines = [_target(target, effect_on(drill, survey, target.workload)) for target in each.targets]
+        lines += (f"spares {one.id}: {why.why}{_lifted(one, why)}" for one, why in each.spared)
+        yield from _part(f"Drill {drill.name!r}: {drill.does}; undo: {drill.undo}", lines)
+    if any(each.targets for each in planned):
+        yield from ("", "A pod that a drill has replaced is represented by its successor in the later ones.")
+        yield "The run does less if a workload fails a drill, or its labels, volumes or PDB change; never more."
+
+
+def _target(target: Target, effect: Effect) -> str:
+    where = f" on {target.node}" * bool(target.node)
+    risk = "; ITS DATA MAY BE LOST" * (effect is Effect.CHANGES_USER_DATA)
+    return (
+        f"hits {target.workload.id}: {'the primary among ' * target.only_primary}{', '.join(target.pods)}{where}{risk}"
+    )
+
+
+def _lifted(workload: Workload, reason: Reason) -> str:
+    return f" (unless --disposable {workload.namespace})" * reason.unless_disposable
+
+
+def _load(remit: Remit, options: LiveOptions) -> Iterator[str]:
     if remit.does(Activity.LOAD) and options.url:
         pods = ["sim-load-leader", *(f"sim-load-{n}" for n in range(1, (options.workers or 1) + 1))]
         yield from _part(f"Sends requests to {options.url} from pods that end by themselves", pods)
-
-
-def _faults(remit: Remit, view: View, drilled: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:
-    def first_pods(workloads: Sequence[Workload]) -> list[str]:
-        return [full_name(pod) for each in workloads for pod in view.ready_pods(each)[:1]]
-
-    if remit.does(Activity.KILL):
-        killed = first_pods([each for each in drilled if any(server.workload is each for server in servers)])
-        yield from _part("Kills the server, from an ephemeral container; undo: the kubelet restarts it", killed)
-    if remit.does(Activity.DRAIN):
-        evictable = [each for each in drilled if each.id.kind != "DaemonSet"]
-        node, on_node = disruptions.busiest_node(view, evictable, remit.consent.nodes.__contains__)
-        evicted = [full_name(pod) for each in on_node for pod in view.pods(each) if pod["spec"].get("nodeName") == node]
-        yield from _part(f"Cordons {node} and evicts; undo, stored first: {node} is uncordoned", evicted)
-    if remit.does(Activity.DELETE):
-        yield from _part("Deletes the pod, or its successor; undo: its controller replaces it", first_pods(drilled))
-    if remit.does(Activity.ROLL_OUT):
-        restarted = [each for each in drilled if disruptions.can_roll_out(view, each)]
-        undos = [disruptions.rollout_undo(view.controller(each), "").what for each in restarted]
-        yield from _part(f"Sets {disruptions.RESTARTED}; undo, stored first, if the rollout does not finish", undos)
 
 
 def _part(heading: str, items: Sequence[str]) -> list[str]:

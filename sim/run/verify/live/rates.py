@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from contextlib import closing, suppress
 from dataclasses import replace
 
@@ -12,9 +11,6 @@ from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.fast import judge_fast
-from sim.checks.verify.live.left_out import left_out
-from sim.checks.verify.result import Result, Step
 from sim.errors import SimError
 from sim.history import History, Outcome, only
 from sim.manifests.discover.model import Server
@@ -32,12 +28,12 @@ _LEDGER = "rate"
 _OF_ACCOUNTS = ("_USER", "_PASS", "_PASSWORD", "_DATABASE")
 
 
-def fast_enough(context: Verification) -> Iterator[Result]:
+def fast_enough(context: Verification) -> None:
     platform = context.once(deployed)
     recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
     measured: dict[str, str] = {}
     if platform.cluster.shared:
-        yield left_out(Step.FAST, "the servers' rates", "they would be those of the API server's port-forward")
+        recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
     for server in () if platform.cluster.shared else platform.real_servers():
         subject, settings = str(server.workload.id), _settings(server)
         if server.workload.id not in running:
@@ -49,11 +45,9 @@ def fast_enough(context: Verification) -> Iterator[Result]:
         elif _measure(platform, recorder, server):
             measured[settings] = subject
     if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
-        yield left_out(Step.FAST, "the HTTP load", why, on_purpose=False)
+        recorder.leave_out("the HTTP load", why, on_purpose=False)
     elif context.options.url:
         load_service(platform, recorder, context.options)
-    if (seen := recorder.observations(ops.FAST)) or not platform.cluster.shared:
-        yield from judge_fast(seen, platform.inventory, context.topology)
 
 
 def _settings(server: Server) -> str:

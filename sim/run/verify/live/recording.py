@@ -6,6 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from sim.checks.verify.live import operations as ops
 from sim.clock import Clock
 from sim.history import History, Observation, Outcome
 from sim.support.redaction import redact
@@ -35,6 +36,10 @@ class Recorder:
 
     def record(self, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any) -> None:
         self.record_at(self.clock.now_s(), op, target, outcome, actor=actor, **detail)
+
+    def leave_out(self, what: str, why: str, *, on_purpose: bool = True, owed: bool = False) -> None:
+        """``owed``: unless the step has other evidence, it is UNKNOWN. See :func:`.left_out.left_out` for the rest."""
+        self.record(ops.LEFT_OUT, "", outcome_of(on_purpose), what=what, why=why, owed=owed)
 
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any

@@ -13,16 +13,14 @@ from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import Activity, DrilledCluster, Provided
 from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
-from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of
+from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, namespace_of
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.left_out import left_out
-from sim.checks.verify.live.starts import judge_starts
-from sim.checks.verify.result import Result, Step
+from sim.checks.verify.live.judging import Evidence
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.manifests.read.kinds import is_cluster_wide
+from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
@@ -30,6 +28,8 @@ from sim.run.verify.live.adapting import Supply, adapt, wanted_image
 from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.finding import find_workloads, secrets_of
+from sim.run.verify.live.mesh import accepts_everything
+from sim.run.verify.live.operators import made_by_operators
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.view import View
 from sim.support.waiting import poll
@@ -39,13 +39,9 @@ _STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0
 _ESTABLISHED_S = 10.0
 
 
-def starts(context: Verification) -> Iterator[Result]:
-    platform = context.once(deployed)
-    if remit := context.options.shared:
-        yield from (left_out(Step.STARTS, f"the namespace {name}", why) for name, why in remit.consent.refused.items())
-    for known in platform.absent:
-        yield left_out(Step.STARTS, str(known), "it is not deployed in this cluster", on_purpose=False)
-    yield from judge_starts(platform.recorder.observations(ops.STARTS), platform.inventory)
+def starts(context: Verification) -> None:
+    """Every live step needs the workloads, so the first of them records how they start."""
+    context.once(deployed)
 
 
 @contextmanager
@@ -60,7 +56,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
         recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS)
         relay = undo.enter_context(relay_in(cluster))
-        platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say)
+        platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say, context.notes.append)
+        context.evidence = lambda: Evidence(tuple(history), platform.inventory, context.topology)
         (_find if cluster.shared else _deploy)(context, platform)
         _try_services(platform)
         yield platform
@@ -78,7 +75,11 @@ def _deploy(context: Verification, platform: Deployed) -> None:
 def _find(context: Verification, platform: Deployed) -> None:
     cluster = platform.cluster
     found = find_workloads(context.inventory, platform.view, cluster.namespaces, context.notes.append)
-    platform.inventory, platform.absent = found.inventory, found.absent
+    platform.inventory = found.inventory
+    for name, why in context.options.shared.consent.refused.items() if context.options.shared else ():
+        platform.recorder.leave_out(f"the namespace {name}", why)
+    for known in found.absent:
+        platform.recorder.leave_out(str(known), "it is not deployed in this cluster", on_purpose=False)
     platform.provided = {
         each.id: {container.name: cluster.image_for(container.image) for container in each.containers}
         for each in found.inventory.workloads
@@ -111,6 +112,7 @@ class _Start:
     platform: Deployed
     objects: Mapping[ObjectId, Object]
     refused: set[ObjectId] = field(default_factory=set)
+    built_in: set[str] = field(default_factory=set)
     applied_s: dict[ObjectId, float] = field(default_factory=dict)
     ready_s: dict[ObjectId, float] = field(default_factory=dict)
 
@@ -119,6 +121,7 @@ class _Start:
         servers = {each.workload.id: each.workload for each in platform.real_servers()}
         later = {each.id for each in platform.workloads if each.id not in servers and any(self._images(each))}
         self.context.say(f"applying {len(self.objects)} objects")
+        self.built_in = {each["name"] for each in platform.cluster.api.request("GET", "/apis").json()["groups"]}
         self._create_namespaces()
         self._apply(self.objects.keys() - later)
         self._admit_relay()
@@ -138,6 +141,8 @@ class _Start:
 
     def _settle(self) -> None:
         platform = self.platform
+        detail: Object = {"shared": platform.cluster.shared, "command": self.context.local_command}
+        platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
         self._read_secrets()
         for workload in self._accepted(platform.workloads):
@@ -179,7 +184,9 @@ class _Start:
             except Refused as error:
                 self.refused.add(known)
                 no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
-                recorder.record(ops.APPLY, str(known), Outcome.FAILED, message=error.evidence, no_kind=no_kind)
+                is_built_in = "." not in known.group or (known.group in self.built_in and not is_custom(known))
+                detail: Object = {"message": error.evidence, "no_operator": no_kind and not is_built_in}
+                recorder.record(ops.APPLY, str(known), Outcome.FAILED, **detail)
 
     def _is_up(self, workload: Workload) -> bool:
         platform = self.platform
@@ -207,6 +214,7 @@ class _Start:
             platform.cluster.api, [pod for each in platform.workloads for pod in platform.view.pods(each)]
         )
         self.platform.inventory = self.platform.inventory.with_objects(found)
+        self.platform.read_secrets = {(namespace_of(each), name_of(each)) for each in found}
         self.context.secrets |= self.platform.inventory.secrets
         self.platform.recorder = self.platform.recorder.of(ops.STARTS)
 
@@ -220,8 +228,10 @@ class _Start:
         applied_s = self.applied_s.get(workload.id)
         if cause is not None:
             detail = platform.described(workload, cause)
+            if not platform.cluster.shared:
+                detail |= made_by_operators(platform.inventory, workload, cause.message)
         elif workload.runs_to_completion and pods:  # a script may succeed although its commands have failed
-            detail = {"log": platform.log(workload.namespace, name_of(pods[-1]), workload.containers[0].name)}
+            detail = {"log": platform.log(workload, name_of(pods[-1]), workload.containers[0].name)}
         else:
             detail = self._crash(workload, pods)
         platform.recorder.record(
@@ -233,6 +243,7 @@ class _Start:
             after_s=round(ready_s - applied_s, 1) if applied_s and any(provided.values()) else None,
             restarts=sum(each["restartCount"] for each in states),
             fidelity=platform.fidelity(workload).value,
+            own_program=platform.runs_own_program(workload),
             stand_ins=[name for name, each in provided.items() if each is None],
             versions={name: each.version for name, each in provided.items() if each and each.version},
             **detail,
@@ -246,8 +257,8 @@ class _Start:
                 ended = state.get("lastState", {}).get("terminated", {})
                 code = ended.get("exitCode", 0)
                 if code not in ENDED_BY_PROBE or ended.get("reason") == "OOMKilled":
-                    log = self.platform.log(workload.namespace, name_of(pod), state["name"], previous=True)
-                    return {"exit_code": code, "log": log}
+                    log = self.platform.log(workload, name_of(pod), state["name"], previous=True)
+                    return {"exit_code": code, "ended_at": ended.get("finishedAt", ""), "log": log}
         return {}
 
 
@@ -258,6 +269,7 @@ def _try_services(platform: Deployed) -> None:
         (service, port)
         for service in platform.inventory.services
         if not service.headless and any(each.id in running for each in service.workloads)
+        if not _is_behind_a_proxy(platform, service)
         for port in service.ports
         if port.protocol == "TCP"
     ]
@@ -272,11 +284,20 @@ def _try_services(platform: Deployed) -> None:
     wait = partial(poll, still_refusing, platform.recorder.clock, poll_s=0.5)
     wait(deadline_s=_STAND_IN_LISTENS_S, satisfied=lambda left: not left)
     wait(deadline_s=_PROGRAM_LISTENS_S, satisfied=lambda left: all(stand_ins[n] for n in left))
+    platform.cluster.require_leave()
     for (service, port), refusal, stand_in in zip(asked, refusals.values(), stand_ins, strict=True):
         outcome = outcome_of(not refusal)
         platform.recorder.record(
             ops.SERVICE_PORT, str(service.id), outcome, port=port.number, message=refusal, stand_in=stand_in
         )
+
+
+def _is_behind_a_proxy(platform: Deployed, service: Service) -> bool:
+    """Then its ports are not tried, here or during the drills."""
+    mesh = next(filter(None, map(platform.mesh, service.workloads)), "")
+    if mesh:
+        platform.recorder.leave_out(f"the ports of {service.id}", accepts_everything(mesh))
+    return bool(mesh)
 
 
 def _refusal(platform: Deployed, service: Service, port: ServicePort) -> str:

@@ -1,36 +1,41 @@
-"""Step 5: disrupts the workloads in four ways, while ledgers are written and Services are sampled."""
+"""Step 5: follows the plan of drills, while ledgers are written and Services are sampled."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, field
 from functools import partial
-from typing import TypeVar
 
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
 from sim.actions.machine_load import OutsideShare
-from sim.backends.kubernetes.drilled import Activity, apply_undo
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.drilled import Activity, Work
+from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.shared.consent import Consent
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.drill_facts import DrillFacts
-from sim.checks.verify.live.left_out import left_out
+from sim.checks.verify.live.drill_facts import Reason
 from sim.checks.verify.live.subjects import counted
-from sim.checks.verify.live.survives import judge_survives, lost_with_its_pod
-from sim.checks.verify.result import Result, Step
+from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.context import Verification
-from sim.run.verify.live import caution, disruptions
+from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
+from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
+from sim.run.verify.drills.sparing import effect_on, reason_to_spare
+from sim.run.verify.drills.survey import Survey, read_pdbs
+from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.live import caution
+from sim.run.verify.live.adapting import node_bound_volume
 from sim.run.verify.live.causes import Cause
 from sim.run.verify.live.deployed import Deployed
-from sim.run.verify.live.disruptions import Hit, Hits
-from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger
+from sim.run.verify.live.ledger_keeping import Ledgers, keeping_ledgers
+from sim.run.verify.live.ledgers import open_ledger
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.sampling import answering_port, sampling
 from sim.run.verify.live.starting import deployed
@@ -40,175 +45,187 @@ _WRITES_PER_S = 5.0
 _BEFORE, _AFTER = 15, 3
 """How many answers each workload gives before a disruption, and after it has recovered."""
 _BASELINE_S = 60.0
-_AT_ONCE = 16
-_ACTIVITIES = {
-    ops.KILL: Activity.KILL,
-    ops.DRAIN: Activity.DRAIN,
-    ops.DELETE: Activity.DELETE,
-    ops.ROLLOUT: Activity.ROLL_OUT,
-}
-_FACTS = {
-    ops.KILL: DrillFacts("its process was killed", replaces_pod=False),
-    ops.DRAIN: DrillFacts(
-        "a drain deleted its pod",
-        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
-    ),
-    ops.DELETE: DrillFacts("its pod was deleted"),
-    ops.ROLLOUT: DrillFacts(
-        "a rollout replaced its pod",
-        not_back="Its rollout does not finish",
-        all_at_once_fix="Use the strategy RollingUpdate with maxUnavailable: 0.",
-    ),
-}
-_T = TypeVar("_T")
-_Disruption = Callable[[Deployed, Sequence[Workload]], Hits]
+_PDB_FOLLOWS_S = 15.0
+"""A PDB's status follows its pods with a delay."""
 
 
-def survives(context: Verification) -> Iterator[Result]:
-    platform = context.once(deployed)
-    remit = context.options.shared
-    drills = _Drills(platform, remit.limits.error_percent if remit else 100.0)
-    for activity in (Activity.LEDGERS, *_ACTIVITIES.values()):
-        if why := platform.cluster.left_out.get(activity):
-            yield left_out(Step.SURVIVES, f"to {activity}", why)
-    try:
-        drills.run()
-    finally:  # also after Ctrl-C or a fault of the rig: the drills that were finished count
-        platform.recorder.history.flush()
-        yield from judge_survives(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
+def survives(context: Verification) -> None:
+    platform, remit = context.once(deployed), context.options.shared
+    consent, recorder = remit.consent if remit else None, platform.recorder.of(ops.SURVIVES)
+    needed: Sequence[Work] = (Activity.LEDGERS, *(each.permissions for each in DRILLS))
+    for work in needed:
+        if why := platform.cluster.left_out.get(work):
+            recorder.leave_out(f"to {work}", why)
+    if remit:
+        caution.require_health(platform)
+    drills, running = allowed_drills(DRILLS, consent), platform.running()
+    survey = _survey(platform, consent, running if drills else ())
+    planned = plan(drills, survey, running)
+    _record_plan(platform, planned)
+    servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
+    with keeping_ledgers(platform, consent, servers) as ledgers:
+        platform.say("trying the ledgers")
+        ledgers.try_all(recorder, servers)
+        _Run(platform, survey, ledgers, running, remit.limits.error_percent if remit else 100.0).follow(planned)
+
+
+def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Workload]) -> Survey:
+    """With the PDBs of these workloads, once their status has settled."""
+
+    def read() -> Survey:
+        pdbs = read_pdbs(platform.cluster.api, {each.namespace for each in workloads})
+        return Survey(platform.view, platform.inventory, platform.real_servers(), pdbs, consent)
+
+    def has_settled(survey: Survey) -> bool:
+        return all(pdb.disruptions_allowed or pdb.never_allows for each in workloads for pdb in survey.pdbs_of(each))
+
+    return poll(read, platform.recorder.clock, deadline_s=_PDB_FOLLOWS_S, satisfied=has_settled, poll_s=1.0)
+
+
+def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
+    """A workload that every drill spares is no subject."""
+    recorder, running = platform.recorder.of(ops.SURVIVES), {each.id for each in platform.running()}
+    left_alone = set()
+    for each in planned:
+        for workload, reason in each.spared:
+            _record_spared(platform, each.drill, workload, reason)
+            left_alone.add(workload.id)
+    left_alone -= {target.workload.id for each in planned for target in each.targets}
+    for workload in (each for each in platform.workloads if not each.runs_to_completion and each.id not in left_alone):
+        port = answering_port(platform, workload)
+        recorder.record(
+            ops.SUBJECT,
+            str(workload.id),
+            outcome_of(workload.id in running),
+            wanted=platform.view.wanted(workload),
+            fidelity=platform.fidelity(workload).value,
+            service=port[0].id.name if port else "",
+            real_server=any(each.workload.id == workload.id for each in platform.real_servers()),
+            mesh=platform.mesh(workload),
+            node_bound=node_bound_volume(platform.inventory, workload),
+        )
+
+
+def _record_spared(platform: Deployed, drill: Drill, workload: Workload, reason: Reason) -> None:
+    detail: Object = {"drill": drill.name, "facts": asdict(drill.facts), "wanted": platform.view.wanted(workload)}
+    platform.recorder.of(ops.SURVIVES).record(ops.SPARED, str(workload.id), Outcome.OK, reason=asdict(reason), **detail)
 
 
 @dataclass(slots=True)
-class _Drills:
+class _Run:
+    """It hits only what the plan names, and less where a workload has failed or changed since."""
+
     platform: Deployed
+    survey: Survey
+    ledgers: Ledgers
+    running: list[Workload]
     most_error_percent: float
-    running: list[Workload] = field(default_factory=list)
-    ledgers: dict[ObjectId, Server] = field(default_factory=dict)
 
-    def run(self) -> None:
-        """A start can take a minute, so no workload is disrupted in a way that would show nothing new."""
+    def follow(self, planned: Sequence[Planned]) -> None:
         platform = self.platform
-        if platform.cluster.shared:
-            caution.require_health(platform)
-        self._prepare()
-        servers = {each.workload.id for each in platform.real_servers()}
-        self._drill(ops.KILL, [each for each in self._settled() if each.id in servers], disruptions.kill)
+        programs = (each for each in self.running if not (self.survey.server_of(each) or platform.has_stand_in(each)))
+        apart = {each.id for each in programs if each.replicas > 1}
+        for each in planned:
+            first = [target for target in each.targets if each.drill.in_two_turns and target.workload.id in apart]
+            for turn in (first, [target for target in each.targets if target not in first]):
+                self._drill(each.drill, self._still_wanted(turn))
+        self._settle()
 
-        evictable = [each for each in self._settled() if each.id.kind != "DaemonSet"]
-        node, on_node = disruptions.busiest_node(platform.view, evictable, platform.cluster.may_drain)
-        drained = self._drill(ops.DRAIN, on_node, partial(disruptions.drain, node=node))
+    def _still_wanted(self, targets: Sequence[Target]) -> list[Target]:
+        """A server that has lost writes would show nothing new, and in the user's cluster it might lose more."""
+        self._settle()
+        lost = lost_with_its_pod(of_drills(self.platform.recorder.history), self.platform.inventory)
+        running = {each.id for each in self.running if str(each.id) not in lost or self._is_disposable(each)}
+        return [each for each in targets if each.workload.id in running]
 
-        # The eviction of a workload's only pod was its deletion.
-        deleted = {
-            each.id for each in on_node if each.replicas == 1 and each.id in drained and not drained[each.id].refusal
-        }
-        self._in_two_turns(ops.DELETE, lambda each: each.id not in deleted, disruptions.delete)
+    def _is_disposable(self, workload: Workload) -> bool:
+        return self.platform.cluster.shared and self.survey.allows(Effect.CHANGES_USER_DATA, workload)
 
-        lost = lost_with_its_pod(platform.recorder.observations(*ops.OF_SURVIVES), platform.inventory)
-        self._in_two_turns(
-            ops.ROLLOUT,
-            lambda each: str(each.id) not in lost and disruptions.can_roll_out(platform.view, each),
-            disruptions.roll_out,
-        )
-        self._settled()
-
-    def _settled(self) -> list[Workload]:
-        """Those that run, once the clients of a server that was disrupted are ready again."""
+    def _settle(self) -> None:
+        """Waits until the clients of a server that was disrupted are ready again."""
         causes = self.platform.wait_for(self.running, self.platform.view.is_complete, "settling")
         for workload in (each for each in self.running if each.id in causes):
             detail = self.platform.described(workload, causes[workload.id])
             self.platform.recorder.of(ops.SURVIVES).record(ops.DROPPED_OUT, str(workload.id), Outcome.FAILED, **detail)
         self.running = [each for each in self.running if each.id not in causes]
-        return self.running
 
-    def _in_two_turns(self, name: str, is_hit: Callable[[Workload], bool], disrupt: _Disruption) -> None:
-        """A real program with several pods goes apart from the servers, or their outage would look like its own."""
-        platform, servers = self.platform, {each.workload.id for each in self.platform.real_servers()}
-        programs = (each for each in self.running if each.id not in servers and not platform.has_stand_in(each))
-        apart = {each.id for each in programs if each.replicas > 1}
-        for first in (True, False):
-            self._drill(name, [w for w in self._settled() if is_hit(w) and (w.id in apart) == first], disrupt)
-
-    def _prepare(self) -> None:
-        platform, recorder = self.platform, self.platform.recorder.of(ops.SURVIVES)
-        platform.say("trying the ledgers")
-        spared = [
-            each for each in platform.workloads if platform.cluster.shared and caution.is_spared(platform.view, each)
-        ]
-        self.running = [each for each in platform.running() if each not in spared]
-        running = {each.id for each in self.running}
-        for workload in (each for each in platform.workloads if not each.runs_to_completion and each not in spared):
-            port = answering_port(platform, workload)
-            recorder.record(
-                ops.SUBJECT,
-                str(workload.id),
-                outcome_of(workload.id in running),
-                wanted=platform.view.wanted(workload),
-                fidelity=platform.fidelity(workload).value,
-                service=port[0].id.name if port else "",
-                real_server=any(each.workload.id == workload.id for each in platform.real_servers()),
-            )
-        first = {each.workload.id: each for each in reversed(platform.real_servers()) if each.workload.id in running}
-        first = {} if Activity.LEDGERS in platform.cluster.left_out else first
-        usable = _at_once(partial(try_ledger, platform, recorder), list(first.values()))
-        self.ledgers = {known: server for (known, server), works in zip(first.items(), usable, strict=True) if works}
-
-    def _drill(self, name: str, workloads: Sequence[Workload], disrupt: _Disruption) -> Hits:
-        platform, hits = self.platform, dict[ObjectId, Hit]()
-        if not workloads or _ACTIVITIES[name] in platform.cluster.left_out:
-            return {}
+    def _drill(self, drill: Drill, targets: Sequence[Target]) -> None:
+        platform = self.platform
         if not platform.cluster.shared:
-            return self._hit(name, workloads, disrupt, lambda: None)
-        for batch in caution.in_batches(workloads, len(platform.workloads)):
+            self._attempt(drill, Attempt(platform, targets, lambda: None))
+            return
+        for batch in caution.in_batches(
+            targets, len(platform.workloads), lambda one: self.survey.pdbs_of(one.workload)
+        ):
             caution.require_health(platform)
-            bystanders = [each for each in platform.workloads if each not in batch]
+            allowed = self._still_allowed(drill, batch)
+            bystanders = [each for each in platform.workloads if all(each.id != one.workload.id for one in allowed)]
             with caution.watching_bystanders(platform, bystanders, self.most_error_percent) as check:
-                hits |= self._hit(name, batch, disrupt, check)
-        return hits
+                self._attempt(drill, Attempt(platform, allowed, check))
 
-    def _hit(self, name: str, workloads: Sequence[Workload], disrupt: _Disruption, check: Callable[[], None]) -> Hits:
-        platform, recorder = self.platform, self.platform.recorder.of(name)
-        platform.say(f"{name}: {counted(len(workloads), 'workload')}")
+    def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
+        """Labels, volumes and PDBs may have changed since the plan was made."""
+        survey = _survey(self.platform, self.survey.consent, [each.workload for each in targets])
+        allowed = []
+        for target in targets:
+            if reason := reason_to_spare(drill, survey, target.workload):
+                _record_spared(self.platform, drill, target.workload, reason)
+            else:
+                allowed.append(target)
+        return allowed
+
+    def _attempt(self, drill: Drill, attempt: Attempt) -> None:
+        platform, workloads, recovered = self.platform, attempt.workloads, set[ObjectId]()
+        if not workloads:
+            return
+        recorder = platform.recorder.of(drill.name)
+        platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
+        try:
+            recovery, causes = self._disturb(drill, attempt, recorder)
+            for workload in workloads:
+                recovery.record(recorder, drill, workload, causes.get(workload.id))
+            recovered = {each.id for each in workloads if each.id not in causes}
+            self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
+            with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
+                self.ledgers.take_inventories(
+                    recorder, [each.id for each in workloads if platform.view.ready_pods(each)]
+                )
+        finally:
+            with platform.cluster.cleaning_up():
+                drill.restore(attempt, recovered)
+
+    def _disturb(self, drill: Drill, attempt: Attempt, recorder: Recorder) -> tuple[_Recovery, dict[ObjectId, Cause]]:
+        platform, workloads = self.platform, attempt.workloads
         with ExitStack() as load:
             answers = {each.id: self._load(load, recorder, each) for each in workloads}
             load.callback(_stop_all, answers)
-            poll(
-                lambda: all(len(one.confirmed_sent_s) >= _BEFORE for each in answers.values() for one in each),
-                recorder.clock,
-                deadline_s=_BASELINE_S,
-            )
+
+            def has_baseline() -> bool:
+                platform.cluster.require_leave()
+                return all(len(one.confirmed_sent_s) >= _BEFORE for each in answers.values() for one in each)
+
+            poll(has_baseline, recorder.clock, deadline_s=_BASELINE_S)
             others = {each.id: platform.measure_outside_load([each]) for each in workloads if each.replicas > 1}
+            attempt.check()
+            for workload in workloads:
+                platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
+            recovery = _Recovery(platform, drill.inject(attempt), answers, others)
+            causes = platform.wait_for(workloads, recovery.is_done, drill.name, attempt.check)
             platform.cluster.require_leave()
-            hits = disrupt(platform, workloads)
-            recovery = _Recovery(platform, hits, answers, others)
-            causes = platform.wait_for(workloads, recovery.is_done, name, check)
             if blind := next((one.failure for each in answers.values() for one in each[:1] if one.failure), ""):
                 raise RigError(f"Stopped: sim's own measurements have failed. {blind}")
-        for workload in workloads:
-            recovery.record(recorder, workload, causes.get(workload.id))
-            if undo := hits[workload.id].undo:
-                if workload.id in causes:
-                    apply_undo(platform.cluster.api, undo)
-                platform.cluster.forget(undo)
-        self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
-        serving = [each.id for each in workloads if platform.view.ready_pods(each)]
-        _at_once(partial(self._inventory, recorder), [self.ledgers[each] for each in serving if each in self.ledgers])
-        return hits
+        return recovery, causes
 
     def _load(self, load: ExitStack, recorder: Recorder, workload: Workload) -> list[Progress]:
         """A ledger's own connection shows whether its server answers; bare connections would only fill its log."""
-        platform, server = self.platform, self.ledgers.get(workload.id)
+        platform, server = self.platform, self.ledgers.usable.get(workload.id)
         port = None if server else answering_port(platform, workload)
         running = [load.enter_context(sampling(platform, recorder, workload, port))]
         if server is not None:
-            name = _ledger_name(recorder.part)
+            name = self.ledgers.name(server, recorder.part)
             entries = Entries(ledger_ops.WRITE, str(workload.id), name, _WRITES_PER_S)
             running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
         return running
-
-    def _inventory(self, recorder: Recorder, server: Server) -> None:
-        with closing(open_ledger(self.platform, server, _ledger_name(recorder.part))) as store:
-            take_inventory(recorder, server, store)
 
 
 @dataclass(slots=True)
@@ -235,7 +252,7 @@ class _Recovery:
         _stop_all({workload.id: self.answers[workload.id]})  # the others need the cores
         return True
 
-    def record(self, recorder: Recorder, workload: Workload, cause: Cause | None) -> None:
+    def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: Cause | None) -> None:
         """In the form of every fault's history: its injection, and its healing."""
         hit: Hit = self.hits[workload.id]
         record = partial(recorder.record_at, op=ledger_ops.FAULT, target=str(workload.id), actor="fault")
@@ -246,7 +263,8 @@ class _Recovery:
             phase=INJECT,
             evidence=hit.refusal or hit.evidence,
             by_budget=hit.by_budget,
-            facts=asdict(_FACTS[recorder.part]),
+            stranded=hit.stranded,
+            facts=asdict(drill.facts),
         )
         if _stays_gone(self.platform, workload):
             cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
@@ -256,7 +274,8 @@ class _Recovery:
             share = self.outside_share.get(workload.id)
             record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, outside_share=share)
         else:
-            detail = {"evidence": cause.message, **self.platform.described(workload, cause)}
+            detail = self.platform.described(workload, cause)
+            detail["evidence"] = detail["message"]
             record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
 
 
@@ -264,20 +283,8 @@ def _stays_gone(platform: Deployed, workload: Workload) -> bool:
     return workload.id.kind == "Pod" and not platform.view.pods(workload)
 
 
-def _ledger_name(drill: str) -> str:
-    return drill.rpartition(" ")[2]
-
-
 def _stop_all(answers: Mapping[ObjectId, Sequence[Progress]]) -> None:
     """Each may be in a write that has to time out, so all are told before the first is waited for."""
     for each in answers.values():
         for progress in each:
             progress.stop.set()
-
-
-def _at_once(work: Callable[[Server], _T], servers: Sequence[Server]) -> list[_T]:
-    pool = ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger")
-    try:
-        return list(pool.map(work, servers))
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)  # Ctrl-C does not wait for a server's time-out

@@ -20,6 +20,7 @@ from sim.backends.kubernetes.resources import (
     Object,
     name_of,
     namespace_of,
+    uid_of,
 )
 from sim.errors import RigError
 from sim.manifests.discover.model import Service, ServicePort, Workload
@@ -27,6 +28,7 @@ from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
 
 CONTROLLERS = {each.kind: each for each in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}
 _SYNCED_S = 60.0
+_SCALE_UP = frozenset({"TriggeredScaleUp", "Nominated"})
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -76,9 +78,11 @@ class View:
         return (kind in CONTROLLERS and self._cache.store(CONTROLLERS[kind]).get(workload.namespace, name)) or {}
 
     def wanted(self, workload: Workload) -> int:
+        """As the controller has it now: an HPA changes it at any time."""
+        live = self.controller(workload)
         if workload.id.kind == "DaemonSet":
-            return int(self.controller(workload).get("status", {}).get("desiredNumberScheduled") or 1)
-        return workload.replicas
+            return int(live.get("status", {}).get("desiredNumberScheduled") or 1)
+        return int(live.get("spec", {}).get("replicas", workload.replicas))
 
     def pods(self, workload: Workload) -> list[Object]:
         """By name, with those that are ending or have ended."""
@@ -133,6 +137,11 @@ class View:
                     pod = self._cache.store(PODS).get(namespace_of(found), name)
                     if pod is not None and pod["status"].get("podIP") == address:
                         yield Backend(name, address, number), each.get("conditions", {})
+
+    def is_getting_a_node(self, pod: Object) -> bool:
+        """Whether the cluster autoscaler or Karpenter has announced a node for it."""
+        events = (each for each in self._cache.store(EVENTS).objects() if each.get("reason") in _SCALE_UP)
+        return any(each["involvedObject"].get("uid") == uid_of(pod) for each in events)
 
     def warnings(self, namespace: str) -> list[Object]:
         """The namespace's Warning events, the latest first."""

@@ -1,0 +1,81 @@
+"""Judges a live step from its history alone: after it has run, and again for ``sim judge``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.buckets import judge_buckets
+from sim.checks.verify.live.coverage import coverage_of, without_evidence
+from sim.checks.verify.live.fast import judge_fast
+from sim.checks.verify.live.isolated import judge_isolated
+from sim.checks.verify.live.left_out import left_out
+from sim.checks.verify.live.needs import judge_needs
+from sim.checks.verify.live.starts import judge_starts
+from sim.checks.verify.live.subjects import is_shared
+from sim.checks.verify.live.survives import judge_survives, of_drills
+from sim.checks.verify.result import Result, Step
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.inventory import Inventory
+from sim.topology.model import Topology
+from sim.verdict import Status
+
+LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
+"""Each records under its own name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    observations: Sequence[Observation]
+    inventory: Inventory
+    topology: Topology | None
+
+    def of(self, step: Step) -> list[Observation]:
+        return [each for each in self.observations if each.scenario == step.value]
+
+
+def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
+    """``steps``: all of the run. One that has not ``finished`` has a result that says so, and needs no second."""
+    if step not in LIVE_STEPS:
+        return []
+    omitted = only(evidence.of(step), ops.LEFT_OUT)
+    results = [
+        left_out(step, each.detail["what"], each.detail["why"], on_purpose=each.outcome is Outcome.OK)
+        for each in omitted
+    ]
+    results += (
+        each for each in _judged(step, evidence) if finished or each.subject or each.status is not Status.UNKNOWN
+    )
+    if finished and (why := _why_no_evidence(step, steps, evidence, results)):
+        results.append(without_evidence(step, why))
+    return results
+
+
+def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
+    inventory, topology, started = evidence.inventory, evidence.topology, evidence.of(Step.STARTS)
+    seen = [*only(started, ops.CLUSTER), *evidence.of(step)]
+    if step is Step.STARTS:
+        yield from judge_starts(started, inventory)
+    elif step is Step.ISOLATED:
+        yield from judge_buckets([*started, *seen], inventory, topology)
+        for probed in only(seen, ops.PARTS):
+            yield from judge_isolated(seen, inventory, topology, probed.detail["parts"])
+            yield from judge_needs(seen, inventory)
+    elif step is Step.SURVIVES:
+        before = [each for each in started if each.op in {ops.CLUSTER, ops.START}]
+        yield from judge_survives([*before, *of_drills(evidence.observations)], inventory)
+    elif not is_shared(seen) or only(seen, ops.HTTP_LOAD):
+        yield from judge_fast(seen, inventory, topology)
+
+
+def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, results: Sequence[Result]) -> str:
+    """Empty also for a step that had nothing to try. Policies are tested as well on a stand-in as on a program."""
+    covered = coverage_of(evidence.observations, evidence.inventory)
+    about_programs: Sequence[Step] = [each for each in steps if each in {Step.STARTS, Step.SURVIVES}] or [steps[-1]]
+    if step in about_programs and covered and not covered.own_programs:
+        return "none of your programs ran"
+    if step is Step.SURVIVES and covered and not covered.disrupted:
+        return "none of your programs was disrupted"
+    is_owed = any(each.detail["owed"] for each in only(evidence.of(step), ops.LEFT_OUT))
+    return "all that it tries was left out" if is_owed and all(e.status is Status.UNKNOWN for e in results) else ""

@@ -1,0 +1,170 @@
+"""A node is cordoned and the workloads' pods are evicted from it, as by ``kubectl drain``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.api import NOT_FOUND
+from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, undo_of
+from sim.backends.kubernetes.permissions import RBAC, Disruption, permissions
+from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
+from sim.checks.verify.live.drill_facts import DrillFacts
+from sim.checks.verify.live.survives import DRAINED
+from sim.errors import Refused
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.objects import ObjectId
+from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
+from sim.run.verify.drills.survey import READ_PDBS, Survey
+from sim.run.verify.live.causes import why_unschedulable
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.view import controller_of, is_ending
+from sim.support.waiting import poll
+
+_ASK_AGAIN_S = 1.0
+_BLOCKED_S = 10.0
+"""An eviction that is refused for this long, while every pod is ready, is refused for good."""
+_SCHEDULED_S = 60.0
+_RESCHEDULED_S = 15.0
+"""How long the scheduler gets to try a pod again, once the pod in its way has ended."""
+_NAMES_A_PDB = re.compile(r"disruption ?budget", re.IGNORECASE)
+"""The status does not tell: 429 is also rate limiting, and overlapping PDBs give 500."""
+
+
+def _on_busiest_node(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+    """The node with pods of the most workloads."""
+    on_node: dict[str, list[Target]] = {}
+    for workload in workloads:
+        pods = survey.view.ready_pods(workload)
+        for node in filter(survey.may_drain, {pod["spec"]["nodeName"] for pod in pods}):
+            there = tuple(name_of(pod) for pod in pods if pod["spec"]["nodeName"] == node)
+            on_node.setdefault(node, []).append(Target(workload, there, node))
+    return max((on_node[node] for node in sorted(on_node)), key=len, default=[])
+
+
+def _drain(attempt: Attempt) -> Hits:
+    """Gives the node back once each successor has a place, or is seen to get none."""
+    platform, node = attempt.platform, attempt.targets[0].node
+    evictions = {each.id: _Eviction(platform, each, node) for each in attempt.workloads}
+
+    def are_placed() -> bool:
+        platform.cluster.require_leave()
+        attempt.check()
+        return all([each.is_placed() for each in evictions.values()])  # noqa: C419 - each notes since when it waits
+
+    with _cordoned(platform.cluster, node):
+        platform.wait_for(
+            attempt.workloads, lambda each: evictions[each.id].advance(), f"draining {node}", attempt.check
+        )
+        poll(are_placed, platform.recorder.clock, deadline_s=_SCHEDULED_S)
+        return {known: each.hit() for known, each in evictions.items()}
+
+
+@contextmanager
+def _cordoned(cluster: DrilledCluster, node: str) -> Iterator[None]:
+    """A node that somebody else has cordoned stays so."""
+    (live,) = cluster.api.items(NODES, fieldSelector=f"metadata.name={node}")
+    if live["spec"].get("unschedulable"):
+        yield
+        return
+    undo = undo_of(NODES, live, f"{node} is uncordoned", "/spec/unschedulable", (None, True))
+    cluster.remember(undo)
+    try:
+        cluster.api.patch(NODES, "", node, {"spec": {"unschedulable": True}})
+        yield
+    finally:
+        with cluster.cleaning_up():
+            apply_undo(cluster.api, undo)
+            cluster.forget(undo)
+
+
+@dataclass(slots=True)
+class _Eviction:
+    """Of one workload's pods on the node."""
+
+    platform: Deployed
+    workload: Workload
+    node: str
+    evicted: list[Object] = field(default_factory=list)
+    refusal: str = ""
+    is_blocked: bool = False
+    stranded: str = ""
+    began_s: float = 0.0
+    asked_s: float = float("-inf")
+    changing_s: float = 0.0
+    unschedulable_s: float | None = None
+
+    def advance(self) -> bool:
+        """Asks again for those that are left. Whether none is, or none will ever be let go."""
+        view, now_s = self.platform.view, self.platform.recorder.clock.now_s()
+        if now_s - self.asked_s < _ASK_AGAIN_S:
+            return False
+        self.asked_s, self.began_s, before = now_s, self.began_s or now_s, len(self.evicted)
+        done, pods = set(map(uid_of, self.evicted)), view.pods(self.workload)
+        left = [pod for pod in pods if pod["spec"].get("nodeName") == self.node and uid_of(pod) not in done]
+        self.refusal = next(filter(None, [self._evict(pod) for pod in left if not is_ending(pod)]), "")
+        if len(self.evicted) > before or not self.changing_s or not view.is_complete(self.workload):
+            self.changing_s = now_s
+        self.is_blocked = bool(self.refusal) and now_s - self.changing_s > _BLOCKED_S
+        return not self.refusal or self.is_blocked
+
+    def _evict(self, pod: Object) -> str:
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name_of(pod)}}
+        try:
+            self.platform.cluster.api.request("POST", PODS.path(namespace_of(pod), name_of(pod), "eviction"), eviction)
+        except Refused as error:
+            if error.code != NOT_FOUND:
+                return error.evidence or f"status {error.code}"
+        self.evicted.append(pod)
+        return ""
+
+    def is_placed(self) -> bool:
+        """Also once a successor has stayed unschedulable although the evicted pods have ended."""
+        if controller_of(self.workload)[0] == "Pod":
+            return True
+        view, gone = self.platform.view, set(map(uid_of, self.evicted))
+        pods, now_s = view.pods(self.workload), self.platform.recorder.clock.now_s()
+        tried = [pod for pod in pods if uid_of(pod) not in gone and pod["status"].get("conditions")]
+        waiting = [pod for pod in tried if why_unschedulable(pod) and not view.is_getting_a_node(pod)]
+        if not waiting or any(uid_of(pod) in gone for pod in pods):
+            self.unschedulable_s, self.stranded = None, ""
+            return not waiting and len(tried) >= view.wanted(self.workload)
+        self.unschedulable_s = self.unschedulable_s or now_s
+        if now_s - self.unschedulable_s > _RESCHEDULED_S:
+            self.stranded = why_unschedulable(waiting[0])
+        return bool(self.stranded)
+
+    def hit(self) -> Hit:
+        evidence = f"evicted from {self.node}: {len(self.evicted)} of its pods"
+        is_over = are_gone(self.platform, self.workload, self.evicted)
+        by_budget = self.is_blocked and bool(_NAMES_A_PDB.search(self.refusal))
+        return Hit(self.began_s, evidence, is_over, self.refusal, by_budget, self.stranded)
+
+
+DRILL = Drill(
+    name=DRAINED,
+    permissions=Disruption(
+        "drain a node",
+        (
+            *permissions("", "pods/eviction", "create"),
+            *READ_PDBS,
+            *permissions("", "nodes", "list patch", cluster_wide=True),
+            *permissions(RBAC, "clusterroles", "create delete", cluster_wide=True),
+            *permissions(RBAC, "clusterrolebindings", "create", cluster_wide=True),
+        ),
+        cordons=True,
+    ),
+    effect=Effect.DISRUPTS_PODS,
+    facts=DrillFacts(
+        "a drain deleted its pod",
+        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
+    ),
+    does="Cordons the node, and evicts the pods",
+    undo="the node is uncordoned",
+    suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
+    aim=_on_busiest_node,
+    inject=_drain,
+)

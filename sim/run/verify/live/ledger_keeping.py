@@ -1,0 +1,116 @@
+"""The ledgers of step 5 as a whole: their names, and their removal from the user's servers on every way out."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import string
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
+
+from sim.backends.effects import Effect
+from sim.backends.kubernetes.shared.consent import Consent
+from sim.errors import SimError, Unreachable
+from sim.manifests.discover.model import Server
+from sim.manifests.read.objects import ObjectId
+from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
+from sim.run.verify.live.recording import Recorder
+from sim.run.verify.live.stores import backends_of
+from sim.support.waiting import poll
+
+_AT_ONCE = 16
+_BACK_S = 180.0
+"""How long a removal waits for a server that a drill has just taken down."""
+_CONTROL = "control"
+
+
+def own_suffix(consent: Consent | None, namespace: str) -> str:
+    """Letters that no name of the user's ends with. The next run has the same, and removes what a killed one left."""
+    if consent is None:
+        return ""
+    digest = hashlib.sha256(consent.namespaces[namespace].encode()).digest()
+    return "".join(string.ascii_lowercase[each % 26] for each in digest[:6])
+
+
+@dataclass(slots=True)
+class Ledgers:
+    """``usable``: the servers that took the control's write. ``refusing``: those that took none, so have nothing."""
+
+    platform: Deployed
+    consent: Consent | None
+    pool: ThreadPoolExecutor
+    usable: dict[ObjectId, Server] = field(default_factory=dict)
+    refusing: set[ObjectId] = field(default_factory=set)
+
+    def name(self, server: Server, drill: str) -> str:
+        return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace)
+
+    def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:
+        def try_one(server: Server) -> None:
+            self.platform.cluster.permit(Effect.ADDS_TEST_DATA, server.workload.namespace)
+            if try_ledger(self.platform, recorder, server, self.name(server, _CONTROL)):
+                self.usable[server.workload.id] = server
+                if self.consent is not None:  # entries of a run that was killed would count as never written
+                    self.remove(server)
+            else:
+                self.platform.cluster.require_leave()
+                self.refusing.add(server.workload.id)
+
+        list(self.pool.map(try_one, servers))
+
+    def take_inventories(self, recorder: Recorder, workloads: Sequence[ObjectId]) -> None:
+        def take(server: Server) -> None:
+            with closing(open_ledger(self.platform, server, self.name(server, recorder.part))) as store:
+                take_inventory(recorder, server, store)
+
+        list(self.pool.map(take, [self.usable[each] for each in workloads if each in self.usable]))
+
+    def remove(self, server: Server) -> None:
+        """From each pod, since they may be separate servers. Raises SimError."""
+        pods = [each.pod for each in backends_of(self.platform, server)]
+        if not pods:
+            raise Unreachable(f"{server.workload.name} has no ready pod.")
+        for pod in pods:
+            for drill in (_CONTROL, *(each.name for each in DRILLS)):
+                with closing(open_ledger(self.platform, server, self.name(server, drill), pod)) as store:
+                    store.clear()
+
+    def remove_or_note(self, server: Server) -> None:
+        platform, refused = self.platform, server.workload.id in self.refusing
+        if why_not_written(platform, server):
+            return
+        try:
+            poll(
+                lambda: self.remove(server),
+                platform.recorder.clock,
+                deadline_s=0.0 if refused else _BACK_S,
+                satisfied=lambda _: True,
+                retry=SimError,
+                poll_s=1.0,
+            )
+        except SimError as error:
+            if not refused:
+                suffix = own_suffix(self.consent, server.workload.namespace)
+                platform.note(
+                    f"sim's test data may be left in {server.workload.id}: {error.what} Its names contain {suffix};"
+                    " the next run of step 5 removes it"
+                )
+
+
+@contextmanager
+def keeping_ledgers(platform: Deployed, consent: Consent | None, servers: Sequence[Server]) -> Iterator[Ledgers]:
+    """A cluster of sim's own is removed as a whole, so there Ctrl-C waits for no server."""
+    ledgers = Ledgers(platform, consent, ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger"))
+    try:
+        yield ledgers
+    finally:
+        with platform.cluster.cleaning_up():
+            ledgers.pool.shutdown(wait=consent is not None, cancel_futures=True)
+            if consent is not None and servers:
+                platform.say("removing the ledgers")
+                with ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger") as pool:
+                    list(pool.map(ledgers.remove_or_note, servers))

@@ -1,0 +1,27 @@
+"""Recognises pods in a service mesh. Its proxy completes every TCP handshake, whether or not the program listens."""
+
+from __future__ import annotations
+
+from sim.backends.kubernetes.resources import Object
+
+PROXIES = {
+    "istio-proxy": "Istio",
+    "linkerd-proxy": "Linkerd",
+    "kuma-sidecar": "Kuma",
+    "consul-dataplane": "Consul",
+    "envoy-sidecar": "Consul",
+}
+"""The name of an injected container → its mesh."""
+_AMBIENT = "ambient.istio.io/redirection"
+
+
+def mesh_of(pod: Object) -> str:
+    """Empty for a pod in none."""
+    if (pod["metadata"].get("annotations") or {}).get(_AMBIENT) == "enabled":
+        return "Istio"
+    containers = (*pod["spec"]["containers"], *pod["spec"].get("initContainers", ()))
+    return next((PROXIES[each["name"]] for each in containers if each["name"] in PROXIES), "")
+
+
+def accepts_everything(mesh: str) -> str:
+    return f"the proxy of {mesh} accepts every connection, whether or not a program does"
