@@ -38,6 +38,7 @@ _CHUNK_BYTES = 1 << 20
 _LARGEST_MANIFEST_BYTES = 1 << 20
 _SAVE_TIMEOUT_S = 600
 _LOADED = re.compile(r"Loaded image: (\S+)")
+_NOT_UNPACKED = re.compile(r"Error unpacking image.*")  # the containerd image store reports this as progress
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +78,7 @@ def export_images(client: docker.DockerClient, images: Iterable[ArchivedImage], 
     try:
         with unfinished.open("wb+") as file:
             _write(client, listed, file)
+            _require_complete(file)
         unfinished.replace(target)
         return target.stat().st_size
     except (DockerException, RequestException) as error:
@@ -123,6 +125,25 @@ def _write(client: docker.DockerClient, images: tuple[ArchivedImage, ...], file:
     _member(file, _IMAGES, size)
 
 
+def _require_complete(file: IO[bytes]) -> None:
+    """The containerd image store leaves out, without an error, a layer that it has in another compression only."""
+    file.seek(tarfile.BLOCKSIZE)
+    try:
+        with tarfile.open(fileobj=file, mode="r:") as saved:
+            present = set(saved.getnames())
+            images = json.load(saved.extractfile(_MANIFEST) or io.BytesIO()) or ()
+    except (tarfile.TarError, KeyError, ValueError) as error:
+        raise RigError("The engine did not export its images.", evidence=str(error)[:300]) from error
+    for image in images:
+        if missing := {image["Config"], *(image["Layers"] or ())} - present:
+            names = " ".join(image["RepoTags"] or ())
+            raise RigError(
+                f"The engine can run {names or 'an image'}, but has not kept all of its layers to export.",
+                evidence=f"docker save left out {min(missing)}",
+                next_step="remove it and the images that share its layers (docker image rm), then sim images ensure",
+            )
+
+
 def _member(file: IO[bytes], name: str, size: int) -> None:
     info = tarfile.TarInfo(name)
     info.size, info.mode = size, 0o644
@@ -139,7 +160,7 @@ def import_images(client: docker.DockerClient, source: Path) -> tuple[ArchivedIm
             images = _verified(file, manifest, source)
             try:
                 for event in client.api.load_image(images):
-                    if failure := error_in(event):
+                    if failure := error_in(event) or "".join(_NOT_UNPACKED.findall(event.get("stream", ""))):
                         raise RigError(f"The engine did not load {source}.", evidence=failure[:300])
                     loaded.update(map(short_reference, _LOADED.findall(event.get("stream", ""))))
             except (DockerException, RequestException) as error:

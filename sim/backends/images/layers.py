@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import io
 import json
 import posixpath
 import re
@@ -20,6 +21,7 @@ from typing import IO, TYPE_CHECKING, Any
 from docker.errors import DockerException
 
 from sim.backends.containers.engine import engine_message
+from sim.backends.images.leftovers import task_labels
 from sim.errors import RigError
 from sim.support.conda_forge import cache_folder
 
@@ -75,6 +77,22 @@ def _locked(name: str, kind: int) -> Iterator[None]:
 
 
 def _export(client: docker.DockerClient, image_id: str) -> str:
+    config, layers = _saved(client, image_id) or _flattened(client, image_id)
+    return _keep_json(
+        {
+            "schemaVersion": 2,
+            "mediaType": MANIFEST_TYPE,
+            "config": _descriptor(config, _CONFIG_TYPE),
+            "layers": [_descriptor(layer, _LAYER_TYPE) for layer in layers],
+        }
+    )
+
+
+def _saved(client: docker.DockerClient, image_id: str) -> tuple[str, list[str]] | None:
+    """The digests of the configuration and the layers. None if ``docker save`` leaves one of them out.
+
+    The containerd image store does: it never downloads a layer that it has unpacked before in another compression.
+    """
     digests: dict[str, str] = {}
     links: dict[str, str] = {}
     with tarfile.open(fileobj=_Chunks(client.api.get_image(image_id)), mode="r|", bufsize=_CHUNK_BYTES) as archive:  # type: ignore[call-overload]
@@ -83,17 +101,26 @@ def _export(client: docker.DockerClient, image_id: str) -> str:
                 links[member.name] = posixpath.normpath(posixpath.join(member.name, "..", member.linkname))
             elif content := archive.extractfile(member):
                 digests[member.name] = _keep(content)
-    (saved,) = json.loads(_path(digests["manifest.json"]).read_bytes())
-    manifest = {
-        "schemaVersion": 2,
-        "mediaType": MANIFEST_TYPE,
-        "config": _descriptor(digests[saved["Config"]], _CONFIG_TYPE),
-        "layers": [_descriptor(digests[links.get(name, name)], _LAYER_TYPE) for name in saved["Layers"]],
-    }
-    with tempfile.SpooledTemporaryFile() as text:
-        text.write(json.dumps(manifest).encode())
-        text.seek(0)
-        return _keep(text)
+    try:
+        (saved,) = json.loads(_path(digests["manifest.json"]).read_bytes())
+        return digests[saved["Config"]], [digests[links.get(name, name)] for name in saved["Layers"]]
+    except (KeyError, TypeError, ValueError):
+        return None
+
+
+def _flattened(client: docker.DockerClient, image_id: str) -> tuple[str, list[str]]:
+    """As ``_saved``, with one layer: the files of a container that is never started."""
+    api = client.api
+    image = api.inspect_image(image_id)
+    container = api.create_container(image_id, ["none"], network_disabled=True, labels=task_labels("flatten"))
+    try:
+        layer = _keep(_Chunks(api.export(container)))
+    finally:
+        api.remove_container(container, v=True, force=True)
+    platform = {"architecture": image["Architecture"], "os": image["Os"]}
+    return _keep_json(platform | {"config": image["Config"], "rootfs": {"type": "layers", "diff_ids": [layer]}}), [
+        layer
+    ]
 
 
 class _Chunks:
@@ -110,7 +137,11 @@ def _path(digest: str) -> Path:
     return _folder("blobs") / digest.removeprefix("sha256:")
 
 
-def _keep(content: IO[bytes]) -> str:
+def _keep_json(document: dict[str, Any]) -> str:
+    return _keep(io.BytesIO(json.dumps(document).encode()))
+
+
+def _keep(content: IO[bytes] | _Chunks) -> str:
     hashed = hashlib.sha256()
     with tempfile.NamedTemporaryFile(dir=_folder("blobs"), delete=False) as draft:
         while chunk := content.read(_CHUNK_BYTES):

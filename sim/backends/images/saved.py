@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from sim.backends.images.candidate import Candidate, candidates
 from sim.backends.images.ensure import ensure_ways
-from sim.backends.images.golden import golden_mysql
+from sim.backends.images.golden import golden_mysql, image_id
 from sim.backends.images.lock import load_lock
-from sim.backends.images.store import is_present
 from sim.errors import RigError
 from sim.servers.mysql.plan import server_flags
 from sim.topology.model import Topology
@@ -25,9 +25,9 @@ _NEXT_STEP = "sim images export FILE where the snapshot was saved, then sim imag
 def image_as_saved(
     client: docker.DockerClient, saved: ResolvedImage, topology: Topology, say: Callable[[str], None]
 ) -> ResolvedImage:
-    """``saved`` itself if the engine has it, else its like. Raises RigError when that cannot be had."""
-    if is_present(client, saved.reference):
-        return saved
+    """``saved`` itself if the engine has it, else its like. Raises RigError when that is not available."""
+    if found := image_id(client, saved.reference):
+        return replace(saved, digest=found)  # the same image has another id in the other kind of image store
     name, lock = saved.component, load_lock()
     lacking = f"The data was written by {saved.software} {saved.version} ({saved.reference}), which this machine lacks."
     if name not in lock.components:

@@ -6,10 +6,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from docker.errors import DockerException, ImageNotFound
+from docker.errors import DockerException
 from requests.exceptions import RequestException
 
-from sim.backends.containers.engine import no_answer
 from sim.backends.images.candidate import Candidate
 from sim.backends.images.reference import repository_of
 from sim.backends.images.resolution import Found
@@ -74,17 +73,6 @@ def tag_latest(client: docker.DockerClient, images: Iterable[ResolvedImage]) -> 
                 client.api.tag(image.digest, repository_of(image.reference), "latest")
             except (DockerException, RequestException) as error:
                 raise RigError(f"{image.reference} could not be tagged.", evidence=str(error)[:300]) from error
-
-
-def is_present(client: docker.DockerClient, reference: str) -> bool:
-    """Whether the engine has this image. Raises RigError when it does not answer."""
-    try:
-        client.api.inspect_image(reference)
-    except ImageNotFound:
-        return False
-    except (DockerException, RequestException) as error:
-        raise no_answer(error) from error
-    return True
 
 
 def local_images(client: docker.DockerClient) -> LocalImages:
