@@ -21,6 +21,8 @@ services:
         - rabbitmq-cluster-nodes.e-commerce-messaging.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     environment:
       RABBITMQ_NODENAME: rabbit@rabbitmq-cluster-server-0.rabbitmq-cluster-nodes.e-commerce-messaging
       RABBITMQ_USE_LONGNAME: 'true'
@@ -80,6 +82,8 @@ services:
         - rabbitmq-cluster-nodes.e-commerce-messaging.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     environment:
       RABBITMQ_NODENAME: rabbit@rabbitmq-cluster-server-1.rabbitmq-cluster-nodes.e-commerce-messaging
       RABBITMQ_USE_LONGNAME: 'true'
@@ -139,6 +143,8 @@ services:
         - rabbitmq-cluster-nodes.e-commerce-messaging.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     environment:
       RABBITMQ_NODENAME: rabbit@rabbitmq-cluster-server-2.rabbitmq-cluster-nodes.e-commerce-messaging
       RABBITMQ_USE_LONGNAME: 'true'
@@ -199,6 +205,8 @@ services:
         - addresses-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: addresses-service-mysql-0
       target: /run/sim/init.sql
@@ -246,6 +254,8 @@ services:
         - auth-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: auth-service-mysql-0
       target: /run/sim/init.sql
@@ -293,6 +303,8 @@ services:
         - baskets-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: baskets-service-mysql-0
       target: /run/sim/init.sql
@@ -340,6 +352,8 @@ services:
         - contacts-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: contacts-service-mysql-0
       target: /run/sim/init.sql
@@ -387,6 +401,8 @@ services:
         - deliveries-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: deliveries-service-mysql-0
       target: /run/sim/init.sql
@@ -434,6 +450,8 @@ services:
         - newsletters-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: newsletters-service-mysql-0
       target: /run/sim/init.sql
@@ -481,6 +499,8 @@ services:
         - orders-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: orders-service-mysql-0
       target: /run/sim/init.sql
@@ -528,6 +548,8 @@ services:
         - products-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: products-service-mysql-0
       target: /run/sim/init.sql
@@ -575,6 +597,8 @@ services:
         - questions-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: questions-service-mysql-0
       target: /run/sim/init.sql
@@ -622,6 +646,8 @@ services:
         - sav-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: sav-service-mysql-0
       target: /run/sim/init.sql
@@ -669,6 +695,8 @@ services:
         - websites-service-mysql.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: websites-service-mysql-0
       target: /run/sim/init.sql
@@ -714,6 +742,8 @@ services:
         - minio.e-commerce-messaging.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     environment:
       MINIO_ROOT_USER: ${MINIO_ACCESS_KEY:?run sim render compose}
       MINIO_ROOT_PASSWORD: ${MINIO_SECRET_KEY:?run sim render compose}
@@ -762,6 +792,8 @@ services:
         - prometheus-0.prometheus.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: prometheus-0-0
       target: /etc/prometheus/prometheus.yml
@@ -812,6 +844,8 @@ services:
         - prometheus-1.prometheus.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: prometheus-1-0
       target: /etc/prometheus/prometheus.yml
@@ -856,6 +890,8 @@ services:
         - alert-sink.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     ports:
     - 127.0.0.1::8080
     stop_grace_period: 30s
@@ -879,6 +915,8 @@ services:
     network_mode: service:traefik
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_add:
     - NET_ADMIN
     configs:
@@ -934,6 +972,8 @@ services:
         - jaeger.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: jaeger-0
       target: /etc/jaeger/config.yaml
@@ -966,6 +1006,8 @@ services:
         - mysql-exporter.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: mysql-exporter-0
       target: /etc/mysqld-exporter/my.cnf
@@ -1005,6 +1047,8 @@ services:
         - node-exporter.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     ports:
     - 127.0.0.1::9100
     healthcheck:
@@ -1039,6 +1083,8 @@ services:
         - redis.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: redis-0
       target: /etc/redis/sim.conf
@@ -1083,6 +1129,8 @@ services:
         - messages-broker-service-0.messages-broker-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1160,6 +1208,8 @@ services:
         - addresses-service-0.addresses-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1244,6 +1294,8 @@ services:
         - api-gateway-0.api-gateway.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1330,6 +1382,8 @@ services:
         - auth-service-0.auth-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1428,6 +1482,8 @@ services:
         - baskets-service-0.baskets-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1519,6 +1575,8 @@ services:
         - contacts-service-0.contacts-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1603,6 +1661,8 @@ services:
         - deliveries-service-0.deliveries-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1687,6 +1747,8 @@ services:
         - newsletters-service-0.newsletters-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1778,6 +1840,8 @@ services:
         - orders-service-0.orders-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1869,6 +1933,8 @@ services:
         - payments-service-0.payments-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -1946,6 +2012,8 @@ services:
         - products-service-0.products-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -2044,6 +2112,8 @@ services:
         - questions-service-0.questions-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -2128,6 +2198,8 @@ services:
         - sav-service-0.sav-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -2219,6 +2291,8 @@ services:
         - websites-service-0.websites-service.e-commerce-dev.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     read_only: true
@@ -2310,6 +2384,8 @@ services:
         - alertmanager-0.alertmanager.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: alertmanager-0-0
       target: /etc/alertmanager/alertmanager.yml
@@ -2361,6 +2437,8 @@ services:
         - alertmanager-1.alertmanager.monitoring.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: alertmanager-1-0
       target: /etc/alertmanager/alertmanager.yml
@@ -2406,6 +2484,8 @@ services:
         - traefik.traefik.svc.cluster.local
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     configs:
     - source: traefik-0
       target: /etc/traefik/traefik.yaml
@@ -2459,6 +2539,8 @@ services:
     - pods
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     restart: 'no'
@@ -2488,6 +2570,8 @@ services:
     - pods
     security_opt:
     - no-new-privileges:true
+    ulimits:
+      nofile: ${OPEN_FILES:-16384}
     cap_drop:
     - ALL
     restart: 'no'

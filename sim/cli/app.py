@@ -20,10 +20,12 @@ from typing import Any, NoReturn
 import click
 
 from sim import __version__
+from sim.cli.bytecode import keep_bytecode
 from sim.cli.commands import COMMANDS, GROUPS
 from sim.cli.fitting import fitted
 from sim.cli.spinner import heartbeat, spinner
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, SimError
+from sim.support.open_files import raise_own_limit
 
 _QUERIES = frozenset({"status", "env", "ls"})
 _ENDLESS = frozenset({"dashboard", "dev", "shell", "logs", "docs", "cluster"})
@@ -78,6 +80,8 @@ def cli() -> None:
 def main() -> NoReturn:
     """Runs the command line and exits with the documented exit code."""
     signal.signal(signal.SIGTERM, _as_interrupt)
+    keep_bytecode()
+    raise_own_limit()
     atexit.register(gc.freeze)  # or Python would take every module apart just before the process ends
     try:
         command = " ".join(sys.argv[1:2])

@@ -64,6 +64,7 @@ def test_each_server_is_a_service_with_its_image_network_ports_and_volumes(
         assert service.get("ports", []) == [f"127.0.0.1::{p.number}" for p in spec.ports if p.published]
         assert [*service.get("depends_on", [])][: len(spec.after)] == list(spec.after)
         assert ("volumes" in service) == bool(spec.shared_path or (spec.persistent and spec.data_path))
+        assert service["ulimits"] == {"nofile": "${OPEN_FILES:-16384}"}
         assert service.get("mem_limit") == (f"{spec.limits.memory_bytes}b" if spec.limits.memory_bytes else None)
     volumes = {f"{s.name}-data" for s in _rendered(stack_plan) if s.persistent and s.data_path} | {"traefik-shared"}
     assert set(project.get("volumes", {})) == volumes

@@ -12,6 +12,7 @@ from docker.errors import APIError, DockerException
 from docker.models.containers import Container
 from requests.exceptions import RequestException
 
+from sim.backends.containers.ulimits import ulimits
 from sim.backends.control import Limits, OneOffResult, ServerState
 from sim.errors import RigError
 
@@ -44,6 +45,7 @@ def run_one_off(
             memswap_limit=limits.memory_bytes,
             nano_cpus=round(limits.cpu_cores * _NANO),
             security_opt=["no-new-privileges"],
+            ulimits=ulimits(),
             **options,
         )
         return _run_until_ready(container, ready, within_s)

@@ -17,6 +17,7 @@ from testcontainers.core.container import DockerContainer
 from sim.backends.containers import cgroups, labels
 from sim.backends.containers.engine import address_of
 from sim.backends.containers.state import state_root
+from sim.backends.containers.ulimits import ulimits
 from sim.services.alert_sink import restarts
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, SHARED_VOLUME, Plan, ServerSpec
 
@@ -98,6 +99,7 @@ class PodContainers:
             "network": None,
             "network_mode": f"container:{labels.pause_name(self._settings.stack_id, server.pod)}",
             "security_opt": ["no-new-privileges"],
+            "ulimits": ulimits(),
             "log_config": docker.types.LogConfig(type="json-file", config=_LOG_OPTIONS),
         }
         container.with_command(list(server.command))

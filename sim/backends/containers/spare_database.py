@@ -13,6 +13,7 @@ from requests.exceptions import RequestException
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.exec_stream import stream_command
 from sim.backends.containers.log_reader import log_reader
+from sim.backends.containers.ulimits import ulimits
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.servers.mysql.dumping import MySqlDumpClient
@@ -43,6 +44,7 @@ def spare_database(
             network_mode="none",
             labels=dict(stack_labels),
             security_opt=["no-new-privileges"],
+            ulimits=ulimits(),
         )
         spare = _dump_client(client, container, name)
         spare.log_reader = partial(log_reader, client, stack_labels)

@@ -16,6 +16,7 @@ from typing import IO, TYPE_CHECKING
 from docker.errors import DockerException
 from requests.exceptions import RequestException
 
+from sim.backends.containers.ulimits import ulimits
 from sim.backends.images.events import error_in
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.resolution import ImageUnavailableError
@@ -111,6 +112,7 @@ class Builder:
             entrypoint=command[0],
             command=list(command[1:]),
             network_disabled=True,
+            ulimits=ulimits(),
             labels=task_labels("measure"),
         )
         try:

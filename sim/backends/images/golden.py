@@ -20,6 +20,7 @@ from docker.errors import DockerException, ImageNotFound
 from requests.exceptions import RequestException
 
 from sim.backends.containers.engine import connect, no_answer
+from sim.backends.containers.ulimits import ulimits
 from sim.backends.images.building import Builder, elapsed_text
 from sim.backends.images.candidate import REPOSITORY
 from sim.backends.images.leftovers import task_labels
@@ -125,6 +126,7 @@ def _initialised(client: docker.DockerClient, image: ResolvedImage, flags: Seque
         command=_initialise_command(image, flags),
         user="mysql",
         network_disabled=True,
+        ulimits=ulimits(),
         labels=task_labels("initialise"),
     )
     try:

@@ -19,6 +19,7 @@ from typing import Any
 from sim.manifests.render.compose_setup import SetupService, setup_services
 from sim.manifests.render.yaml_text import yaml_text
 from sim.services.contract.environment import BUCKET_URLS
+from sim.support.open_files import OPEN_FILES
 from sim.topology.model import Topology
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, SHARED_VOLUME, FileSpec, Plan, ServerSpec
@@ -39,8 +40,10 @@ _MOST_GRACE_S = 120.0
 
 The RabbitMQ cluster operator gives a week, but there is no operator here.
 """
-_OF_A_MIGRATION = ("image", "build", "environment", "dns_search", "security_opt")
+_OF_A_MIGRATION = ("image", "build", "environment", "dns_search", "security_opt", "ulimits")
 _MIGRATION_RETRIES = 5
+# A variable, because a limit above the engine's own can keep a container from starting.
+_OPEN_FILES = f"${{OPEN_FILES:-{OPEN_FILES}}}"
 _DOLLAR = re.compile(rf"{PLACEHOLDER.pattern}|\$")
 
 
@@ -157,6 +160,7 @@ def _setup(setup: SetupService, configs: dict[str, Any]) -> dict[str, Any]:
         "entrypoint": [_escaped(word) for word in setup.entrypoint],
         "networks": ["pods"],
         "security_opt": ["no-new-privileges:true"],
+        "ulimits": {"nofile": _OPEN_FILES},
         "cap_drop": ["ALL"],
         "restart": "no",
         "depends_on": {name: {"condition": "service_started"} for name in setup.after},
@@ -181,6 +185,7 @@ def _service(server: ServerSpec, configs: dict[str, Any], *, initialised: bool) 
         **_command(server, initialised=initialised),
         **_network(server),
         "security_opt": ["no-new-privileges:true"],
+        "ulimits": {"nofile": _OPEN_FILES},
     }
     if server.capabilities:
         service["cap_add"] = list(server.capabilities)

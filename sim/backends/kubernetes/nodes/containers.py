@@ -12,11 +12,13 @@ from docker.types import Mount
 
 from sim.backends.containers import labels
 from sim.backends.containers.log_excerpt import log_excerpt
+from sim.backends.containers.ulimits import ulimits
 from sim.backends.kubernetes.cluster import MACHINE_HOST, SERVICE_SUBNET, Cluster
 from sim.backends.kubernetes.control_plane.certificates import node_credentials, write_private
 from sim.backends.kubernetes.nodes import configuration
 from sim.backends.kubernetes.nodes.registry import socket_folder
 from sim.errors import RigError
+from sim.support.open_files import NODE_OPEN_FILES
 
 DISKS = "/disks"
 """In every node: one volume with a folder for each PersistentVolume."""
@@ -112,6 +114,7 @@ class Nodes:
             tmpfs={"/run": "exec"},
             cap_add=["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE", "IPC_LOCK"],
             security_opt=["seccomp=unconfined", "apparmor=unconfined", "label=disable"],
+            ulimits=ulimits(NODE_OPEN_FILES),
             cgroupns="private",
             userns_mode="host",
             log_config=docker.types.LogConfig(type="json-file", config={"max-size": "10m", "max-file": "2"}),
