@@ -21,9 +21,9 @@ _COLOURS = {"ok": "green", "warning": "yellow", "problem": "red"}
 @options.json_option
 @click.pass_context
 def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
-    """Check the engine, its free resources, and leftovers of earlier runs. Exit 3 when a stack could not run here."""
+    """Check the engine, its limits and resources, and leftovers of old runs. Exit 3 when a stack could not run here."""
     from sim.backends.containers.doctor import examine  # noqa: PLC0415
-    from sim.backends.containers.doctor_checks import Check, Level, healthy  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.backends.containers.doctor_checks import CGROUPS, Check, Level, healthy  # noqa: PLC0415 - loaded only when needed
     from sim.backends.containers.provision import provision  # noqa: PLC0415
 
     checks: tuple[Check, ...] = ()
@@ -40,7 +40,8 @@ def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
         width = max(len(check.name) for check in checks)
         for check in checks:
             symbol = click.style(_SYMBOLS[check.level], fg=_COLOURS[check.level])
-            click.echo(f"{symbol} {check.name:<{width}}  {check.found}")
+            name = "cgroups" if check.name == CGROUPS else check.name
+            click.echo(f"{symbol} {name:<{width}}  {check.found}")
             if check.advice:
                 click.echo(f"  {'':<{width}}  → {check.advice}")
         click.echo("fit for a stack" if fit else "not fit for a stack yet")

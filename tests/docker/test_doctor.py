@@ -23,9 +23,17 @@ def test_json_is_one_document_with_every_check() -> None:
     done = CliRunner().invoke(doctor, ["--json"])
     document = json.loads(done.stdout)
     assert done.exit_code == (0 if document["fit"] else 3)
-    assert {"engine", "API version", "CPUs", "memory", "disk", "address pools", "storage driver", "leftovers"} <= {
-        check["name"] for check in document["checks"]
-    }
+    assert {
+        "engine",
+        "AppArmor",
+        "API version",
+        "CPUs",
+        "memory",
+        "disk",
+        "address pools",
+        "storage driver",
+        "leftovers",
+    } <= {check["name"] for check in document["checks"]}
 
 
 def test_abandoned_stack_is_seen() -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import grp
 import hashlib
 import json
+import pwd
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -82,3 +84,12 @@ def test_a_start_warns_of_podman_alone(component: str, warnings: int, monkeypatc
     client, said = SimpleNamespace(version=lambda: {"Version": "4.3.1", "Components": [{"Name": component}]}), []
     engine.warn_of_podman(client, said.append)
     assert ["no DNS" in line for line in said] == [True] * warnings
+
+
+@pytest.mark.parametrize(("members", "step"), [([], "usermod -aG containers $USER"), (["me"], "newgrp containers")])
+def test_advice_names_the_sockets_group_and_a_login_that_predates_joining_it(
+    members: list[str], step: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(grp, "getgrgid", lambda _: grp.struct_group(("containers", "x", 64_999, members)))
+    monkeypatch.setattr(pwd, "getpwuid", lambda _: SimpleNamespace(pw_name="me"))
+    assert step in no_engine([Refusal(Address(f"unix://{tmp_path}", "Docker's socket"), "permission denied")]).next_step

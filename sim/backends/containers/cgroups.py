@@ -1,6 +1,6 @@
-"""Reads a container's usage from its control group: takes milliseconds, where the engine's API takes a second.
+"""Reads a container's usage from its cgroup: takes milliseconds, where the engine's API takes a second.
 
-Works only on the engine's own machine and with control groups in the usual places; elsewhere the engine is queried.
+Works only on the engine's own machine and with cgroups in the usual places; elsewhere the engine is queried.
 
 Sources: Linux, Documentation/admin-guide/cgroup-v1 and cgroup-v2.
 """
@@ -17,7 +17,7 @@ _NANO, _MICRO = 1_000_000_000, 1_000_000
 
 
 def read_usage(container: str, root: Path = ROOT) -> Usage | None:
-    """``container`` is the full container id. None when this machine has no such control group."""
+    """``container`` is the full container id. None when this machine has no such cgroup."""
     return next(filter(None, (read_group(place, root) for place in groups(container))), None)
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from sim.backends.containers import labels
 from sim.backends.containers.doctor_checks import Check, Facts, Level, judge
 from sim.backends.containers.engine import Address, find_engine, product_of
+from sim.backends.containers.limit_checks import judge_limits
 from sim.errors import RigError
 
 if TYPE_CHECKING:
@@ -24,10 +25,13 @@ def examine() -> tuple[Check, ...]:
     """Run every check. When no engine answers, or it stops answering, return only that problem."""
     try:
         client, address = find_engine()
-        return judge(gather(client, address))
+        facts = gather(client, address)
     except RigError as error:
         found = f"{error.what} {error.evidence}".strip()
         return (Check("engine", Level.PROBLEM, found, error.next_step),)
+    from sim.backends.containers.host_limits import read_limits  # noqa: PLC0415 - it loads the engine's library
+
+    return (*judge(facts), *(judge_limits(read_limits()) if facts.local else ()))
 
 
 def gather(client: docker.DockerClient, address: Address) -> Facts:

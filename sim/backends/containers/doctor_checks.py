@@ -10,6 +10,8 @@ from sim.backends.containers.engine import PODMAN, PODMAN_LIMITS, REMOTE_ADVICE
 
 _GIB = 1 << 30
 OLDEST_API = (1, 41)
+CGROUPS = "control groups"
+"""The released name of that check in JSON; the table says cgroups."""
 _WANTED_CPUS = 2
 # Memory for all documented servers at their development size, and the least that a subset needs.
 _WANTED_MEMORY_BYTES, _LEAST_MEMORY_BYTES = 6 * _GIB, 2 * _GIB
@@ -80,7 +82,7 @@ def _checks(facts: Facts) -> Iterator[Check]:
     yield _disk(facts)
     yield _subnets(facts)
     yield _storage(facts)
-    yield Check("control groups", Level.OK, f"version {facts.cgroup_version}")
+    yield Check(CGROUPS, Level.OK, f"version {facts.cgroup_version}")
     yield _leftovers(facts)
     yield _foreign(facts)
     yield _netem(facts)

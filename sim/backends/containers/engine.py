@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import grp
 import hashlib
 import json
 import os
+import pwd
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,6 +24,7 @@ TIMEOUT_S = 120
 PODMAN = "Podman"
 PODMAN_LIMITS = "its pods have no DNS and can reach the internet, so verdicts on isolation could be wrong"
 _PROBE_TIMEOUT_S = 10
+PERMISSION_DENIED = "permission denied"
 _NO_SOCKET = "no such socket"
 _THIS_MACHINE = (None, "localhost", "127.0.0.1", "::1")
 REMOTE_ADVICE = "run sim on the engine's machine, or unset DOCKER_HOST / docker context use default"
@@ -220,8 +223,8 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     absent = [str(r.address.socket) for r in refusals if r.reason == _NO_SOCKET]
     evidence = "; ".join([*tried, *([f"no socket at {', '.join(absent)}"] if absent else [])])
     reasons = {r.reason for r in refusals}
-    if "permission denied" in reasons:
-        step = "run as root, or join the group that owns the socket: sudo usermod -aG docker $USER, then log in again"
+    if PERMISSION_DENIED in reasons:
+        step = _joining_advice(next(r.address for r in refusals if r.reason == PERMISSION_DENIED))
     elif any(r.address.found_by.startswith(("DOCKER_HOST", "docker context")) for r in refusals):
         step = "start that engine, or unset DOCKER_HOST / docker context use default to use the local one"
     elif "connection refused" in reasons:
@@ -229,6 +232,17 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     else:
         step = "sim doctor --provision (Debian or Ubuntu, as root), or install Docker and start it"
     return RigError("No container engine answers.", evidence=evidence, next_step=step)
+
+
+def _joining_advice(address: Address) -> str:
+    """A login keeps the groups that it began with."""
+    name = "docker"
+    with suppress(OSError, KeyError):
+        group = grp.getgrgid(Path(address.socket or "").stat().st_gid)
+        name = group.gr_name if group.gr_gid else name
+        if pwd.getpwuid(os.getuid()).pw_name in group.gr_mem and group.gr_gid not in os.getgroups():
+            return f"you joined the group {name} after this login: log in again, or run newgrp {name}"
+    return f"run as root, or join the group that owns the socket: sudo usermod -aG {name} $USER, then log in again"
 
 
 def engine_message(error: BaseException) -> str:

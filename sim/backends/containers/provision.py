@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from sim.backends.containers.engine import candidate_addresses, find_engine
+from sim.backends.containers.engine import PERMISSION_DENIED, candidate_addresses, find_engine
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.waiting import poll
@@ -72,7 +72,9 @@ def provision(say: Say) -> None:
 def _running(say: Say) -> bool:
     try:
         client, address = find_engine()
-    except RigError:
+    except RigError as error:
+        if PERMISSION_DENIED in error.evidence and _SOCKET.exists():
+            raise  # there is an engine, and installing one would not help
         return False
     client.close()
     say(f"engine: running at {address.url}")

@@ -14,6 +14,7 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers import cluster_state, state
 from sim.backends.containers.engine import connect, engine_message
+from sim.backends.containers.host_limits import warn_of_limits
 from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.subnets import choose_subnet, create_pod_network
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
@@ -78,6 +79,7 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
     """
     with _engine_errors(spec.name):
         require_local_engine(client)
+        warn_of_limits(progress)
         images = cluster_images(client, progress)
         _reclaim(client, spec.name)
     with watched_ownership(spec.name) as watchdog:

@@ -50,7 +50,7 @@ class ControlGroup:
         return (version_1 if version_1.is_dir() else cgroups.ROOT) / self.place
 
     def _words(self, controller: str, *files: str) -> list[str]:
-        """Of those files that this version of control groups has."""
+        """Of those files that this version of cgroups has."""
         words: list[str] = []
         for file in files:
             with suppress(OSError):
@@ -105,7 +105,7 @@ class NodePods:
                 raise RigError(f"{node} was not found.", evidence=engine_message(error)) from error
             place = next((each for each in candidates if ControlGroup(each).folder("memory").is_dir()), None)
             if place is None:
-                raise RigError(f"{node} has no control group on this machine.", next_step="sim cluster status")
+                raise RigError(f"{node} has no cgroup on this machine.", next_step="sim cluster status")
             self._places[node] = place
         return self._places[node]
 
@@ -118,7 +118,7 @@ class NodePods:
         self._run(pod, f"rm -f {_hold(pod, status)}")
 
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
-        """By a signal: with a process in the freezer of control groups v1, its node could not be killed or removed."""
+        """By a signal: with a process in the freezer of cgroups v1, its node could not be killed or removed."""
         self._run(pod, f'{_RUNTIME} kill --all "$@"', container_id(status), "SIGSTOP" if frozen else "SIGCONT")
         group = self.group(pod, status)
         wait_until(

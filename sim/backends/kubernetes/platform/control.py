@@ -72,7 +72,7 @@ class ClusterControl(PodView, PodEngine):
         pod, status = self._main(server, fresh=False)
         whole, own = self._nodes.group(pod).usage(), self._nodes.group(pod, status).usage()
         if whole is None:
-            raise RigError(f"The pod of {server} has no control group.", next_step="sim cluster status")
+            raise RigError(f"The pod of {server} has no cgroup.", next_step="sim cluster status")
         return replace(own or Usage(0, 0), cpu_s=whole.cpu_s)
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
