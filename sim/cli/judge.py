@@ -18,6 +18,7 @@ from sim.report.write import PAGE_FILE, find_run
 from sim.scenarios import scenarios_for
 
 _NAMED = 3
+_OF_A_VERIFICATION = "verify.json"
 
 
 @click.command()
@@ -27,8 +28,12 @@ _NAMED = 3
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 @click.pass_context
 def judge(context: click.Context, directory: Path, *, strict: bool, as_json: bool) -> None:
-    """Judge the run in DIR again from its files; no engine is needed and nothing is rewritten."""
+    """Judge the run or the verification in DIR again from its files; no engine is needed and nothing is rewritten."""
     run = find_run(directory)
+    if (run / _OF_A_VERIFICATION).is_file():
+        from sim.cli.judge_verification import judge_verification  # noqa: PLC0415 - slow to load
+
+        context.exit(judge_verification(run, strict=strict, as_json=as_json))
     recorded = read_record(run / RECORD_FILE)
     again = judge_run(
         run, known_scenarios(), strict=True if strict else None, added=lambda topology: scenarios_for(topology).values()

@@ -145,7 +145,8 @@ def verify_manifests(**given: Any) -> int:
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     _refuse_contradictions(given, steps)
     acceptances = _acceptances(given["accepted"])
-    topology = None if given["no_topology"] else read_topology_file(given["topology_path"]).topology
+    document = None if given["no_topology"] else read_topology_file(given["topology_path"])
+    topology = document.topology if document else None
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
     live = LiveOptions(
         seed,
@@ -177,6 +178,7 @@ def verify_manifests(**given: Any) -> int:
         ):
             context = Verification(inventory, topology, environment, steps, folder, progress, live)
             context.manifests, context.values, context.server = manifests, sources.values, given["server"]
+            context.topology_text = document.text if document else ""
             context.local_command = sources.command() + " --no-topology" * (topology is None)
             context.notes += [f"on {live.shared.consent}"] if live.shared else []
             if topology is not None:
@@ -197,7 +199,7 @@ def verify_manifests(**given: Any) -> int:
     if given["as_json"]:
         click.echo(files[write.JSON_FILE], nl=False)
     else:
-        _print(report, folder / write.PAGE_FILE, everything=given["everything"])
+        print_report(report, folder / write.PAGE_FILE, everything=given["everything"])
     for option, name in _COPIES.items():
         if given[option] is not None:
             write_output(given[option], files[name])
@@ -301,7 +303,7 @@ def _progress() -> Iterator[Callable[[str], None]]:
         yield progress
 
 
-def _print(report: Report, page: Path, *, everything: bool) -> None:
+def print_report(report: Report, page: Path, *, everything: bool) -> None:
     columns = max(60, min(_WIDEST, shutil.get_terminal_size().columns))
     text = View(columns, everything=everything).text(report, page)
     encoding = sys.stdout.encoding or "utf-8"

@@ -15,6 +15,7 @@ from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
+from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 
 _SHOP = Path(__file__).with_name("verify_shop.yaml")
@@ -83,6 +84,7 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     written = [done.stdout, done.stderr, *(path.read_text("latin-1") for path in tmp_path.rglob("*") if path.is_file())]
     assert not any(_PASSWORD in text for text in written)
     assert _own_clusters() <= before
+    assert_judged_alike(tmp_path / "latest", 1, _PASSWORD)
 
 
 @pytest.mark.parametrize(("sent", "exit_code"), [(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)])

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.verify.outcome import no_evidence
 from sim.checks.verify.result import Result, Step, unfinished
 from sim.verdict import Status
 
@@ -44,7 +45,7 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     for each in new:
         key = _key(each)
         if each.status is Status.UNKNOWN and not each.beyond_fidelity:
-            if key not in unknown_before or each.rule == unfinished(each.rule.step):
+            if key not in unknown_before or each.rule in {unfinished(each.rule.step), no_evidence(each.rule.step)}:
                 undecided.append(each)
         elif each.status is Status.FAIL:
             before = failed_before[key].pop(0) if failed_before[key] else None
@@ -84,7 +85,9 @@ def _unfinished(results: Sequence[Result]) -> Collection[Step]:
 
 
 def _exceeds(one: Result, other: Result) -> bool:
-    grown = any(amount > other.extent.get(part, 0) for part, amount in one.extent.items())
+    """A report of an earlier release has no extent in step 4."""
+    is_comparable = other.extent or one.rule.step is not Step.ISOLATED
+    grown = bool(is_comparable) and any(amount > other.extent.get(part, 0) for part, amount in one.extent.items())
     return grown or one.severity.rank < other.severity.rank
 
 

@@ -26,6 +26,7 @@ def render_json(report: Report, folder: Path) -> str:
         "version": __version__,
         "verdict": report.status,
         "summary": report.sentence,
+        "coverage": report.coverage and asdict(report.coverage),
         "report": str(folder),
         "paths": report.paths,
         "started_at": report.started_at,

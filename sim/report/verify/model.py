@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.against import Changes
-from sim.checks.verify.outcome import overall_status, step_status
+from sim.checks.verify.outcome import Coverage, overall_status, step_status
 from sim.checks.verify.result import Replacement, Result, Severity, Step, StepRun
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Place
@@ -59,6 +59,7 @@ class Report:
     notes: tuple[str, ...] = ()
     against: Against | None = None
     interrupted: bool = False
+    coverage: Coverage | None = None
 
     @property
     def results(self) -> list[Result]:
@@ -94,6 +95,10 @@ class Report:
 
     @property
     def sentence(self) -> str:
+        return f"{self._findings} {self.coverage}." if self.coverage else self._findings
+
+    @property
+    def _findings(self) -> str:
         if self.against:
             changes = self.against.changes
             parts = [f"{len(changes.worse)} worse" if changes.worse else "Nothing worse"]

@@ -64,6 +64,8 @@ class Verification:
     """The manifests that sim renders from the topology for the environment."""
     server: bool | None = None
     """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
+    topology_text: str = ""
+    """It is stored with the evidence."""
     local_command: str = "sim verify PATH"
     """Verifies the same manifests on a cluster of sim's own."""
     evidence: Callable[[], Evidence] | None = None

@@ -6,13 +6,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from sim.checks.verify.acceptance import Acceptance, notes_on, with_acceptances
-from sim.checks.verify.against import compare_results
+from sim.checks.verify.acceptance import Acceptance, notes_on
+from sim.checks.verify.live.judging import LIVE_STEPS
 from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
-from sim.errors import BadInput
-from sim.report.verify.model import Against, Report, server_rows
+from sim.errors import BadInput, RigError
+from sim.report.verify.model import Report, server_rows
 from sim.report.verify.redaction import Redactor
 from sim.run.verify.context import Verification
+from sim.run.verify.saved import OldSide, Saved, save
 from sim.run.verify.sources import Sources
 from sim.run.verify.steps import run_steps
 
@@ -47,31 +48,42 @@ def verify(
             [each.inventory for each in sides], {secret for each in sides for secret in each.secrets}
         )
         redactor.clean_folder(context.folder)
-    today = datetime.now().astimezone().date()
-    runs = [replace(run, results=with_acceptances(redactor.results(run.results), acceptances, today)) for run in runs]
-    results = _results(runs)
+    runs = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
+    today, old_side = datetime.now().astimezone().date(), None
     notes = [*context.manifests.notes, *context.notes]
-    notes += notes_on(acceptances, results, today, all_steps=len(context.steps) == len(Step) and not interrupted)
-    against = None
+    all_steps = len(context.steps) == len(Step) and not interrupted
+    notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps)
     if baseline and not interrupted:
-        changes = compare_results(
-            redactor.results(_results(before)), results, new_is_whole=not context.manifests.failures
-        )
-        against = Against(baseline.name, changes)
+        old_side = OldSide(baseline.name, tuple(redactor.results(_results(before))), not context.manifests.failures)
         notes += (
             f"{baseline.name} was not read whole: {each.message}" for each in (old.manifests.failures if old else ())
         )
-    return replace(
+    heading = replace(
         heading,
         objects=len(context.inventory.objects),
         workloads=len(context.inventory.workloads),
         servers=server_rows(context.inventory),
-        steps=tuple(runs),
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
-        against=against,
         interrupted=interrupted,
     )
+    evidence = context.evidence() if context.evidence else None
+    saved = Saved(
+        heading, tuple(map(_not_from_history, runs) if evidence else runs), tuple(acceptances), today, old_side
+    )
+    try:
+        save(context.folder, saved, evidence, context.topology_text, redactor.text)
+    except OSError as error:
+        raise RigError(
+            f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
+        ) from error
+    return saved.report(runs, evidence)
+
+
+def _not_from_history(run: StepRun) -> StepRun:
+    if run.step not in LIVE_STEPS:
+        return run
+    return replace(run, results=tuple(each for each in run.results if each.rule == unfinished(run.step)))
 
 
 def _not_run(step: Step, why: str) -> StepRun:

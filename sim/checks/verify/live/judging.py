@@ -39,6 +39,8 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
     """``steps``: all of the run. One that has not ``finished`` has a result that says so, and needs no second."""
     if step not in LIVE_STEPS:
         return []
+    if not finished and not evidence.of(step):
+        return []
     omitted = only(evidence.of(step), ops.LEFT_OUT)
     results = [
         left_out(step, each.detail["what"], each.detail["why"], on_purpose=each.outcome is Outcome.OK)

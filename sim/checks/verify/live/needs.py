@@ -116,9 +116,14 @@ def _is_meant_as_host(host: HostReference, subjects: Subjects) -> bool:
     """A bare word may choose a mode or a program, unless it has a port, is in a URL, or nearly names a Service."""
     if host.port or "." in host.host or host.variable.upper().endswith(("URL", "URI", "DSN")):
         return True
-    names = [each.id.name for each in subjects.inventory.services]
-    shares_a_word = any(set(host.host.split("-")) & set(each.split("-")) for each in names)
-    return shares_a_word or bool(difflib.get_close_matches(host.host, names, cutoff=_ALIKE))
+    return bool(similar_service(host.host, subjects.inventory))
+
+
+def similar_service(name: str, inventory: Inventory) -> str:
+    """One that shares a word with the name, or is spelt nearly the same; empty if there is none."""
+    names = [each.id.name for each in inventory.services]
+    sharing = [each for each in names if set(name.split("-")) & set(each.split("-"))]
+    return next(iter(sharing or difflib.get_close_matches(name, names, cutoff=_ALIKE)), "")
 
 
 def _refused(seen: Observation, host: HostReference) -> _Problem:

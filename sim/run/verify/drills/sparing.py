@@ -77,7 +77,7 @@ def _risks_of_server(server: Server, *, replaced: bool) -> Iterator[Reason]:
         loss = Loss(server.container.name, fix, is_cache, path) if fix else None
         return Reason(why, unless_disposable=True, loss=loss)
 
-    directory = f"{store.title}'s data directory {server.data_path}"
+    directory = f"the data directory of {store.title}, {server.data_path},"
     is_certain = server.has_no_persistent_volume and not server.data_path_is_guess
     pvc = f"Keep {server.data_path} on a PersistentVolumeClaim." if is_certain else ""
     if data is None:

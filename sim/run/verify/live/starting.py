@@ -16,12 +16,14 @@ from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
 from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, namespace_of
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import Evidence
+from sim.checks.verify.live.stored_inventory import Places, reduced
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.manifests.read.objects import ObjectId
+from sim.record import HISTORY_FILE
 from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
 from sim.run.verify.live.adapting import Supply, adapt, wanted_image
@@ -49,7 +51,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     """For ``context.once``: everything is there, and each workload is ready or has its cause in the history."""
     cluster, clock = context.once(drilled_cluster), SystemClock()
     with ExitStack() as undo:
-        history, stopping = undo.enter_context(closing(History(context.folder / "history.jsonl"))), threading.Event()
+        history, stopping = undo.enter_context(closing(History(context.folder / HISTORY_FILE))), threading.Event()
         undo.callback(stopping.set)
         view = View(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
@@ -57,7 +59,8 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS)
         relay = undo.enter_context(relay_in(cluster))
         platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say, context.notes.append)
-        context.evidence = lambda: Evidence(tuple(history), platform.inventory, context.topology)
+        places = Places(context.inventory.locator)
+        context.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
         (_find if cluster.shared else _deploy)(context, platform)
         _try_services(platform)
         yield platform
