@@ -108,6 +108,8 @@ class ImageRecipe:
     """That Dockerfile's, from the build and the reference that it runs for."""
     tools: tuple[tuple[str, str], ...] = ()
     """Further arguments, each with the component whose image it gets."""
+    borrowed: tuple[Path, ...] = ()
+    """Files of another kind's layout. The Dockerfile has them as ``KIND-NAME``."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,16 +45,6 @@ def _nats_directory(container: Container) -> DataDirectory:
 
 UNDRILLED = (
     Store(
-        name="postgresql",
-        title="PostgreSQL",
-        images=("postgres", "postgresql", "postgis", "timescaledb"),
-        port=5432,
-        data_directory=_directory(
-            "/var/lib/postgresql/data", "/bitnami/postgresql/data", lambda container: container.variable("PGDATA")
-        ),
-        is_database=True,
-    ),
-    Store(
         name="mongodb",
         title="MongoDB",
         images=("mongo", "mongodb", "mongodb-community-server", "percona-server-mongodb"),

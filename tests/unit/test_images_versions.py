@@ -6,10 +6,10 @@ import pytest
 
 from sim.backends.images.candidate import Candidate, candidates
 from sim.backends.images.lock import load_lock
-from sim.backends.images.official import ignored_flag
 from sim.backends.images.saved import could_give
 from sim.backends.images.server_versions import VARIABLE, chosen_versions
 from sim.errors import BadInput
+from sim.servers.mysql.store import ignored_flag
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 

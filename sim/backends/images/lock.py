@@ -18,6 +18,7 @@ from sim.verdict import Fidelity
 
 LOCK_FILE = Path(__file__).with_name("lock.yaml")
 RECIPES = Path(__file__).with_name("recipes")
+_SERVERS = Path(__file__).parents[2] / "servers"
 _LARGEST_BYTES = 1_000_000
 
 Digest = Annotated[str, StringConstraints(pattern=r"^sha256:[0-9a-f]{64}$")]
@@ -29,6 +30,12 @@ CondaFile = Annotated[str, StringConstraints(pattern=r"^[a-z0-9-]+/[a-z0-9][a-z0
 GoModule = Annotated[str, StringConstraints(pattern=r"^[a-z0-9.-]+(/[A-Za-z0-9._-]+)+@v[0-9A-Za-z.+-]+$")]
 # Only paths inside the project.
 InnerPath = Annotated[str, StringConstraints(pattern=r"^[a-z0-9_]+(/[A-Za-z0-9_.-]*[A-Za-z0-9_-])+$")]
+
+
+def recipe_folder(recipe: str) -> Path:
+    """A kind of server can keep its own, as ``image`` in its folder."""
+    own = _SERVERS / recipe / "image"
+    return own if own.is_dir() else RECIPES / recipe
 
 
 class _Strict(BaseModel):
@@ -200,7 +207,7 @@ def _cross_checks(lock: Lock, document: MarkedDocument) -> Iterator[Problem]:
     for place, component in entries.items():
         for index, entry in enumerate(component.build):
             path = (*place, "build", index, "recipe")
-            if not (RECIPES / entry.recipe / "Dockerfile").is_file():
+            if not (recipe_folder(entry.recipe) / "Dockerfile").is_file():
                 known = [folder.name for folder in RECIPES.iterdir() if folder.is_dir()]
                 message = f"no recipe '{entry.recipe}'{suggest(entry.recipe, known)}"
                 yield Problem(document.position(path).value, path, message)

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import IO
 
-from sim.backends.images.lock import RECIPES, BuildEntry
+from sim.backends.images.lock import BuildEntry, recipe_folder
 
 _PACKAGE = Path(__file__).parents[2]
 _KEY_LENGTH = 16
@@ -17,7 +17,7 @@ _KEY_LENGTH = 16
 
 def recipe_files(entry: BuildEntry) -> Mapping[str, Path]:
     """Name in the build context → file: the recipe's folder, and the project's files that it lists."""
-    folder = RECIPES / entry.recipe
+    folder = recipe_folder(entry.recipe)
     found = {str(path.relative_to(folder)): path for path in _below(folder)}
     found |= {Path(name).name: _PACKAGE / name for name in entry.files}
     sources = (path for name in entry.sources for path in _below(_PACKAGE / name))

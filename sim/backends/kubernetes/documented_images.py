@@ -13,6 +13,7 @@ from sim.backends.images.official import like_official
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import local_images
+from sim.servers.kinds import STORES
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 
 # Manifests run MinIO's own command line, which the single store's stand-in does not have.
 _INSTEAD = {"object-store": "object-store-cluster"}
-_ANY_TAG = ("mysql", "rabbitmq", "redis", "object-store-cluster", "object-store-client", "busybox")
+_ANY_TAG = (*(store.image.component for store in STORES.values() if store.image), "object-store-client", "busybox")
 """The closest build runs for every tag of these components' repositories."""
 _BUSY: defaultdict[str, threading.Lock] = defaultdict(threading.Lock)
 """By component: two tags often share one build."""

@@ -12,11 +12,14 @@ from sim.servers.login import Credentials
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.store import (
     DataDirectory,
+    Durability,
     ImageRecipe,
     Ledger,
     Listener,
     Operator,
+    Pod,
     Section,
+    Setting,
     Store,
     directory_of,
     listener_at,
@@ -54,6 +57,14 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/mysql/data",))
 
 
+def durability(container: Container, _pod: Pod) -> Durability:
+    names = ("innodb-flush-log-at-trx-commit", "innodb_flush_log_at_trx_commit")
+    if not any(text_of(container.configured(name)) == "0" for name in names):
+        return Durability()
+    why = "with innodb_flush_log_at_trx_commit=0 a commit is acknowledged before it is written"
+    return Durability(lost_in_crash=Setting(why, "Set innodb_flush_log_at_trx_commit to 1."))
+
+
 def ignored_flag(build: ResolvedImage, reference: str) -> str:
     """A flag that the version in ``reference`` knows and the one that runs in its place does not; else empty."""
     _, unknown = documented_flags(build, (AUTHENTICATION_FLAG,))
@@ -85,6 +96,7 @@ STORE = Store(
     credentials=lambda container: credentials(container, ("MYSQL", "MARIADB")),
     built_in_databases=("mysql",),
     data_directory=_data_directory,
+    durability=durability,
     starts_slowly=True,
     is_database=True,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
