@@ -20,6 +20,7 @@ from sim.servers.mysql_cluster.kind import MYSQL_CLUSTER
 from sim.servers.mysql_router.kind import MYSQL_ROUTER
 from sim.servers.object_store.kind import OBJECT_STORE
 from sim.servers.object_store_cluster.kind import OBJECT_STORE_CLUSTER
+from sim.servers.postgresql import store as postgresql
 from sim.servers.prometheus.kind import PROMETHEUS
 from sim.servers.rabbitmq.kind import RABBITMQ
 from sim.servers.redis.kind import REDIS
@@ -57,6 +58,7 @@ _TABLE: tuple[Kind | Store, ...] = (
     MYSQL_CLUSTER,
     MYSQL_ROUTER,
     OBJECT_STORE_CLUSTER,
+    postgresql.STORE,
     *UNDRILLED,
 )
 """A row that is only a store is found in users' manifests, and is no part of the documented platform."""

@@ -517,6 +517,15 @@ components:
         put: mc
         version: [echo, RELEASE.2025-08-13T08-35-41Z]  # this build does not know its own
 
+  postgresql:
+    image: postgres:17
+    software: postgres
+    digest: null
+    version: [postgres, --version]
+    optional: true
+    build:
+      - {recipe: postgresql, software: postgres, series: [17], fidelity: same-software, from: Debian trixie packages}
+
   busybox:
     image: busybox:latest
     software: busybox

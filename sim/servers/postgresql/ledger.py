@@ -1,0 +1,121 @@
+"""A ledger on a user's PostgreSQL: each entry is two rows of one statement, in a table of sim's."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from functools import partial
+from typing import Any
+
+from pg8000.exceptions import DatabaseError, Error
+from pg8000.native import Connection, identifier
+
+from sim.errors import Refused, SimError, Unreachable
+from sim.history import Outcome
+from sim.servers.container import text_of
+from sim.servers.ledger_store import SCRATCH, LedgerAccess
+from sim.servers.login import Login
+from sim.servers.messaging_protocol import OperationResult
+
+_TIMEOUT_S = 5.0
+_NO_TABLE, _NO_HOST_ENTRY = "42P01", "28000"
+_INTERRUPTED = ("08", "57")
+"""The SQLSTATE classes of a lost connection and of a shutdown: the statement may have been committed."""
+_DAMAGE = ("XX", "58")
+"""Corrupt data or indexes, and files that cannot be read."""
+
+
+@contextmanager
+def _mapped_errors(server: str) -> Iterator[None]:
+    try:
+        yield
+    except DatabaseError as error:
+        fields = error.args[0] if isinstance(error.args[0], dict) else {"M": str(error)}
+        code = str(fields.get("C", ""))
+        raise Refused(f"{server} refused ({code}).", code, evidence=str(fields.get("M", ""))) from error
+    except (Error, OSError) as error:
+        raise Unreachable(f"{server} gave no answer as PostgreSQL.", evidence=str(error.__cause__ or error)) from error
+
+
+def _connect(login: Login) -> Connection:
+    account, endpoint = login.account, login.route()
+    connect = partial(
+        Connection,
+        text_of(account.user),
+        host=endpoint.host,
+        port=endpoint.port,
+        database=text_of(account.database) or "postgres",
+        password=text_of(account.password),
+        timeout=_TIMEOUT_S,
+        application_name="sim",
+    )
+    try:
+        with _mapped_errors(login.server):
+            return connect(ssl_context=False)
+    except Refused as refusal:
+        if refusal.code == _NO_HOST_ENTRY:  # pg_hba.conf may have only hostssl lines
+            with suppress(Unreachable), _mapped_errors(login.server):
+                return connect(ssl_context=True)
+        raise
+
+
+class _Ledger:
+    """Only a write creates the table, so that a standby can be read."""
+
+    def __init__(self, login: Login, name: str) -> None:
+        self._login = login
+        self._table = identifier(f"{SCRATCH}_{name}")
+        self._connection: Connection | None = None
+        self._has_table = False
+
+    def run(self, statement: str, **values: str) -> list[list[Any]]:
+        try:
+            self._connection = self._connection or _connect(self._login)
+            with _mapped_errors(self._login.server):
+                return list(self._connection.run(statement, **values) or ())
+        except SimError:
+            self.close()
+            raise
+
+    def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
+        sent = False
+        try:
+            if not self._has_table:
+                self.run(f"CREATE TABLE IF NOT EXISTS {self._table} (id text, half int, PRIMARY KEY (id, half))")
+            self._has_table = sent = True
+            self.run(f"INSERT INTO {self._table} VALUES (:id, 1), (:id, 2)", id=id)  # noqa: S608 - quoted
+        except (Refused, Unreachable) as error:
+            unsure = sent and (isinstance(error, Unreachable) or error.code.startswith(_INTERRUPTED))
+            outcome = Outcome.INDETERMINATE if unsure else Outcome.FAILED
+            return OperationResult(id, outcome, f"{error.what} {error.evidence}")
+        return OperationResult(id, Outcome.OK)
+
+    def begin(self, id: str) -> bool:  # noqa: A002, ARG002 - the entry's name; one statement is never left incomplete
+        return False
+
+    def inventory(self) -> Mapping[str, bool]:
+        try:
+            rows = self.run(f"SELECT id, count(*) FROM {self._table} GROUP BY id")  # noqa: S608 - quoted
+        except Refused as refusal:
+            if refusal.code != _NO_TABLE:
+                raise
+            return {}
+        return {entry: halves == 2 for entry, halves in rows}
+
+    def clear(self) -> None:
+        self._has_table = False
+        self.run(f"DROP TABLE IF EXISTS {self._table}")
+
+    def close(self) -> None:
+        connection, self._connection, self._has_table = self._connection, None, False
+        if connection is not None:
+            with suppress(Error, OSError):
+                connection.close()
+
+
+def _is_replica(login: Login) -> bool:
+    with closing(_Ledger(login, "")) as ledger:
+        return bool(ledger.run("SELECT pg_is_in_recovery()")[0][0])
+
+
+LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code.startswith(_DAMAGE), _is_replica)

@@ -1,0 +1,115 @@
+"""PostgreSQL in anybody's manifests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+
+from sim.servers.container import Container, Value, parse_image, text_of
+from sim.servers.ledger_store import SCRATCH
+from sim.servers.login import Credentials
+from sim.servers.store import (
+    DataDirectory,
+    Durability,
+    ImageRecipe,
+    Ledger,
+    Listener,
+    Operator,
+    Pod,
+    Setting,
+    Store,
+    directory_of,
+    listener_at,
+)
+from sim.topology.resolved_image import ResolvedImage
+
+_HOME = "/var/lib/postgresql"
+_VERSIONED_SINCE = 18
+"""From this major version on, the official image keeps each version's data in a directory of its own."""
+_SUPERUSER = "postgres"
+
+
+def _parameter(container: Container, name: str) -> Value | None:
+    """From ``-c name=value``, ``--name=value`` or a configuration file."""
+    given = re.findall(rf"(?:^|\s)-c\s*['\"]?{name}=([^\s'\"]+)", container.command_line)
+    return Value(given[-1]) if given else container.configured(name)
+
+
+def _listener(container: Container) -> Listener | None:
+    short = re.search(r"(?:^|\bpostgres\s(?:.*\s)?)-p\s*(\d+)", container.command_line)
+    variable = container.variable("PGPORT", "POSTGRESQL_PORT_NUMBER")
+    return listener_at(Value(short[1]) if short else _parameter(container, "port") or variable)
+
+
+def _credentials(container: Container) -> Credentials:
+    user = container.variable("POSTGRES_USER", "POSTGRESQL_USERNAME", "POSTGRESQL_USER") or Value(_SUPERUSER)
+    password = container.variable("POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD")
+    database = container.variable("POSTGRES_DB", "POSTGRES_DATABASE", "POSTGRESQL_DATABASE", "POSTGRESQL_DB")
+    trusts = text_of(container.variable("POSTGRES_HOST_AUTH_METHOD")) == "trust"
+    if trusts or text_of(container.variable("ALLOW_EMPTY_PASSWORD")) == "yes":
+        password, trusts = None, not container.files  # a pg_hba.conf of its own may ask for one
+    if not container.is_bitnami:  # the official image makes that user the superuser, with a database of the same name
+        return Credentials(user, password, database or user, password, user, asks_no_password=trusts)
+    own = container.variable("POSTGRES_POSTGRES_PASSWORD", "POSTGRESQL_POSTGRES_PASSWORD")
+    root_password = password if user.text == _SUPERUSER else own
+    return Credentials(user, password, database, root_password, Value(_SUPERUSER), asks_no_password=trusts)
+
+
+def _major_version(reference: str) -> int | None:
+    """Of ``postgres:16.4``, ``postgis:16-3.4`` and ``timescaledb:2.17-pg16``; None if the reference does not tell."""
+    image = parse_image(reference)
+    found = re.search(r"\bpg(\d+)", image.tag) or re.match(r"(\d+)", image.tag)
+    if found is None and image.name == "postgres" and not image.digest:
+        return _VERSIONED_SINCE  # latest, alpine, bookworm…
+    return int(found[1]) if found else None
+
+
+def _official_directory(major: int | None) -> DataDirectory:
+    if major is None:
+        return DataDirectory(f"{_HOME}/data", is_guess=True, must_be_empty=True)
+    if major < _VERSIONED_SINCE:
+        return DataDirectory(f"{_HOME}/data", f"{_HOME}/data", must_be_empty=True)
+    return DataDirectory(f"{_HOME}/{major}/docker", _HOME, must_be_empty=True)
+
+
+def _data_directory(container: Container) -> DataDirectory:
+    given = container.variable("PGDATA", "POSTGRESQL_DATA_DIR")
+    usual = _official_directory(_major_version(container.image))
+    return directory_of(container, given, usual, ("/bitnami/postgresql/data",))
+
+
+def _durability(container: Container, _pod: Pod) -> Durability:
+    if text_of(_parameter(container, "synchronous_commit")).lower() not in {"off", "false", "no", "0"}:
+        return Durability()
+    why = "with synchronous_commit=off a commit is acknowledged before it is written"
+    return Durability(lost_in_crash=Setting(why, "Set synchronous_commit to on."))
+
+
+def _arguments(_build: ResolvedImage, reference: str) -> Mapping[str, str]:
+    directory = _official_directory(_major_version(reference))
+    return {"DATA": directory.path, "DATA_VOLUME": directory.image_volume or _HOME}
+
+
+STORE = Store(
+    name="postgresql",
+    title="PostgreSQL",
+    images=("postgres", "postgresql", "postgresql-repmgr", "postgis", "timescaledb", "pgvector"),
+    port=5432,
+    marks=("POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD", "POSTGRES_HOST_AUTH_METHOD"),
+    programs=r"(?:^|[;&\n]\s*|\bexec\s+|bin/)postgres(?:\s|$)",
+    tools=("psql", "pg_dump", "pg_dumpall", "pg_restore", "pg_isready", "pg_basebackup", "pg_receivewal"),
+    operators=(
+        Operator("postgresql.cnpg.io", "Cluster", "instances"),
+        Operator("acid.zalan.do", "postgresql", "numberOfInstances"),
+        Operator("postgres-operator.crunchydata.com", "PostgresCluster", "instances.replicas"),
+    ),
+    listener=_listener,
+    credentials=_credentials,
+    built_in_databases=(_SUPERUSER, "template1"),
+    data_directory=_data_directory,
+    durability=_durability,
+    is_database=True,
+    ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
+    image=ImageRecipe("postgresql", "postgres", ("postgres",), Path(__file__).with_name("official"), _arguments),
+)
