@@ -15,6 +15,7 @@ from sim.servers.jaeger.kind import JAEGER
 from sim.servers.kind import Kind
 from sim.servers.kube_state_metrics.kind import KUBE_STATE_METRICS
 from sim.servers.log_agent.kind import LOG_AGENT
+from sim.servers.mariadb import store as mariadb
 from sim.servers.mysql.kind import MYSQL
 from sim.servers.mysql_cluster.kind import MYSQL_CLUSTER
 from sim.servers.mysql_router.kind import MYSQL_ROUTER
@@ -58,6 +59,7 @@ _TABLE: tuple[Kind | Store, ...] = (
     MYSQL_CLUSTER,
     MYSQL_ROUTER,
     OBJECT_STORE_CLUSTER,
+    mariadb.STORE,
     postgresql.STORE,
     *UNDRILLED,
 )

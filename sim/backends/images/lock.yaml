@@ -517,6 +517,15 @@ components:
         put: mc
         version: [echo, RELEASE.2025-08-13T08-35-41Z]  # this build does not know its own
 
+  mariadb:
+    image: mariadb:11.8
+    software: mariadb
+    digest: null
+    version: [mariadbd, --version]
+    optional: true
+    build:
+      - {recipe: mariadb, software: mariadb, series: [11, 8], fidelity: same-software, from: Debian trixie packages}
+
   postgresql:
     image: postgres:17
     software: postgres

@@ -27,7 +27,7 @@ from sim.servers.store import (
 from sim.topology.resolved_image import ResolvedImage
 
 
-def credentials(container: Container, prefixes: tuple[str, ...] = ("MYSQL",)) -> Credentials:
+def credentials(container: Container, prefixes: tuple[str, ...] = ("MYSQL", "MARIADB")) -> Credentials:
     """Each variable is read under the first of ``prefixes`` that has it."""
 
     def variable(*names: str, default: str | None = None) -> Value | None:
@@ -57,7 +57,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/mysql/data",))
 
 
-def durability(container: Container, _pod: Pod) -> Durability:
+def _durability(container: Container, _pod: Pod) -> Durability:
     names = ("innodb-flush-log-at-trx-commit", "innodb_flush_log_at_trx_commit")
     if not any(text_of(container.configured(name)) == "0" for name in names):
         return Durability()
@@ -73,7 +73,7 @@ def ignored_flag(build: ResolvedImage, reference: str) -> str:
     return "".join(unknown) if knew_it else ""
 
 
-def _arguments(build: ResolvedImage, reference: str) -> Mapping[str, str]:
+def layout_arguments(build: ResolvedImage, reference: str) -> Mapping[str, str]:
     return {"IGNORED_FLAG": ignored_flag(build, reference)}
 
 
@@ -81,24 +81,24 @@ STORE = Store(
     name="mysql",
     title="MySQL",
     section=Section.DATABASE,
-    images=("mysql", "mysql-server", "percona", "percona-server", "mariadb", "mariadb-galera"),
+    images=("mysql", "mysql-server", "percona", "percona-server"),
     port=3306,
     port_suffices=True,
     other_ports=(33060, 33061, 4444, 4567, 4568),
     marks=("MYSQL_ROOT_PASSWORD", "MYSQL_RANDOM_ROOT_PASSWORD", "MYSQL_ALLOW_EMPTY_PASSWORD"),
-    programs=r"mysqld(?!ump)|mariadbd",
+    programs=r"mysqld(?!ump)",
     tools=("mysql", "mysqldump", "mysqladmin"),
     operators=(
         Operator("mysql.oracle.com", "InnoDBCluster", "instances"),
         Operator("pxc.percona.com", "PerconaXtraDBCluster", "pxc.size", ephemeral="pxc.volumeSpec.emptyDir"),
     ),
     listener=_listener,
-    credentials=lambda container: credentials(container, ("MYSQL", "MARIADB")),
+    credentials=credentials,
     built_in_databases=("mysql",),
     data_directory=_data_directory,
-    durability=durability,
+    durability=_durability,
     starts_slowly=True,
     is_database=True,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
-    image=ImageRecipe("mysql", "mysql", ("mysql", "mariadb"), Path(__file__).with_name("official"), _arguments),
+    image=ImageRecipe("mysql", "mysql", ("mysql",), Path(__file__).with_name("official"), layout_arguments),
 )
