@@ -28,7 +28,8 @@ def _started(reference: str, files: Mapping[str, bytes] | None = None, **options
     client = connect()
     image = resolve_documented(client, load_topology(), reference, print)
     assert image is not None
-    options |= {"network_mode": "none", "hostname": "localhost", "labels": task_labels("test")}  # RabbitMQ looks it up
+    # RabbitMQ looks its host name up.
+    options = {"network_mode": "none", "hostname": "localhost", "labels": task_labels("test")} | options
     container = client.containers.create(image.reference, **options)
     try:
         archive = io.BytesIO()

@@ -18,10 +18,12 @@ def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Serv
         return
     running = [container for container in workload.containers if not container.init]
     alone = len(running) == 1  # otherwise the pod's labels and name may be about another container
+    named = (workload.labels, workload.name) if alone else ({}, "")
+    recognised = [(found, each) for each in running if (found := recognize(each, *named))]
     seen = set()
-    for container in running:
-        found = recognize(container, workload.labels, workload.name) if alone else recognize(container)
-        if found is not None and found.store.kind not in seen:
+    # A sidecar may have the server's variables and volume, but not its image.
+    for found, container in sorted(recognised, key=lambda each: not each[0].by_image):
+        if found.store.kind not in seen:
             seen.add(found.store.kind)
             yield _server(found, workload, container, services)
 

@@ -1,0 +1,100 @@
+"""``sim verify`` on a real server of each kind: writes on emptyDir are reported lost, and on a PVC none is."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from sim.servers.kinds import STORES
+from tests.docker.kept import SIM
+
+pytestmark = pytest.mark.xdist_group("verify-stores")
+
+_PASSWORD = "opens-nothing-8d2e"
+_SERVERS = {
+    "mysql": ("mysql:8.0", "/var/lib/mysql", {"MYSQL_ROOT_PASSWORD": _PASSWORD}, []),
+    "mariadb": ("mariadb:11", "/var/lib/mysql", {"MARIADB_ROOT_PASSWORD": _PASSWORD}, []),
+    "postgresql": ("postgres:16", "/var/lib/postgresql/data", {"POSTGRES_PASSWORD": _PASSWORD}, []),
+    "redis": ("redis:7-alpine", "/data", {}, ["--appendonly", "yes", "--requirepass", _PASSWORD]),
+    "rabbitmq": (
+        "rabbitmq:3.12",
+        "/var/lib/rabbitmq",
+        {"RABBITMQ_DEFAULT_USER": "shop", "RABBITMQ_DEFAULT_PASS": _PASSWORD},
+        [],
+    ),
+    "object-store": ("minio/minio", "/data", {"MINIO_ROOT_PASSWORD": _PASSWORD, "MINIO_ROOT_USER": "shop"}, ["server", "/data"]),
+}
+
+
+def _objects(software, volume):
+    image, directory, variables, arguments = _SERVERS[software]
+    name, port = f"on-{volume.lower()}", STORES[software].port
+    container = {
+        "name": "server",
+        "image": image,
+        "args": arguments,
+        "env": [{"name": key, "value": value} for key, value in variables.items()],
+        "ports": [{"containerPort": port}],
+        "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
+        "volumeMounts": [{"name": "data", "mountPath": directory}],
+    }
+    pod = {"containers": [container]}
+    template = {"metadata": {"labels": {"app": name}}, "spec": pod}
+    spec = {"serviceName": name, "selector": {"matchLabels": {"app": name}}, "template": template}
+    if volume == "pvc":
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        spec["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim}]
+    else:
+        pod["volumes"] = [{"name": "data", "emptyDir": {}}]
+    metadata = {"name": name, "namespace": software}
+    yield {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec}
+    service = {"selector": {"app": name}, "ports": [{"port": port}]}
+    yield {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": service}
+
+
+def _verified(manifests, reports):
+    command = [*SIM, "verify", str(manifests), "--no-topology", "--only", "starts,survives", "--json"]
+    done = subprocess.run([*command, "--report", str(reports)], capture_output=True, text=True, check=False)
+    assert done.stdout, done.stderr
+    assert _PASSWORD not in done.stdout + done.stderr
+    return done.returncode, json.loads(done.stdout)["results"]
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory):
+    """One cluster for all: its start takes longer than a drill."""
+    folder = tmp_path_factory.mktemp("stores")
+    objects = [each for software in _SERVERS for volume in ("emptyDir", "pvc") for each in _objects(software, volume)]
+    (folder / "stores.yaml").write_text(yaml.safe_dump_all(json.loads(json.dumps(objects))))
+    return _verified(folder / "stores.yaml", folder / "reports")[1]
+
+
+@pytest.mark.parametrize("software", [name for name, store in STORES.items() if store.ledger])
+def test_writes_are_lost_on_empty_dir_and_kept_on_a_pvc(results, software):
+    def writes(name):
+        own = (each for each in results if each["subject"] == f"StatefulSet {software}/{name}")
+        return {each["aspect"]: each for each in own if each["rule"] == "writes-lost"}
+
+    lost, kept = writes("on-emptydir")["node drained"], writes("on-pvc")
+    assert lost["status"] == "FAIL"
+    assert lost["numbers"]["lost"] > 0
+    assert {drill: each["status"] for drill, each in kept.items()} == dict.fromkeys(
+        ("pod killed", "node drained", "rollout"), "PASS"
+    )
+    assert all(each["numbers"]["acknowledged"] > 0 == each["numbers"]["lost"] for each in kept.values())
+
+
+def test_sentinel_fails_over_without_an_error(tmp_path):
+    code, found = _verified(Path(__file__).with_name("sentinel.yaml"), tmp_path)
+
+    assert [each for each in found if each["status"] == "FAIL" and each["severity"] != "warning"] == []
+    assert code == 0
+    written = {each["aspect"] for each in found if each["rule"] == "writes-lost" and each["numbers"].get("acknowledged")}
+    assert written == {"pod killed", "node drained", "pod deleted", "rollout"}
+    history = map(json.loads, (tmp_path / "latest" / "history.jsonl").read_text().splitlines())
+    primaries = {each["detail"]["primary"] for each in history if each["detail"].get("primary")}
+    assert len(primaries) > 1, "no other pod ever became the primary"
