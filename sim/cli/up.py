@@ -14,7 +14,7 @@ from sim.backends.preparing import StackOptions, check_names, complete_plan, pre
 from sim.cli import options
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
-from sim.cli.status import print_status, status_document
+from sim.cli.status_view import print_status, status_document
 from sim.cli.welcome import welcome
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.run.policy_options import check_policies, given_policies

@@ -30,7 +30,7 @@ from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.cli.progress import startup_progress
 from sim.cli.spinner import say, spinner
-from sim.cli.status import server_lines, status_document
+from sim.cli.status_view import server_lines, status_document
 from sim.cli.welcome import SecureAddress
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
 from sim.topology.plan.model import Plan

@@ -12,6 +12,7 @@ from sim.servers.connector import Connector
 from sim.servers.endpoint import EndpointLookup, Exec, ExecStream
 from sim.servers.exporters import connect as metrics
 from sim.servers.kinds import KINDS
+from sim.servers.live import live_of
 from sim.servers.mysql.dumping import MySqlDumpClient
 from sim.servers.mysql_cluster.dumping import ClusterDumpClient
 from sim.servers.mysql_cluster.plan import APP as MYSQL_CLUSTER
@@ -61,7 +62,7 @@ class LiveServers:
     def client(self, name: str) -> Any:
         """The client that the server's kind has in :data:`sim.servers.kinds.KINDS`."""
         server = self._plan.server(name)
-        live = KINDS[server.kind].live
+        live = live_of(KINDS[server.kind])
         if name in self._kept:
             return self._kept[name]
         client = live.client(self.connector, server)
@@ -103,7 +104,7 @@ class LiveServers:
     def settings(self, name: str) -> ServerSettings | None:
         """The settings of a server, or of the cluster it belongs to; None for a kind without changeable settings."""
         server = self._plan.server(name)
-        settings = KINDS[server.kind].live.settings
+        settings = live_of(KINDS[server.kind]).settings
         return settings(self.connector, server) if settings else None
 
     def prometheus(self, name: str) -> PrometheusServer:
@@ -145,7 +146,7 @@ class LiveServers:
 
     def _access(self, server: ServerSpec) -> Any:
         """The client that tries what any credentials may do; raises KeyError for a kind without one."""
-        access = KINDS[server.kind].live.access
+        access = live_of(KINDS[server.kind]).access
         if access is None:
             raise KeyError(f"{server.name} is a {server.kind}, which has no access checks")
         return access(self.connector, server)

@@ -8,19 +8,14 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import partial
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 
 from sim.errors import RigError
-from sim.servers.kinds import components, kinds_in
 from sim.servers.mysql.contents import Tables
 from sim.servers.object_store.contents import Objects
 from sim.servers.rabbitmq.contents import Definitions
 from sim.servers.settings import Settings
 from sim.topology.plan.model import ServerSpec
-
-if TYPE_CHECKING:
-    from sim.servers.clients import LiveServers
 
 _Client = TypeVar("_Client")
 _T = TypeVar("_T")
@@ -75,17 +70,3 @@ class DataPart(ABC, Generic[_Client]):
 
 
 Part = DataPart[Any]
-
-
-def parts_of(servers: LiveServers, fresh: RecordedContents, set_up: Callable[[ServerSpec], None]) -> tuple[Part, ...]:
-    """All components that hold data, in the order of ``KINDS``.
-
-    RabbitMQ comes first: services could otherwise still consume its messages and write to a database that was already
-    restored.
-    """
-    return tuple(
-        data(name, server, servers.client(server.name), fresh, partial(set_up, server))
-        for kind in kinds_in(servers.connector.plan)
-        if (data := kind.live.data)
-        for name, server in components(servers.connector.plan, kind.name).items()
-    )

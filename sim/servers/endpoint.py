@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -39,3 +39,10 @@ class ExecStream(Protocol):
     def __call__(
         self, server: str, argv: Sequence[str], environment: Mapping[str, str], stdin: Iterable[bytes] = (), /
     ) -> Iterator[bytes]: ...
+
+
+Probe = Callable[[], str | None]
+"""None when ready, else the latest reason in a few words."""
+
+PortLookup = Callable[[str], Endpoint]
+"""Port name → published address."""

@@ -1,7 +1,7 @@
 """A kind of server. Its folder exports one typed object for each of three uses, which import different things.
 
 ``kind.py`` exports the :class:`Kind`, which is all that planning and judging load. ``connect.py`` exports ``LIVE``,
-which needs the server's driver, and ``fake.py`` exports ``MODEL``; both are imported when a stack first needs them.
+which needs the server's driver, and ``fake.py`` exports ``MODEL``; ``live_of`` and ``model_of`` load those on demand.
 """
 
 from __future__ import annotations
@@ -9,18 +9,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
-from importlib import import_module
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from sim.servers.store import Store
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import ServerKind, ServerSpec
 from sim.topology.policy.objects import NetworkPolicy
-
-if TYPE_CHECKING:
-    from sim.servers.fake.model import Model
-    from sim.servers.live import Live
 
 MIB = 2**20
 
@@ -91,13 +86,3 @@ class Kind:
     """Its log lines name the request that they are about."""
     stores_traces: bool = False
     """Its client is a :class:`sim.servers.trace_protocol.TraceServer`."""
-
-    @property
-    def live(self) -> Live:
-        found: Live = import_module(f"{self.package}.connect").LIVE
-        return found
-
-    @property
-    def model(self) -> Model:
-        found: Model = import_module(f"{self.package}.fake").MODEL
-        return found

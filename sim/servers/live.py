@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -11,8 +12,9 @@ if TYPE_CHECKING:
     from sim.servers.connector import Connector
     from sim.servers.credentials import Rotator
     from sim.servers.data_parts import DataPart
+    from sim.servers.endpoint import PortLookup, Probe
+    from sim.servers.kind import Kind
     from sim.servers.protocol import Servers
-    from sim.servers.readiness import PortLookup, Probe
     from sim.servers.settings import ServerSettings
     from sim.topology.model import Topology
     from sim.topology.plan.model import ServerSpec
@@ -39,3 +41,8 @@ class Live:
     """The data that a reset restores."""
     rotator: Callable[[Servers, str, str], Rotator] | None = None
     """Changes its credentials."""
+
+
+def live_of(kind: Kind) -> Live:
+    found: Live = import_module(f"{kind.package}.connect").LIVE
+    return found

@@ -13,17 +13,12 @@ from contextlib import suppress
 
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import Answer
-from sim.servers.endpoint import Endpoint, Exec
+from sim.servers.endpoint import Endpoint, Exec, PortLookup, Probe
 from sim.servers.kind import ExecReadiness, HttpReadiness
 from sim.servers.kinds import KINDS
+from sim.servers.live import live_of
 from sim.servers.web import http_get
 from sim.topology.plan.model import ReadinessCheck, ServerSpec
-
-Probe = Callable[[], str | None]
-"""None when ready, else the latest reason in a few words."""
-
-PortLookup = Callable[[str], Endpoint]
-"""Port name → published address."""
 
 NO_GREETING = "no greeting yet"
 """The reason for a server that accepts a connection and stays silent: it is starting, or only short of CPU time."""
@@ -48,7 +43,7 @@ def ready_probe(
         return _http_probe(readiness, endpoint)
     if isinstance(readiness, ExecReadiness):
         return _exec_probe(server.name, readiness, execute)
-    probe = KINDS[server.kind].live.probe
+    probe = live_of(KINDS[server.kind]).probe
     if probe is None:
         raise RigError(f"The kind {server.kind} has no readiness probe.", next_step="CONTRIBUTING.md, Adding a server")
     return probe(server, endpoint, secrets)

@@ -11,6 +11,7 @@ from sim.errors import RigError, SimError
 from sim.servers.credentials import Credential, Rotator
 from sim.servers.ending_restores import end_restores
 from sim.servers.kinds import KINDS
+from sim.servers.live import live_of
 from sim.servers.protocol import Servers
 from sim.servers.vault.protocol import SecretsSession, SecretsStore
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -18,7 +19,7 @@ from sim.topology.plan.model import ServerKind, ServerSpec
 
 def rotator_of(kind: ServerKind) -> Callable[[Servers, str, str], Rotator]:
     """Raises RigError for a kind whose credentials sim cannot change."""
-    found = KINDS[kind].live.rotator
+    found = live_of(KINDS[kind]).rotator
     if found is None:
         raise RigError(f"The credentials of a {kind} cannot be rotated.")
     return found

@@ -11,7 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from sim.backends.containers import active_faults, freshness
 from sim.backends.containers.stack import LiveStack
 from sim.errors import RigError, Unreachable
-from sim.servers.data_parts import Part, parts_of
+from sim.servers.data_parts import Part
+from sim.servers.stack_data import parts_of
 from sim.support.waiting import poll
 
 _THREADS = 6

@@ -69,13 +69,19 @@ def test_mariadb_sets_a_database_up_and_its_connection_limit_is_no_damage():
             ledger.inventory()  # beside the connection that wrote
         assert not STORES["mariadb"].ledger.access.shows_damage(refusal.value)
         _answer(server, "healthcheck.sh", "--connect", "--innodb_initialized")
-        assert _answer(server, "mariadb", "-uroot", "-panother", "-NBe", "SELECT COUNT(*) FROM shop.sim_verify_test") == "2"
+        assert (
+            _answer(server, "mariadb", "-uroot", "-panother", "-NBe", "SELECT COUNT(*) FROM shop.sim_verify_test")
+            == "2"
+        )
         assert _user_of_server(server) == "999"
 
 
 @pytest.mark.parametrize(
     ("reference", "user", "directory"),
-    [("postgres:16-alpine", None, "/var/lib/postgresql/data"), ("postgres:18", "1234", "/var/lib/postgresql/18/docker")],
+    [
+        ("postgres:16-alpine", None, "/var/lib/postgresql/data"),
+        ("postgres:18", "1234", "/var/lib/postgresql/18/docker"),
+    ],
 )
 def test_postgresql_sets_a_database_up(reference, user, directory):
     variables = {"POSTGRES_USER": "till", "POSTGRES_DB": "my shop", "POSTGRES_PASSWORD": _PASSWORD}

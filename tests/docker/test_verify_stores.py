@@ -26,7 +26,12 @@ _SERVERS = {
         {"RABBITMQ_DEFAULT_USER": "shop", "RABBITMQ_DEFAULT_PASS": _PASSWORD},
         [],
     ),
-    "object-store": ("minio/minio", "/data", {"MINIO_ROOT_PASSWORD": _PASSWORD, "MINIO_ROOT_USER": "shop"}, ["server", "/data"]),
+    "object-store": (
+        "minio/minio",
+        "/data",
+        {"MINIO_ROOT_PASSWORD": _PASSWORD, "MINIO_ROOT_USER": "shop"},
+        ["server", "/data"],
+    ),
 }
 
 
@@ -93,7 +98,9 @@ def test_sentinel_fails_over_without_an_error(tmp_path):
 
     assert [each for each in found if each["status"] == "FAIL" and each["severity"] != "warning"] == []
     assert code == 0
-    written = {each["aspect"] for each in found if each["rule"] == "writes-lost" and each["numbers"].get("acknowledged")}
+    written = {
+        each["aspect"] for each in found if each["rule"] == "writes-lost" and each["numbers"].get("acknowledged")
+    }
     assert written == {"pod killed", "node drained", "pod deleted", "rollout"}
     history = map(json.loads, (tmp_path / "latest" / "history.jsonl").read_text().splitlines())
     primaries = {each["detail"]["primary"] for each in history if each["detail"].get("primary")}

@@ -56,7 +56,9 @@ def test_the_port(own, port):
 
 def test_bitnamis_user_is_no_superuser_and_the_official_one_is():
     variables = env(POSTGRES_USER="shop", POSTGRES_PASSWORD="one", POSTGRES_POSTGRES_PASSWORD="other")
-    accounts = (server_of(deployment("db", each, env=variables)).credentials for each in ("postgres", "bitnami/postgresql"))
+    accounts = (
+        server_of(deployment("db", each, env=variables)).credentials for each in ("postgres", "bitnami/postgresql")
+    )
     assert [(text_of(each.root_user), text_of(each.root_password)) for each in accounts] == [
         ("shop", "one"),
         ("postgres", "other"),

@@ -14,7 +14,7 @@ import pytest
 from sim.backends.containers.startup import CREATORS, Phase, Starter
 from sim.errors import NotReady, RigError
 from sim.scenario import ServerState
-from sim.servers.readiness import Probe
+from sim.servers.endpoint import Probe
 from sim.topology.plan.model import Plan, ServerSpec
 from tests.unit.plan_sample import plan, server
 from tests.unit.steady_starter import Creations, SteadyStarter

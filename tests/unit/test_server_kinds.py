@@ -12,12 +12,13 @@ from scenarios import SCENARIOS
 from sim.cli.shell import client_command
 from sim.errors import RigError
 from sim.servers.clients import LiveServers
-from sim.servers.data_parts import RecordedContents, parts_of
+from sim.servers.data_parts import RecordedContents
 from sim.servers.endpoint import Endpoint
-from sim.servers.fake.model import Model
+from sim.servers.fake.model import Model, model_of
 from sim.servers.kind import Kind
 from sim.servers.kinds import KINDS
-from sim.servers.live import Live
+from sim.servers.live import Live, live_of
+from sim.servers.stack_data import parts_of
 from sim.topology.plan.model import ServerSpec
 from tests.unit.plan_sample import plan
 
@@ -26,10 +27,10 @@ _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
 def test_every_kind_has_its_objects_in_its_folder_and_one_readiness_probe(kind: Kind) -> None:
-    assert isinstance(kind.live, Live)
-    assert isinstance(kind.model, Model)
-    assert (kind.readiness is None) is (kind.live.probe is not None)
-    assert bool(kind.cluster_name) is (kind.live.wait_for_cluster is not None)
+    assert isinstance(live_of(kind), Live)
+    assert isinstance(model_of(kind), Model)
+    assert (kind.readiness is None) is (live_of(kind).probe is not None)
+    assert bool(kind.cluster_name) is (live_of(kind).wait_for_cluster is not None)
 
 
 def test_scenarios_need_only_kinds_in_the_table() -> None:
@@ -43,8 +44,8 @@ def test_every_planned_server_has_the_clients_that_its_kind_names() -> None:
     secrets = dict.fromkeys(planned.secret_names, "secret")
     servers = LiveServers(planned, _no_address, secrets, lambda *_: (0, ""), lambda *_: iter(()))
     for server in planned.servers:
-        assert (servers.client(server.name) is servers.client(server.name)) is KINDS[server.kind].live.keeps_client
-        assert (servers.settings(server.name) is None) is (KINDS[server.kind].live.settings is None)
+        assert (servers.client(server.name) is servers.client(server.name)) is live_of(KINDS[server.kind]).keeps_client
+        assert (servers.settings(server.name) is None) is (live_of(KINDS[server.kind]).settings is None)
     assert servers.broker() is servers.broker()
     assert servers.gateway() is servers.gateway()
     assert [

@@ -83,7 +83,13 @@ def test_nats_keeps_data_only_with_jetstream(arguments, found):
         ("postgresql.cnpg.io/v1", "Cluster", {"instances": 3}, "postgresql", False),
         ("kafka.strimzi.io/v1beta2", "KafkaNodePool", {"storage": {"type": "ephemeral"}}, "kafka", True),
         ("kafka.strimzi.io/v1beta2", "KafkaNodePool", {"storage": {"type": "jbod"}}, "kafka", False),
-        ("psmdb.percona.com/v1", "PerconaServerMongoDB", {"replsets": [{"volumeSpec": {"emptyDir": {}}}]}, "mongodb", True),
+        (
+            "psmdb.percona.com/v1",
+            "PerconaServerMongoDB",
+            {"replsets": [{"volumeSpec": {"emptyDir": {}}}]},
+            "mongodb",
+            True,
+        ),
         ("psmdb.percona.com/v1", "PerconaServerMongoDB", "no mapping", "mongodb", False),
     ],
 )

@@ -18,6 +18,7 @@ from sim.errors import SimError
 from sim.record import Host
 from sim.servers.clients import LiveServers
 from sim.servers.kinds import components, kinds_in
+from sim.servers.live import live_of
 from sim.servers.settings import ServerSettings, Settings, changed
 from sim.topology.plan.model import Plan, ServerSpec
 
@@ -149,7 +150,7 @@ class ConfiguredServer:
 
 def settings_of(servers: LiveServers, plan: Plan) -> Mapping[str, ServerSettings]:
     """Component name → its settings. The nodes of a cluster share one entry, after those of single servers."""
-    kinds = sorted((kind for kind in kinds_in(plan) if kind.live.settings), key=lambda kind: kind.cluster_name)
+    kinds = sorted((kind for kind in kinds_in(plan) if live_of(kind).settings), key=lambda kind: kind.cluster_name)
     named = {name: server.name for kind in kinds for name, server in components(plan, kind.name).items()}
     found = {name: servers.settings(server) for name, server in named.items()}
     return {name: settings for name, settings in found.items() if settings is not None}

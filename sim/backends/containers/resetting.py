@@ -30,8 +30,9 @@ from sim.backends.reset_report import Reset, Restored
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.servers.clients import LiveServers
-from sim.servers.data_parts import Part, RecordedContents, parts_of
-from sim.servers.readiness import Probe
+from sim.servers.data_parts import Part, RecordedContents
+from sim.servers.endpoint import Probe
+from sim.servers.stack_data import parts_of
 from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import Plan, ServerSpec
 

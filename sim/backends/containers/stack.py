@@ -22,8 +22,10 @@ from sim.clock import Clock, SystemClock
 from sim.errors import RigError
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
+from sim.servers.endpoint import Probe
 from sim.servers.kinds import KINDS, kinds_in
-from sim.servers.readiness import Probe, ready_probe
+from sim.servers.live import live_of
+from sim.servers.readiness import ready_probe
 from sim.support.waiting import wait_until
 from sim.topology.load import parse_topology
 from sim.topology.plan.model import Plan, ServerSpec
@@ -120,13 +122,13 @@ class LiveStack:
 
     def set_up(self, server: ServerSpec) -> None:
         """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""
-        if set_up := KINDS[server.kind].live.set_up:
+        if set_up := live_of(KINDS[server.kind]).set_up:
             set_up(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
 
     def wait_for_cluster(self) -> None:
         """Wait until the servers of each clustered kind have formed their cluster."""
         for kind in kinds_in(self.plan):
-            if wait := kind.live.wait_for_cluster:
+            if wait := live_of(kind).wait_for_cluster:
                 nodes = self.plan.of_kind(kind.name)
                 wait(self.servers.client(nodes[0].name), nodes, self.clock)
 

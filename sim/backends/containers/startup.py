@@ -21,8 +21,8 @@ from sim.backends.containers.state import Span
 from sim.backends.control import ServerState
 from sim.clock import Clock
 from sim.errors import BadInput, NotReady, SimError
+from sim.servers.endpoint import Probe
 from sim.servers.kinds import KINDS
-from sim.servers.readiness import Probe
 from sim.support.stalls import LogStall
 from sim.topology.plan.model import Plan, ServerSpec
 

@@ -21,6 +21,7 @@ from sim.servers.alertmanager import fake as fake_alerting
 from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.servers.dump_protocol import DumpClient
 from sim.servers.exporters.fake import FakeExporterServer, FakeHost
+from sim.servers.fake.model import model_of
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.fake.scrape import Scrape
 from sim.servers.http_protocol import SILENCE, HttpGateway, HttpReply, ServiceEndpoint
@@ -115,9 +116,9 @@ class FakePlatform(FakeReportData):
             if topology.ingress
         }
         for server in plan.servers:
-            if set_up := KINDS[server.kind].model.set_up:
+            if set_up := model_of(KINDS[server.kind]).set_up:
                 set_up(self.servers.client(server.name), topology, self.secrets, clock)
-        self._filters = [server.name for server in plan.servers if KINDS[server.kind].model.filters_packets]
+        self._filters = [server.name for server in plan.servers if model_of(KINDS[server.kind]).filters_packets]
         for ingress in self.ingresses.values():
             ingress.sites |= acme_sites(plan, ingress, self.processes, self.servers.client)
             self.rules.holds[NOT_AFTER] = ingress.has_expired
@@ -168,7 +169,7 @@ class FakePlatform(FakeReportData):
 
     def page(self, server: str, path: str, parameter: str) -> str | None:
         """One server's current metrics page, None when it has none."""
-        metrics = KINDS[self.plan.server(server).kind].model.metrics
+        metrics = model_of(KINDS[self.plan.server(server).kind]).metrics
         models = (self.plan, self.processes, self.servers, self.host, self.databases, self.ingresses)
         return metrics(Scrape(server, path, parameter, *models)) if metrics else None
 
@@ -186,7 +187,7 @@ class FakeServers:
     def client(self, name: str) -> Any:
         """Cached, because the client holds the model's state."""
         server = self._platform.plan.server(name)
-        create = KINDS[server.kind].model.client
+        create = model_of(KINDS[server.kind]).client
         if create is None:
             raise KeyError(f"a {server.kind} has a method of its own")
         if name not in self._clients:

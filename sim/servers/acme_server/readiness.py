@@ -6,7 +6,8 @@ from collections.abc import Mapping
 
 from sim.errors import Refused, Unreachable
 from sim.servers.acme_server.client import AcmeServer
-from sim.servers.readiness import PortLookup, Probe, reason_of
+from sim.servers.endpoint import PortLookup, Probe
+from sim.servers.readiness import reason_of
 from sim.topology.plan.model import ServerSpec
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from sim.clock import Clock
     from sim.servers.fake.processes import FakeProcesses
     from sim.servers.fake.scrape import Scrape
+    from sim.servers.kind import Kind
     from sim.topology.model import Topology
     from sim.topology.plan.model import ServerSpec
 
@@ -24,3 +26,8 @@ class Model:
     """Takes its client and the stack's secrets."""
     filters_packets: bool = False
     """Its client's ``refuses(address)`` decides who reaches the ingress."""
+
+
+def model_of(kind: Kind) -> Model:
+    found: Model = import_module(f"{kind.package}.fake").MODEL
+    return found

@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.protocol import Servers
 from sim.topology.plan.model import Plan
 
-if TYPE_CHECKING:  # the models import this module
-    from sim.servers.exporters.fake import FakeHost
-    from sim.servers.mysql.fake import FakeMySqlState
-    from sim.servers.traefik.fake import FakeIngress
+
+class _Host(Protocol):
+    def node_metrics(self) -> str: ...
+
+
+class _Database(Protocol):
+    @property
+    def accounts(self) -> Container[tuple[str, str]]: ...
+
+
+class _Ingress(Protocol):
+    def certificate_metrics(self) -> str: ...
+    def monitor_metrics(self) -> str: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,9 +35,9 @@ class Scrape:
     plan: Plan
     processes: FakeProcesses
     servers: Servers
-    host: FakeHost
-    databases: Mapping[str, FakeMySqlState]
-    ingresses: Mapping[str, FakeIngress]
+    host: _Host
+    databases: Mapping[str, _Database]
+    ingresses: Mapping[str, _Ingress]
 
 
 def process_page(scrape: Scrape) -> str:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from sim.servers.endpoint import PortLookup, Probe
 from sim.servers.mysql.driver import mysql_login
-from sim.servers.readiness import PortLookup, Probe, greeting, login_result, staged
+from sim.servers.readiness import greeting, login_result, staged
 from sim.topology.plan.model import ServerSpec
 
 

@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from contextlib import closing
 
 from sim.errors import Refused, Unreachable
+from sim.servers.endpoint import PortLookup, Probe
 from sim.servers.mysql.driver import connect, fetch
 from sim.servers.mysql.readiness import login_probe
 from sim.servers.mysql_cluster.configuration import ACCOUNT
 from sim.servers.mysql_cluster.node import IS_JOINING
-from sim.servers.readiness import PortLookup, Probe, reason_of
+from sim.servers.readiness import reason_of
 from sim.topology.plan.model import ServerSpec
 
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from sim.servers.endpoint import PortLookup, Probe
 from sim.servers.object_store.s3_connection import list_buckets
-from sim.servers.readiness import HTTP_HELLO, PortLookup, Probe, greeting, is_http, staged
+from sim.servers.readiness import HTTP_HELLO, greeting, is_http, staged
 from sim.topology.plan.model import ServerSpec
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.servers.readiness import PortLookup, Probe, greeting, login_result, staged
+from sim.servers.endpoint import PortLookup, Probe
+from sim.servers.readiness import greeting, login_result, staged
 from sim.servers.redis.client import redis_ping
 from sim.topology.plan.model import ServerSpec
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from sim.servers.readiness import HTTP_TIMEOUT_S, PortLookup, Probe, greeting, is_http, staged
+from sim.servers.endpoint import PortLookup, Probe
+from sim.servers.readiness import HTTP_TIMEOUT_S, greeting, is_http, staged
 from sim.servers.web import HttpAnswer, http_get
 from sim.topology.plan.model import ServerSpec
 

@@ -1,0 +1,66 @@
+"""A stack's servers and their states, for people and as JSON."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from sim.cli.welcome import welcome
+from sim.record import ServerRow, plain
+from sim.support.wrapping import wrapped
+
+if TYPE_CHECKING:
+    from sim.backends.containers.state import StackState
+
+_FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
+
+
+def status_document(stack: StackState, rows: tuple[ServerRow, ...]) -> dict[str, Any]:
+    """The documented JSON of ``status --json`` for one stack with the given server states."""
+    ready = all(row.state == "ready" for row in rows)
+    return {
+        "stack": stack.id,
+        "state": "ready" if ready else "degraded",
+        "environment": stack.plan.environment,
+        "namespace": stack.plan.namespace,
+        "created_at": stack.created_at,
+        "servers": plain(rows),
+        "next": welcome(stack.id, stack.plan, rows).document(),
+        "departures": [
+            {"server": d.server, "what": d.what, "reason": d.reason, "section": d.section}
+            for d in stack.plan.departures
+        ],
+    }
+
+
+def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: bool = False) -> list[str]:
+    """A line for each server, and what the marks mean. ``addresses``: the ports are those of the pod's address."""
+    width, lines = max(len(row.name) for row in rows), []
+    for row in rows:
+        ports = " ".join(f"{name}={port}" for name, port in row.ports.items())
+        mark = {"ready": "✓", "starting": "…"}.get(row.state, "✗")
+        state = "" if row.state == "ready" else f"{row.state} "
+        place = f"{row.address} {ports}" if addresses else ports
+        line = f"{mark} {_FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {state}{place}"
+        lines.append(wrapped(line, "", " " * (width + 6)))
+    count = len(stack.plan.departures)
+    ways = "1 way" if count == 1 else f"{count} ways"
+    return [
+        *lines,
+        "◐ same software in another version or build · ○ a stand-in, other software",
+        f"Differs from the document in {ways}: sim status --stack {stack.id} --json",
+    ]
+
+
+def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[str]) -> None:
+    """Prints the status for people, within 80 columns. ``hints`` come before the last lines."""
+    document = status_document(stack, rows)
+    click.echo(f"stack {document['stack']}: {document['state']} ({document['environment']}, {document['namespace']})")
+    click.echo("\n".join(server_lines(stack, rows)))
+    for hint in hints:
+        click.echo(hint)
+    named = f" --stack {stack.id}"
+    click.echo("Ports        on 127.0.0.1 alone")
+    click.echo(f"Credentials  sim status{named} --secrets")
+    click.echo(f"Remove it    sim down{named}")
