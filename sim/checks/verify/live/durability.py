@@ -92,6 +92,7 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
     subject, numbers, what = str(server.workload.id), found.numbers, server.store.ledger and server.store.ledger.entries
     details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
     when = drill.facts.when
+    roles = [f"its primary afterwards: {each.detail['primary']}" for each in only(drill.seen, ops.PRIMARY)]
     if found.failures:
         lost = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
         message = f"{lost if numbers['lost'] else f'Its {what} were not those written'} when {when}."
@@ -102,11 +103,11 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
         if server.store.often_a_cache:
             details["severity"] = Severity.WARNING
             details["mend"] += " Accept this finding if it is only a cache."
-        return WRITES_LOST.failed(subject, message, *found.failures, _storage(server), **details)
+        return WRITES_LOST.failed(subject, message, *found.failures, _storage(server), *roles, **details)
     if found.inconclusive:
         return WRITES_LOST.unknown(subject, f"Not known for when {when}.", *found.inconclusive, **details)
     message = f"{numbers['acknowledged']:.0f} {what} acknowledged and {numbers['lost']:.0f} lost when {when}."
-    return WRITES_LOST.passed(subject, message, *found.notes, **details)
+    return WRITES_LOST.passed(subject, message, *found.notes, *roles, **details)
 
 
 def _storage(server: Server) -> str:

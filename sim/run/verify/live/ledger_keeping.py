@@ -12,7 +12,9 @@ from dataclasses import dataclass, field
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.shared.consent import Consent
+from sim.checks.verify.live import operations as ops
 from sim.errors import SimError, Unreachable
+from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.table import DRILLS
@@ -66,6 +68,8 @@ class Ledgers:
         def take(server: Server) -> None:
             with closing(open_ledger(self.platform, server, self.name(server, recorder.part))) as store:
                 take_inventory(recorder, server, store)
+            for primary in self.platform.replication.primary(server) or ():
+                recorder.record(ops.PRIMARY, str(server.workload.id), Outcome.OK, primary=primary.pod)
 
         list(self.pool.map(take, [self.usable[each] for each in workloads if each in self.usable]))
 
