@@ -31,6 +31,7 @@ def test_packaged_lock_has_the_same_images_as_the_topology() -> None:
     lock, topology = load_lock(), parse_topology(topology_text(None), "packaged")
     named = {name: entry.image for name, entry in lock.components.items() if entry.image}
     only_for_manifests = {"busybox": "busybox:latest", "object-store-client": "minio/mc:latest"}
+    only_for_manifests |= {"mariadb": "mariadb:11.8", "postgresql": "postgres:17"}
     assert named == {**component_images(topology), **only_for_manifests, "locust": LOCUST_IMAGE}
 
 
