@@ -62,12 +62,17 @@ def test_the_port_is_read_or_marked_as_a_guess(objects, port, obstacle, is_guess
         ("bitnami/minio", "/bitnami/minio/data", "/export"),
         ("mongo:7", "/data/db", "/data"),
         ("bitnami/mongodb:7", "/bitnami/mongodb", "/data/db"),
-        ("confluentinc/cp-kafka:7.6.0", "/var/lib/kafka", "/backup"),
+        ("kafka:3.8", "/var/lib/kafka", "/backup"),
         ("elasticsearch:8.15.0", "/usr/share/elasticsearch/data", "/backup"),
     ],
 )
 def test_a_volume_counts_only_at_the_data_directory(image, right, wrong):
     assert (audited(on_pvc(image, right)), audited(on_pvc(image, wrong))) == ([], ["data-not-persistent"])
+
+
+def test_somebody_elses_image_may_keep_its_data_on_the_volume_that_it_has():
+    assert audited(on_pvc("samples/cassandra:v14", "/cassandra_data")) == []
+    assert audited(deployment("db", "samples/cassandra:v14")) == ["data-not-persistent"]
 
 
 @pytest.mark.parametrize(("arguments", "found"), [(["-js"], ["data-not-persistent"]), ([], [])])
@@ -105,6 +110,10 @@ def test_an_operators_resource_is_a_server(version, kind, spec, software, lost):
         (on_pvc("acme/orders:1", "/var/lib/mysql", env=env(MYSQL_ROOT_PASSWORD="x")), "mysql"),
         (deployment("web", "acme/orders:1", env=env(MYSQL_ROOT_PASSWORD="x")), None),
         (deployment("kafka-consumer", "acme/kafka-consumer:1", ports=_ports(9092)), None),
+        (deployment("db", "acme/users-db:1", ports=_ports(27017)), "mongodb"),
+        (deployment("db", "acme/our-elasticsearch:1", ports=_ports(9200, 9300)), "elasticsearch"),
+        (on_pvc("acme/ledger:1", "/var/lib/postgresql/data", ports=_ports(5432)), "postgresql"),
+        (on_pvc("acme/php:1", "/data", ports=_ports(9000)), None),
         (made("Cluster", "db", "cluster.x-k8s.io/v1beta1"), None),
         (deployment("watch", "redis:7", command=["sh", "-c", "cp /a /b\nexec redis-sentinel /b"]), None),
         (deployment("watch", "redis:7", args=["/etc/own.conf"], ports=_ports(26379)), None),

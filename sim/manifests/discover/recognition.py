@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
@@ -50,24 +50,34 @@ def _by_signs(container: Container, labels: Mapping[str, str], name: str) -> Rec
     naming = {f"image {container.image}": in_image}
     naming |= {f"label {key}={labels[key]}": _words(labels[key]) for key in _NAMING_LABELS if key in labels}
     naming[f"name {name}"] = _words(name)
-    # Where sim only knows a server's data directory, a client that is named after it would pass for one.
-    drilled = [each for each in STORES.values() if each.ledger]
-    for store in drilled:
+    for store in STORES.values():
         named = [by for by, words in naming.items() if words.intersection(store.images)]
-        marked = [f"variable {each}" for each in store.marks if container.variable(each)]
-        if store.port in container.ports and (signs := named or marked):
-            return Recognition(store, f"port {store.port} and {signs[0]}")
-        if marked and (volume := _data_volume(container, store)):
-            return Recognition(store, f"{marked[0]} and a volume at {volume}")
-        if store.port_suffices and not container.ports and len(named) > 1 and in_image.intersection(store.images):
-            return Recognition(store, f"{named[0]} and {named[1]}")
-    alone = (each for each in drilled if each.port_suffices and set(container.ports) == {each.port})
+        if by := _two_signs(container, store, named):
+            return Recognition(store, by)
+    alone = (each for each in STORES.values() if each.port_suffices and set(container.ports) == {each.port})
     return next((Recognition(each, f"port {each.port}") for each in alone), None)
 
 
+def _two_signs(container: Container, store: Store, named: Sequence[str]) -> str:
+    """``named``: the image, labels and name that mention the store, in that order."""
+    marked = [f"variable {each}" for each in store.marks if container.variable(each)]
+    volume = [f"a volume at {path}" for path in filter(None, [_data_volume(container, store)])]
+    if store.ledger is None and container.ports.keys().isdisjoint(store.other_ports):
+        named = ()  # a client may be named after it, and nothing that sim tries would show the mistake
+    if store.port in container.ports and (signs := (*named, *marked, *volume)):
+        return f"port {store.port} and {signs[0]}"
+    if marked and volume:
+        return f"{marked[0]} and {volume[0]}"
+    if store.port_suffices and not container.ports and len(named) > 1 and named[0].startswith("image"):
+        return f"{named[0]} and {named[1]}"
+    return ""
+
+
 def _data_volume(container: Container, store: Store) -> str:
+    """Not one at /data, where any program may have one."""
     directory = store.data_directory(container)
-    return next((each.path for each in container.mounts if each.path in {directory.path, directory.image_volume}), "")
+    own = {directory.path, directory.image_volume} - {"/data"}
+    return next((each.path for each in container.mounts if each.path in own), "")
 
 
 def _runs_something_else(container: Container, store: Store) -> bool:

@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition, recognize
-from sim.servers.container import Container, Mount
+from sim.servers.container import Container, Mount, parse_image
 from sim.servers.store import DataDirectory, Listener, Pod
 
 
@@ -37,6 +37,8 @@ def _server(found: Recognition, workload: Workload, container: Container, servic
     if not found.by_image:
         directory = replace(directory, image_volume="", is_guess=True)
     data = _volume_of(directory, container)
+    if data is None and any(each.persistent for each in container.mounts) and not _is_from_its_makers(container):
+        directory = replace(directory, is_guess=True)
     keeps_hostname = workload.id.kind not in {"Deployment", "ReplicaSet", "DaemonSet"} or bool(
         workload.spec.get("hostname")
     )
@@ -71,6 +73,13 @@ def _listener(found: Recognition, container: Container) -> tuple[Listener, bool]
         port for port, name in container.ports.items() if port not in store.other_ports and "metric" not in name
     ]
     return Listener(declared[0] if len(declared) == 1 else store.port), True
+
+
+def _is_from_its_makers(container: Container) -> bool:
+    """Or from Bitnami. Anybody else's image of that name may keep its data elsewhere."""
+    image = parse_image(container.image)
+    owner = image.repository.removesuffix(image.name).rstrip("/").rpartition("/")[2]
+    return image.name.startswith(owner) or owner in {"library", "docker.io"} or container.is_bitnami
 
 
 def _volume_of(directory: DataDirectory, container: Container) -> Mount | None:
