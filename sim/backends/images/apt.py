@@ -2,29 +2,63 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
+import requests
+
+from sim.errors import BadInput
+
+SUITE = "trixie"
+MIRROR_VARIABLE = "SIM_DEBIAN_MIRROR"
 _APT = Path("/etc/apt")
 _ONE_LINE = re.compile(r"^deb\s+(?:\[[^\]]*\]\s+)?(?P<uri>\S+)\s+(?P<suite>\S+)\s+(?P<components>.+)$")
 _OTHER_SUITE = re.compile(r"-(?:security|updates|backports|proposed)|/")
+_URL = re.compile(r"https?://[^\s/]\S*")
+_TIMEOUT_S = 10.0
+_HEAD_BYTES = 4096  # the fields of a Release file come before its checksums
 
 
-def debian_mirror(apt: Path = _APT) -> str:
-    """The first http(s) mirror of Debian's main archive, without a trailing slash; empty where there is none.
+def debian_mirror(apt: Path = _APT, proxies: Mapping[str, str] | None = None) -> str:
+    """The mirror that the user named, else apt's first that serves Debian's own archive; empty where there is none.
 
-    Ubuntu and third-party archives are skipped: the recipes name Debian's suites.
+    It has no trailing slash. ``proxies``: scheme → proxy. Raises BadInput when the variable holds no URL.
     """
-    for uri, suite, components in _entries(apt):
-        if _is_debian(uri) and "main" in components and not _OTHER_SUITE.search(suite):
-            return uri.rstrip("/")
-    return ""
+    if named := os.environ.get(MIRROR_VARIABLE):
+        if not _URL.fullmatch(named):
+            raise BadInput(
+                f"{MIRROR_VARIABLE} is not an http or https URL.",
+                next_step="set it to the folder above dists/, as in a line of sources.list, or unset it",
+            )
+        return named.rstrip("/")
+    likely = dict.fromkeys(
+        uri.rstrip("/")
+        for uri, suite, components in _entries(apt)
+        if _is_named_debian(uri) and "main" in components and not _OTHER_SUITE.search(suite)
+    )
+    return next((uri for uri in likely if _serves_debian(uri, proxies or {})), "")
 
 
-def _is_debian(uri: str) -> bool:
+def _is_named_debian(uri: str) -> bool:
     """Full mirrors keep the archive under ``…/debian``; other paths may lack some suites."""
-    return uri.startswith(("http://", "https://")) and uri.rstrip("/").endswith("/debian")
+    return bool(_URL.fullmatch(uri)) and uri.rstrip("/").endswith("/debian")
+
+
+def _serves_debian(uri: str, proxies: Mapping[str, str]) -> bool:
+    """Vendors publish under ``…/debian`` too, with Debian's code names. The signature is checked later, by apt."""
+    for name in ("InRelease", "Release"):
+        try:
+            with requests.get(
+                f"{uri}/dists/{SUITE}/{name}", timeout=_TIMEOUT_S, proxies=dict(proxies), stream=True
+            ) as answer:
+                if answer.ok:
+                    lines = next(answer.iter_content(_HEAD_BYTES), b"").decode(errors="replace").splitlines()
+                    return {"Origin: Debian", "Label: Debian", f"Codename: {SUITE}"} <= set(lines)
+        except requests.RequestException:
+            break
+    return False
 
 
 def _entries(apt: Path) -> Iterator[tuple[str, str, tuple[str, ...]]]:

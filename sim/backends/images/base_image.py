@@ -16,16 +16,16 @@ from pathlib import Path
 from docker.errors import DockerException, ImageNotFound
 from requests.exceptions import RequestException
 
-from sim.backends.images.apt import debian_mirror
-from sim.backends.images.building import Builder, elapsed_text
+from sim.backends.images.apt import MIRROR_VARIABLE, SUITE, debian_mirror
+from sim.backends.images.building import Builder, elapsed_text, proxy_arguments
 from sim.backends.images.candidate import BASE, REPOSITORY, base_name, base_pulls
 from sim.backends.images.lock import Lock
 from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files
 from sim.backends.images.registry import Registries
+from sim.backends.images.registry_errors import without_credentials
 from sim.backends.images.resolution import ImageUnavailableError
 
-_SUITE = "trixie"
-_BOOTSTRAPPED = f"{REPOSITORY}/{BASE}:bootstrapped-{_SUITE}"
+_BOOTSTRAPPED = f"{REPOSITORY}/{BASE}:bootstrapped-{SUITE}"
 _KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 _BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 _BOOTSTRAP_DEADLINE_S = 600.0
@@ -74,20 +74,20 @@ class BaseImage:
                 return self.registries.pull(way.pull)
             except ImageUnavailableError as refusal:
                 if not refusal.told:
-                    self.builder.say(f"base: {way.pull}: {refusal.reason}")
+                    self.builder.say(f"base: {way.pull}: {refusal}")
         return self._present(_BOOTSTRAPPED) or self._bootstrapped()
 
     def _prepared(self, debian: str) -> str:
         started_s = time.monotonic()
         name = base_name(self.lock)
         files = dict(recipe_files(self.lock.base.build[0]))
-        mirror = debian_mirror()
+        mirror = _mirror()
         if mirror.startswith("https://") and _BUNDLE.exists():
             # A plain Debian image has no CA certificates, so it gets this machine's to verify the mirror.
             files["etc/ssl/certs/ca-certificates.crt"] = _BUNDLE
         with context_tar(files) as context:
             self.builder.build(context, name, {"BASE": debian, "MIRROR": mirror}, {"sim.image": BASE})
-        whose = mirror or "the image's own mirror"
+        whose = without_credentials(mirror) or "the image's own mirror"
         self.builder.say(f"base: set to {whose} in {elapsed_text(started_s)}")
         return name
 
@@ -96,17 +96,18 @@ class BaseImage:
         if lacking:
             raise ImageUnavailableError(f"no registry provides a Debian image, and {lacking}")
         started_s = time.monotonic()
-        mirror = debian_mirror()
+        mirror = _mirror()
         if not mirror:
             raise ImageUnavailableError(
-                "no registry provides a Debian image, and this machine's apt names no Debian mirror"
+                "no registry provides a Debian image, and this machine's apt names no Debian mirror that answers",
+                next_step=f"name a mirror in {MIRROR_VARIABLE}",
             )
-        self.builder.say(f"base: bootstrapping Debian {_SUITE} from {mirror}")
+        self.builder.say(f"base: bootstrapping Debian {SUITE} from {without_credentials(mirror)}")
         with tempfile.TemporaryDirectory(prefix="sim-base-", dir=large_temporary_folder()) as folder:
             root = Path(folder) / "root"
             # In a separate mount namespace, the mounts disappear with the process, however it ends.
             options = ["--variant=minbase", f"--keyring={_KEYRING}"]
-            self._run(["unshare", "--mount", _bootstrapper(), *options, _SUITE, str(root), mirror])
+            self._run(["unshare", "--mount", _bootstrapper(), *options, SUITE, str(root), mirror])
             excluded = [f"--exclude=./{path}/*" for path in _LEFT_OUT]
             with subprocess.Popen(
                 ["tar", "--create", "--numeric-owner", "--one-file-system", "--directory", str(root), *excluded, "."],
@@ -141,7 +142,16 @@ class BaseImage:
             log.seek(0)
             tail = "".join(deque(log, maxlen=12))
         if process.returncode:
-            raise ImageUnavailableError(f"{_bootstrapper()} failed (exit {process.returncode})", tail)
+            raise ImageUnavailableError(
+                f"{_bootstrapper()} failed (exit {process.returncode})", without_credentials(tail)
+            )
+
+
+def _mirror() -> str:
+    """Asked through the proxies that the builds use."""
+    arguments = proxy_arguments()
+    schemes = (scheme for scheme in ("http", "https") if f"{scheme}_proxy" in arguments)
+    return debian_mirror(proxies={scheme: arguments[f"{scheme}_proxy"] for scheme in schemes})
 
 
 def _bootstrapper() -> str:
