@@ -89,18 +89,19 @@ def _pulled(
     try:
         content_id = Registries(client, say, offline).pull(wanted)
     except ImageUnavailableError as refusal:
-        raise _unavailable(deployment, name, refusal.reason, refusal.evidence) from refusal
+        raise _unavailable(deployment, name, refusal.reason, refusal.evidence, refusal.next_step) from refusal
     found = _inspected(client, content_id)
     if found is None:
         raise _unavailable(deployment, name, "it was pulled, and is gone again")
     return found
 
 
-def _unavailable(deployment: str, name: str, reason: str, evidence: str = "") -> RigError:
+def _unavailable(deployment: str, name: str, reason: str, evidence: str = "", next_step: str = "") -> RigError:
     return RigError(
         f"No image {name} for {deployment}: {reason}.",
         evidence=evidence,
-        next_step="name one that is here (docker images), reach its registry, or leave it out to run the stand-in",
+        next_step=f"{next_step or 'reach its registry'}; or name one that is here (docker images), "
+        "or leave it out to run the stand-in",
     )
 
 

@@ -104,8 +104,8 @@ def ensure_ways(
             resolved[name] = found
     missing = {name: ways for name, ways in wanted.items() if name not in resolved}
     if missing:
-        registries = Registries(client, say, offline, _pulls(lock, missing))
         builder = Builder(client, say)
+        registries = Registries(client, say, offline, _pulls(lock, missing), builder.stop)
         supply = _Supply(local, builder, registries, BaseImage(lock, builder, registries), given)
         resolved |= _obtained(missing, supply, from_source, say)
         for name in () if offline else missing:

@@ -2,18 +2,34 @@
 
 from __future__ import annotations
 
-import re
+import json
 import threading
+import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from docker.errors import DockerException, ImageNotFound, NotFound
+from docker.auth import encode_header, load_config
+from docker.credentials.errors import StoreError
+from docker.errors import APIError, DockerException
+from docker.utils import parse_repository_tag
+from docker.utils.json_stream import json_stream
 from requests.exceptions import RequestException
 
 from sim.backends.images.events import error_in
 from sim.backends.images.reference import registry_of
+from sim.backends.images.registry_errors import (
+    BROKE_OFF,
+    COLLECTED,
+    NO_CONNECTION,
+    RATE_LIMITED,
+    UNREACHABLE,
+    UNREACHABLE_FOR_ONE,
+    evidence_of,
+    failure_of,
+    without_credentials,
+)
 from sim.backends.images.resolution import ImageUnavailableError
 
 if TYPE_CHECKING:
@@ -22,18 +38,9 @@ if TYPE_CHECKING:
 ASK_TIMEOUT_S = 4.5
 PATIENT_TIMEOUT_S = 30.0
 """For a slow registry, once an image is needed from it. Longer than the engine waits for a connection."""
+STALL_TIMEOUT_S = 300.0
+"""A pull without any progress for so long is given up. A slow disk takes minutes to unpack a large layer."""
 _SLOW = "does not answer"
-_RATE_LIMITED = re.compile(r"toomanyrequests|too many requests|\b429\b|rate limit", re.IGNORECASE)
-_NO_SUCH_IMAGE = re.compile(
-    r"manifest unknown|not found|does not exist|name unknown|no such manifest|repository .* denied|requested access",
-    re.IGNORECASE,
-)
-# Errors that mean that the registry could not be reached, as opposed to an answer that refuses the image.
-_NO_CONNECTION = re.compile(
-    r"no such host|connection refused|timeout|timed out|deadline exceeded|unreachable|no route|connection reset|"
-    r"temporary failure|server misbehaving|handshake|\bEOF\b|x509|certificate|proxyconnect|HTTP response to HTTPS",
-    re.IGNORECASE,
-)
 
 
 @dataclass(slots=True)
@@ -41,15 +48,18 @@ class Registries:
     """The state of each registry in this run.
 
     Thread-safe: one caller queries a registry, the others wait. ``expected`` are references that may be needed: the
-    first query covers all their registries at once.
+    first query covers all their registries at once. ``stop`` ends the pulls that are under way.
     """
 
     client: docker.DockerClient
     say: Callable[[str], None]
     offline: bool = False
     expected: Sequence[str] = ()
+    stop: threading.Event = field(default_factory=threading.Event)
+    _next_steps: dict[str, str] = field(default_factory=dict)  # host → what to do about its being unavailable
     _unavailable: dict[str, str] = field(default_factory=dict)  # host → why it cannot be used; "" when it can
     _slow: dict[str, str] = field(default_factory=dict)  # host → the reference that it did not answer about in time
+    _asked_about: dict[str, str] = field(default_factory=dict)  # host → the reference of the first question
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def ask(self, references: Iterable[str]) -> None:
@@ -64,6 +74,7 @@ class Registries:
             if self.offline:
                 self._unavailable |= dict.fromkeys(new, "not used (offline)")
                 return
+            self._asked_about |= new
             answers = self._answers(new, ASK_TIMEOUT_S)
             self._slow |= {host: new[host] for host, answer in answers.items() if answer == _SLOW}
             self._record({host: "" if answer == _SLOW else answer for host, answer in answers.items()})
@@ -95,47 +106,110 @@ class Registries:
             answer = api.get(f"{api.base_url}/v{api.api_version}/distribution/{reference}/json", timeout=timeout_s)
         except RequestException as error:
             return _SLOW if "timed out" in str(error).lower() else "not checked: the engine did not answer"
-        answered = answer.ok or _RATE_LIMITED.search(answer.text)
-        return "cannot be reached" if not answered and _NO_CONNECTION.search(answer.text) else ""
+        answered = answer.ok or RATE_LIMITED.search(answer.text)
+        return "cannot be reached" if not answered and NO_CONNECTION.search(answer.text) else ""
 
     def digest(self, reference: str) -> str:
         """The tag's current digest. Raises ImageUnavailableError."""
-        reason = self.unavailable_reason(reference)
-        if reason:
-            raise ImageUnavailableError(f"registry {reason}")
+        self._require(reference)
+        login = self._login(reference)
         try:
-            return str(self.client.api.inspect_distribution(reference)["Descriptor"]["digest"])
+            return str(self.client.api.inspect_distribution(reference, login or None)["Descriptor"]["digest"])
         except (DockerException, RequestException) as error:
-            raise ImageUnavailableError(self._note_failure(reference, str(error))) from error
+            raise self._failed(reference, _told(error), login) from None
 
     def pull(self, reference: str) -> str:
-        """Pull by name or by digest and return the image's ID. Raises ImageUnavailableError."""
-        reason = self.unavailable_reason(reference)
-        if reason:
-            raise ImageUnavailableError(f"registry {reason}", told=True)
+        """Pull by name or by digest and return the image's ID. Raises ImageUnavailableError.
+
+        The engine names an image only when all of it has arrived, and drops a download when its client hangs up.
+        """
+        self._require(reference)
+        login = self._login(reference)
         self.say(f"pulling {reference}")
         try:
-            for event in self.client.api.pull(reference, stream=True, decode=True):
-                if failure := error_in(event):
-                    raise ImageUnavailableError(self._note_failure(reference, failure))
+            failure = self._download(reference, login)
+            if COLLECTED.search(failure):
+                failure = self._download(reference, login)
+            if failure:
+                raise self._failed(reference, failure, login)
             return str(self.client.api.inspect_image(reference)["Id"])
-        except (ImageNotFound, NotFound) as error:
-            raise ImageUnavailableError(self._note_failure(reference, f"not found: {error.explanation}")) from error
         except (DockerException, RequestException) as error:
-            raise ImageUnavailableError(self._note_failure(reference, str(error))) from error
+            raise self._failed(reference, _told(error), login) from None  # its text may hold credentials
 
-    def _note_failure(self, reference: str, error: str) -> str:
-        """Reduce the engine's error to one of a few reasons.
+    def _download(self, reference: str, login: Mapping[str, Any]) -> str:
+        """The engine's error; empty for none. docker-py's own pull() would wait for ever."""
+        api, (repository, tag) = self.client.api, parse_repository_tag(reference)
+        stalled = ImageUnavailableError(
+            f"{BROKE_OFF.cause}: no progress for {STALL_TIMEOUT_S:.0f} s", next_step=BROKE_OFF.next_step
+        )
+        progress: dict[str, object] = {}  # layer → its last event, which the containerd store repeats while it waits
+        moved_s = time.monotonic()
+        try:
+            with api.post(
+                f"{api.base_url}/v{api.api_version}/images/create",
+                params={"fromImage": repository, "tag": tag or "latest"},
+                headers={"X-Registry-Auth": encode_header(login)} if login else {},
+                stream=True,
+                timeout=STALL_TIMEOUT_S,
+            ) as answer:
+                if not answer.ok:
+                    return _message_in(answer.text)
+                for event in json_stream(answer.iter_content(None)):
+                    if self.stop.is_set():
+                        raise ImageUnavailableError("interrupted")
+                    if failure := error_in(event):
+                        return failure
+                    if progress.get(layer := event.get("id", "")) != event:
+                        progress[layer], moved_s = event, time.monotonic()
+                    elif time.monotonic() - moved_s > STALL_TIMEOUT_S:
+                        raise stalled
+        except RequestException as error:
+            if "timed out" in str(error).lower():
+                raise stalled from error
+            raise ImageUnavailableError(f"{BROKE_OFF.cause}: the engine hung up", next_step="sim doctor") from error
+        return ""
 
-        A registry that stopped answering or limits its rate is not queried again.
-        """
+    def _require(self, reference: str) -> None:
+        if reason := self.unavailable_reason(reference):
+            next_step = self._next_steps.get(registry_of(reference), "")
+            raise ImageUnavailableError(f"registry {reason}", told=True, next_step=next_step)
+
+    def _login(self, reference: str) -> Mapping[str, Any]:
+        """What ``docker login`` stored for this registry; empty for nothing, and when it cannot be read."""
         host = registry_of(reference)
-        if _RATE_LIMITED.search(error):
-            self._unavailable[host] = "rate limit reached (429)"
-            return "rate limit reached (429)"
-        if _NO_SUCH_IMAGE.search(error):
-            return "the registry has no image of this digest" if "@" in reference else "the registry has no such image"
-        if _NO_CONNECTION.search(error):
-            self._unavailable[host] = "cannot be reached any more"
-            return "registry cannot be reached any more"
-        return error[:300]
+        try:
+            return load_config().resolve_authconfig(host) or {}
+        except (DockerException, StoreError, OSError, ValueError):
+            # A configuration that names a missing helper is common, and public images need no login.
+            self.say(f"the login for {host} cannot be read (see credsStore in Docker's config.json): going on without")
+            return {}
+
+    def _failed(self, reference: str, error: str, login: Mapping[str, Any]) -> ImageUnavailableError:
+        evidence = evidence_of(error, _secrets_in(login))
+        failure = failure_of(reference, without_credentials(error, _secrets_in(login)), logged_in=bool(login))
+        host = registry_of(reference)
+        if failure is UNREACHABLE and not self._check(self._asked_about[host], ASK_TIMEOUT_S):
+            failure = UNREACHABLE_FOR_ONE
+        if failure.for_the_run:
+            self._unavailable[host] = failure.cause.removeprefix("registry ")
+            self._next_steps[host] = failure.next_step
+        return ImageUnavailableError(failure.cause, evidence, next_step=failure.next_step)
+
+
+def _told(error: Exception) -> str:
+    """The engine's own words, without docker-py's status line."""
+    return str(error.explanation or error) if isinstance(error, APIError) else str(error)
+
+
+def _message_in(body: str) -> str:
+    try:
+        return str(json.loads(body)["message"])
+    except (ValueError, KeyError, TypeError):
+        return body or "the engine gave no reason"
+
+
+def _secrets_in(login: Mapping[str, Any]) -> list[str]:
+    """The helpers' keys are capitalised, those of the configuration file are not."""
+    given = {key.lower(): str(value or "") for key, value in login.items()}
+    user, password = given.get("username", ""), given.get("password", "")
+    return [password, f"{user}:{password}" if password else "", given.get("identitytoken", "")]

@@ -23,11 +23,15 @@ class Found:
 class ImageUnavailableError(Exception):
     """This way to get an image failed; the next one is tried. The reason is shown to the user."""
 
-    def __init__(self, reason: str, evidence: str = "", *, told: bool = False) -> None:
+    def __init__(self, reason: str, evidence: str = "", *, told: bool = False, next_step: str = "") -> None:
         super().__init__(reason)
         self.reason = reason
         self.evidence = evidence
         self.told = told  # the reason was already reported, once for all components
+        self.next_step = next_step
+
+    def __str__(self) -> str:
+        return f"{self.reason}. Try: {self.next_step}" if self.next_step else self.reason
 
 
 class Local(Protocol):
@@ -58,15 +62,14 @@ def find_present(ways: Sequence[Candidate], local: Local, *, as_it_is: bool = Fa
     """The best image that is present.
 
     None also when a better one could be had at once: one that was pulled outside of sim, or a build that has not been
-    made. ``as_it_is`` ignores the former.
+    made. ``as_it_is`` ignores both.
     """
     for way in ways:
         found = local.present(way)
         if found is not None:
             return _resolved(way, found)
-        if way.pull and not as_it_is and local.pulled_before(way):
-            return None
-        if way.build is not None and way.build.on_request is None:
+        at_once = local.pulled_before(way) if way.build is None else not (way.build.on_request or way.superseded)
+        if at_once and not as_it_is:
             return None
     return None
 
@@ -80,10 +83,13 @@ def obtain_best(
 ) -> ResolvedImage:
     """Try each way in order. Raises RigError with every way's reason when all fail."""
     refusals: list[str] = []
+    next_steps: list[str] = []
     evidence = on_request = ""
     for way in ways:
         if way.build is not None and way.build.on_request is not None and way.build.on_request not in from_source:
             on_request = f", or sim images ensure {way.component} --from-source {way.build.on_request}"
+            continue
+        if way.superseded and local.present(way) is None:
             continue
         try:
             return _resolved(way, local.present(way) or source.obtain(way))
@@ -91,11 +97,13 @@ def obtain_best(
             tried = way.pull or f"recipe {way.build.recipe if way.build else ''}"
             refusals.append(f"{tried}: {refusal.reason}")
             evidence = refusal.evidence or evidence
+            next_steps.append(refusal.next_step)
             if not refusal.told:
-                say(f"{way.component}: {tried}: {refusal.reason}")
+                say(f"{way.component}: {tried}: {refusal}")
     component = ways[0].component if ways else "?"
     told = "; ".join(refusals)
-    again = f"reach a registry or a package mirror and run sim images ensure {component}"
+    first = next(filter(None, next_steps), "reach a registry or a package mirror")
+    again = f"{first}; then sim images ensure {component}"
     raise RigError(
         f"No image for {component}: {told}.",
         evidence=evidence,
@@ -112,5 +120,13 @@ def _resolved(way: Candidate, found: Found) -> ResolvedImage:
         software=way.software,
         version=found.version,
         fidelity=way.fidelity,
-        reason=way.reason,
+        reason="; ".join(filter(None, (way.reason, _untested(way, found.version)))),
     )
+
+
+def _untested(way: Candidate, version: str) -> str:
+    """A tag moves, and a verdict can change with it: the report says when that may be the cause."""
+    if way.tested is None or version in way.tested:
+        return ""
+    others = f", only with {', '.join(way.tested)}" if way.tested else ""
+    return f"sim was not tested with {way.software} {version}{others}"
