@@ -2610,7 +2610,6 @@ configs:
       definitions.local.path = /etc/rabbitmq/definitions.json
       definitions.skip_if_unchanged = true
       cluster_name = rabbitmq-cluster
-      default_queue_type = quorum
       loopback_users.guest = true
       log.console = true
       log.console.level = info
@@ -2963,7 +2962,6 @@ configs:
       definitions.local.path = /etc/rabbitmq/definitions.json
       definitions.skip_if_unchanged = true
       cluster_name = rabbitmq-cluster
-      default_queue_type = quorum
       loopback_users.guest = true
       log.console = true
       log.console.level = info
@@ -3316,7 +3314,6 @@ configs:
       definitions.local.path = /etc/rabbitmq/definitions.json
       definitions.skip_if_unchanged = true
       cluster_name = rabbitmq-cluster
-      default_queue_type = quorum
       loopback_users.guest = true
       log.console = true
       log.console.level = info
@@ -4367,19 +4364,17 @@ configs:
           proxyProtocol:
             trustedIPs:
             - ${POD_GATEWAY:-10.214.0.1}/32
-          http:
+          http: &id001
             aliasHeadersStrategy: delete
         websecure:
           address: :8443
           proxyProtocol:
             trustedIPs:
             - ${POD_GATEWAY:-10.214.0.1}/32
-          http:
-            aliasHeadersStrategy: delete
+          http: *id001
         traefik:
           address: :8080
-          http:
-            aliasHeadersStrategy: delete
+          http: *id001
       ping: {}
       metrics:
         prometheus: {}

@@ -195,6 +195,14 @@ def test_too_many_services_for_the_pattern_length_of_rabbitmq_are_refused() -> N
     plan(larger, rabbitmq=("rabbitmq", "3.12.14"), only=["rabbitmq"])
 
 
+def test_default_queue_type_is_the_virtual_hosts_and_not_the_nodes() -> None:
+    """With the node's, RabbitMQ 3.12.14 would refuse a reply queue."""
+    node = plan(rabbitmq=("rabbitmq", "3.12.14")).of_kind("rabbitmq")[0]
+    (vhost,) = json.loads(file(node, "/etc/rabbitmq/definitions.json"))["vhosts"]
+    assert vhost["metadata"]["default_queue_type"] == "quorum"
+    assert "default_queue_type" not in file(node, "/etc/rabbitmq/rabbitmq.conf")
+
+
 def test_minio_has_the_documented_command_ports_and_credentials() -> None:
     planned = plan()
     store = planned.server("minio")

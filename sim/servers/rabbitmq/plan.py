@@ -42,8 +42,6 @@ _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _SHORT_PATTERNS_SINCE = (4, 2, 8)
 """The length limit for patterns applies from this release on; in 4.3 from 4.3.2 on (``rabbit_re``)."""
 _LONGEST_PATTERN = 1024
-_WITHOUT_DEFAULT_QUEUE_TYPE = (((3, 0), (3, 12)), ((3, 12, 1), (3, 12, 14)), ((3, 13, 0), (3, 13, 3)))
-"""Releases that refuse to boot with this setting. A tag such as ``3.12`` names the last of its series, which has it."""
 
 
 def node_names(draft: Draft) -> tuple[str, ...]:
@@ -179,16 +177,14 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
         "definitions.local.path": _DEFINITIONS,
         "definitions.skip_if_unchanged": "true",
         "cluster_name": broker.name,
-        "default_queue_type": broker.default_queue_type,
+        # No default_queue_type: the virtual host has it. 3.12.14 would apply the node's to exclusive, auto-delete and
+        # transient queues too, and refuse them, since a quorum queue can be none of these.
         "loopback_users.guest": "true",
         "log.console": "true",
         "log.console.level": "info",
         "log.console.use_colors": "off",
         "log.file": "false",
     }
-    version = draft.images["rabbitmq"].version_tuple
-    if any(first <= version < end for first, end in _WITHOUT_DEFAULT_QUEUE_TYPE):
-        del values["default_queue_type"]  # the virtual host has the same default
     if limit_bytes is not None:
         # Otherwise the node would calculate its memory watermark from the host's memory instead of its limit. The
         # cluster operator also sets this key from the limit, so the documented deployment has it, too.

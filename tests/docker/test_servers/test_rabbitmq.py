@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import docker
+import pika
 import pytest
 from docker.types import IPAMConfig, IPAMPool
 
@@ -45,7 +46,6 @@ _CONFIGURATION = "".join(
         "disk_free_limit.relative": 2.0,
         "total_memory_available_override_value": 2**31,
         "cluster_partition_handling": "autoheal",
-        "default_queue_type": "quorum",
         "cluster_formation.peer_discovery_backend": "classic_config",
         **{f"cluster_formation.classic_config.nodes.{i}": f"rabbit@{n}.{_DOMAIN}" for i, n in enumerate(_NODES, 1)},
         "definitions.import_backend": "local_filesystem",
@@ -206,9 +206,19 @@ def test_the_environment_speaks_rabbitmq_confs_keys(cluster: Cluster) -> None:
     assert seen["queue_master_locator"] == "min-masters"
     assert seen["vm_memory_high_watermark.relative"] == 0.8
     assert seen["disk_free_limit.relative"] == 2.0
-    if cluster.broker.version(_NODES[0]) != "3.12.13":  # the setting came one release later
-        assert seen["default_queue_type"] == "quorum"
     assert cluster.broker.environment(_NODES[0]) is seen
+
+
+def test_the_virtual_hosts_default_makes_quorum_queues_and_allows_a_reply_queue(cluster: Cluster) -> None:
+    """Only a quorum queue can be declared again as one."""
+    login = pika.PlainCredentials("ecommerce", "app-pw")
+    parameters = pika.ConnectionParameters(cluster.nodes[_NODES[0]].address, 5672, "e-commerce", login)
+    with pika.BlockingConnection(parameters) as connection:
+        channel = connection.channel()
+        assert channel.queue_declare("", exclusive=True, auto_delete=True).method.queue.startswith("amq.gen-")
+        channel.queue_declare("plain", durable=True)
+        channel.queue_declare("plain", durable=True, arguments={"x-queue-type": "quorum"})
+        channel.queue_delete("plain")
 
 
 def test_operators_facts_are_read_by_server_name(cluster: Cluster) -> None:
