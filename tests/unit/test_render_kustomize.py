@@ -225,6 +225,8 @@ def test_production_alone_backs_up_every_database_with_a_password_of_its_own(bui
     assert [name for name, file in built.items() if "kind: CronJob" in file.read_text()] == ["production"]
     objects = _objects(built["production"])
     (cron_job,) = (each for each in objects if each["kind"] == "CronJob")
+    nodes = cron_job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["nodeSelector"]
+    assert nodes == {"kubernetes.io/arch": "amd64"}, "the image with mysqlbinlog is built for no other"
     given = {
         (each["metadata"]["name"], variable["valueFrom"]["secretKeyRef"]["key"])
         for each in objects

@@ -51,6 +51,7 @@ LOGS_KEPT_INTERVALS = 3
 _KEY_SECRET = secret_name(NAME, "s3-secret-key")
 _LOG_READER_IMAGE = "mysql:8.0-debian"
 """The official image that has mysqlbinlog."""
+_LOG_READER_NODES = {"kubernetes.io/arch": "amd64"}  # that tag is built for no other processor
 _HOUR_S, _DAY_S = 3600, 86_400
 # A file gets its name only when it is complete. One server's failure is noted, and the others are still saved.
 _EACH_SERVER = """\
@@ -144,6 +145,7 @@ def _cron_job(
         "restartPolicy": "Never",
         "automountServiceAccountToken": False,
         "securityContext": pod_security(JOB_USER),
+        **({"nodeSelector": _LOG_READER_NODES} if is_logged else {}),
         "initContainers": steps,
         "containers": [upload],
         "volumes": [
