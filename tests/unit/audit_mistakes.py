@@ -294,6 +294,12 @@ MISTAKES = [
         workload("web", "livenessProbe: {periodSeconds: 2}, readinessProbe: {initialDelaySeconds: 60}"),
     ),
     (
+        "probe-creates-erlang-cookie",
+        "warning",
+        "readinessProbe runs rabbitmq-diagnostics as root, 0 s after",
+        workload("broker", "image: 'rabbitmq:3.12', readinessProbe: {exec: {command: [rabbitmq-diagnostics, ping]}}"),
+    ),
+    (
         "variable-not-expanded",
         "warning",
         "defined after it",

@@ -169,3 +169,28 @@ def test_budget_of_a_topology_that_allows_no_eviction_is_shown_at_its_line(neede
     (finding,) = budget_findings(topology, topology.environments["staging"], text, "own.yaml")
     assert (finding.rule.name, finding.rule.severity) == ("drain-blocked", severity)
     assert f"minAvailable: {needed}" in text.splitlines()[finding.line - 1]
+
+
+_PING = "exec: {command: [sh, -c, 'rabbitmqctl -q ping']}"
+
+
+@pytest.mark.parametrize(
+    ("container", "pod", "warned"),
+    [
+        (f"startupProbe: {{{_PING}, initialDelaySeconds: 5}}", "", True),
+        (f"livenessProbe: {{{_PING}}}, securityContext: {{runAsUser: 0}}", "securityContext: {runAsUser: 999}", True),
+        (f"livenessProbe: {{{_PING}}}", "securityContext: {runAsUser: 999}", False),
+        (f"livenessProbe: {{{_PING}, initialDelaySeconds: 20}}", "", False),
+        (f"livenessProbe: {{{_PING}}}, startupProbe: {{tcpSocket: {{port: 5672}}}}", "", False),
+        (f"livenessProbe: {{{_PING}}}, env: [{{name: RABBITMQ_ERLANG_COOKIE, value: a}}]", "", False),
+        (f"livenessProbe: {{{_PING}}}", "initContainers: [{name: a, image: 'a:1', args: [/d/.erlang.cookie]}]", False),
+        ("livenessProbe: {exec: {command: [gosu, rabbitmq, rabbitmqctl, ping]}}", "", False),
+        (f"livenessProbe: {{{_PING}}}, image: 'bitnami/rabbitmq:3.12'", "", False),
+    ],
+)
+def test_only_a_root_probe_that_can_come_before_the_cookie_is_warned_of(
+    tmp_path: Path, container: str, pod: str, *, warned: bool
+) -> None:
+    image = "" if "image:" in container else "image: 'docker.io/library/rabbitmq:4', "
+    found = _audit(tmp_path, workload("broker", image + container, pod))
+    assert ("probe-creates-erlang-cookie" in {each.rule.name for each in found.findings}) is warned

@@ -7,6 +7,7 @@ from sim.manifests.audit.rules import (
     budgets,
     custom_resources,
     data,
+    erlang_cookie,
     hosts,
     permissions,
     pod_security,
@@ -26,7 +27,7 @@ GROUPS = {
     "Services, routes and ports": (*services.RULES, *ports.RULES),
     "References": (*references.RULES, *custom_resources.RULES),
     "Network policies and host names": (*policies.RULES, *hosts.RULES),
-    "Availability": (*budgets.RULES, *availability.RULES, *probes.RULES),
+    "Availability": (*budgets.RULES, *availability.RULES, *probes.RULES, *erlang_cookie.RULES),
     "Data, secrets and permissions": (*data.RULES, *permissions.RULES),
 }
 RULES = tuple(rule for rules in GROUPS.values() for rule in rules)
