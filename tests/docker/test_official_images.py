@@ -155,3 +155,21 @@ def test_busybox_can_wait_for_a_port() -> None:
         "nc -z 127.0.0.1 80 && exit 9; httpd; until nc -z -w1 127.0.0.1 80 2>/dev/null; do sleep 1; done; echo open"
     )
     assert _ended("busybox:1.36", command=["sh", "-c", script]) == (0, "open\n")
+
+
+@pytest.mark.parametrize(
+    ("reference", "path"),
+    [
+        ("mysql:8.0", "/var/lib/mysql"),
+        ("rabbitmq:3.12", "/var/lib/rabbitmq"),
+        ("redis:7", "/data"),
+        ("minio/minio", "/data"),
+    ],
+)
+def test_the_data_directory_is_a_volume_that_a_read_only_root_leaves_writable(reference: str, path: str) -> None:
+    client = connect()
+    image = resolve_documented(client, load_topology(), reference, print)
+    assert image is not None
+    script = f"touch {path}/written && ! touch /etc/written 2> /dev/null && echo data only"
+    options = {"read_only": True, "network_mode": "none", "labels": task_labels("test"), "remove": True}
+    assert client.containers.run(image.reference, entrypoint=["sh", "-c", script], **options) == b"data only\n"

@@ -12,5 +12,6 @@ RUN chmod 755 /usr/local/bin/*.sh && rm -rf /etc/mysql && mkdir -p /etc/mysql/co
 ARG IGNORED_FLAG
 ENV SIM_IGNORED_FLAG=${IGNORED_FLAG}
 EXPOSE 3306 33060
+VOLUME /var/lib/mysql
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["mysqld"]

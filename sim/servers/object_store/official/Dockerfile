@@ -9,5 +9,6 @@ COPY docker-entrypoint.sh /usr/bin/
 RUN chmod 755 /usr/bin/docker-entrypoint.sh && ln -s /usr/local/bin/minio /usr/bin/ && chmod 777 /data
 ENV MC_CONFIG_DIR=/tmp/.mc
 WORKDIR /
+VOLUME /data
 ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]
 CMD ["minio"]

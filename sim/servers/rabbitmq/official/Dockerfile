@@ -14,5 +14,6 @@ RUN chmod 755 /usr/local/bin/docker-entrypoint.sh \
  && ln -s /var/lib/rabbitmq/.erlang.cookie /root/.erlang.cookie \
  && aside=/opt/rabbitmq/lib/rabbitmq/plugins-aside && if [ -d $aside ]; then mv $aside/* /opt/rabbitmq/plugins/; fi
 WORKDIR /
+VOLUME /var/lib/rabbitmq
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["rabbitmq-server"]

@@ -9,5 +9,6 @@ RUN chmod 755 /usr/local/bin/* \
  && for name in cli benchmark check-aof check-rdb; do ln -s /usr/bin/redis-$name /usr/local/bin/; done \
  && ln -s /usr/bin/redis-server /usr/local/bin/redis-sentinel \
  && for name in $(busybox --list); do command -v "$name" >/dev/null || ln -s /usr/bin/busybox "/usr/bin/$name"; done
+VOLUME /data
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["redis-server"]
