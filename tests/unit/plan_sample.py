@@ -21,6 +21,7 @@ _SOFTWARE = {
     "rabbitmq": ("rabbitmq", "3.12.14"),
     "object-store": ("minio", "2025"),
     "redis": ("redis", "7.0.15"),
+    "traefik": ("traefik", "3.7.15"),
 }
 
 

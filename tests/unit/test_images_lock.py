@@ -38,7 +38,7 @@ def test_packaged_lock_has_the_same_images_as_the_topology() -> None:
 def test_lock_lists_builds_of_the_same_software_before_stand_ins() -> None:
     lock = load_lock()
     assert [b.software for b in lock.component("mysql").build][-2:] == ["mysql", "mariadb"]
-    assert [b.software for b in lock.component("object-store").build] == ["minio", "minio", "seaweedfs", "seaweedfs"]
+    assert [b.software for b in lock.component("object-store").build] == ["minio"] * 2 + ["seaweedfs"] * 3
     for entry in lock.components.values():
         order = [build.fidelity for build in entry.build]
         assert order == sorted(order, key=["documented", "same-software", "stand-in"].index)

@@ -173,3 +173,25 @@ def test_image_references_are_parsed_as_the_engine_parses_them(reference: str, r
     assert (registry_of(reference), repository_of(reference)) == (registry, repository)
     assert pinned(reference, DIGEST) == f"{repository}@{DIGEST}"
     assert pinned(reference, None) == reference
+
+
+def test_superseded_build_runs_where_it_is_present_and_is_never_made() -> None:
+    """An archive of an earlier release has it, on a machine that may reach no package."""
+    ordered = candidates(load_lock(), "traefik")
+    imported = ImageSources(local=["traefik"])
+    assert find_present(ordered, imported) is None
+    assert obtain_best(ordered, imported, imported, NOTHING, lambda _l: None).reference == ordered[-1].name
+    assert find_present(ordered, imported, as_it_is=True) is not None
+    blank = ImageSources(obtainable=["traefik"])
+    with pytest.raises(RigError):
+        obtain_best(ordered, blank, blank, NOTHING, lambda _l: None)
+    assert blank.tried[-1] == "traefik-conda"
+
+
+@pytest.mark.parametrize(("tested", "named"), [("7.4.7", True), ("2.0", False)])
+def test_pulled_version_that_sim_was_not_tested_with_is_named(tested: str, *, named: bool) -> None:
+    lock = parse_lock(LOCK_FILE.read_text().replace("7.0.15, 7.2.11, 7.4.7", f"'{tested}'"), "lock")
+    sources = ImageSources(obtainable=["redis:7-alpine"])
+    image = obtain_best(candidates(lock, "redis"), sources, sources, NOTHING, lambda _l: None)
+    assert image.reason.endswith("; sim was not tested with redis 2.0, only with 7.4.7") is named
+    assert ("not tested" in image.reason) is named

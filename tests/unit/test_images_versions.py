@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.images.candidate import Candidate, candidates
+from sim.backends.images.candidate import NEWER_ASKED, Candidate, candidates
 from sim.backends.images.lock import load_lock
-from sim.backends.images.saved import could_give
+from sim.backends.images.reference import version_in
+from sim.backends.images.saved import ways_to
 from sim.backends.images.server_versions import VARIABLE, chosen_versions
 from sim.errors import BadInput
 from sim.servers.mysql.store import ignored_flag
@@ -54,13 +55,40 @@ def test_the_build_closest_to_the_tag_comes_first(component: str, reference: str
 
 def test_newer_versions_never_fall_back_to_the_documented_ones() -> None:
     for component, series in (("mysql", (9,)), ("rabbitmq", (4,))):
-        assert [way.build and way.build.series for way in candidates(_LOCK, component, "", "newer")] == [series]
+        *pulls, build = candidates(_LOCK, component, "", "newer")
+        assert build.build is not None
+        assert build.build.series == series
+        assert [version_in(way.pull)[:1] for way in pulls] == [series] * 3
+        assert {way.fidelity for way in pulls} == {Fidelity.SAME_SOFTWARE}
+        assert candidates(_LOCK, component, "", "newer-built") == (build,)
     assert candidates(_LOCK, "redis", "", "newer") == candidates(_LOCK, "redis")
+
+
+@pytest.mark.parametrize(
+    ("component", "named", "pulled"),
+    [
+        ("mysql", "mysql:8.4", "mysql:8.4"),
+        ("mysql", "mysql:8", "mysql:8"),
+        ("mysql", "mysql:latest", "mysql:latest"),
+        ("mysql", "mysql:8.0.36", "mysql:9.7"),
+        ("mysql", "mysql:5.7", "mysql:9.7"),
+        ("rabbitmq", "rabbitmq:4.2-management", "rabbitmq:4.2-management"),
+        ("rabbitmq", "rabbitmq:3.12", "rabbitmq:4.0-management"),
+    ],
+)
+def test_newer_versions_pull_a_later_tag_that_is_named(component: str, named: str, pulled: str) -> None:
+    assert candidates(_LOCK, component, named, "newer")[0].pull == pulled
+
+
+def test_no_program_comes_from_a_wheel_on_x86() -> None:
+    ways = [way for component in _LOCK.components for way in candidates(_LOCK, component)]
+    assert [way.name for way in ways if way.build and way.build.wheel and not way.superseded] == []
 
 
 def test_builds_of_the_releases_keep_their_names() -> None:
     """An image archive that a release exported has them under these names."""
-    names = {way.name for component in ("mysql", "rabbitmq", "redis") for way in candidates(_LOCK, component)}
+    names = {way.name for component in _LOCK.servers for way in candidates(_LOCK, component)}
+    assert {"sim/traefik:bbe5dbf450622b4e", "sim/vault:564bbb6e89f46e23", "sim/mysql:d598a735b9c7012d"} <= names
     assert {"sim/mysql:81ec300a28fcecf5", "sim/rabbitmq:baa398165258a9df", "sim/redis:356fbcee1898cdf4"} <= names
 
 
@@ -73,11 +101,17 @@ def test_builds_of_the_releases_keep_their_names() -> None:
         (_image("redis", "redis", "7.0.15"), ["redis"]),
         (_image("redis", "redis", "7.4.7"), ["redis-conda"]),
         (_image("object-store", "seaweedfs", "4.48", "seaweedfs from a wheel stands in"), ["seaweedfs"]),
+        (_image("object-store", "seaweedfs", "4.18", "seaweedfs from a package stands in"), ["seaweedfs-conda"]),
+        (_image("traefik", "traefik", "3.7.15"), ["traefik"]),
+        (_image("vault", "openbao", "2.7.2"), ["openbao"]),
+        (_image("mysql", "mysql", "9.7.4", f"built from packages; {NEWER_ASKED}"), ["mysql"]),
+        (_image("mysql", "mysql", "9.7.5", f"mysql:9.7; {NEWER_ASKED}"), [None, None, None, "mysql"]),
         (_image("mysql", "mysql", "8.0.44", "by tag"), [None, None, None, "mysql-conda"]),
     ],
 )
 def test_saved_data_gets_the_series_that_wrote_it(saved: ResolvedImage, recipes: list[str | None]) -> None:
-    ways = [way for way in candidates(_LOCK, saved.component) if could_give(way, saved)]
+    ways = ways_to(_LOCK, saved)
+    assert not any(way.superseded for way in ways)
     assert [way.build and way.build.recipe for way in ways] == recipes
 
 

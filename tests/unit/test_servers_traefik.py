@@ -128,3 +128,14 @@ def test_responses_of_traefik_and_of_the_gateway_are_distinguished() -> None:
         assert answered_by(HttpReply(status, 0.0, body=body)) == who
     assert answered_by(HttpReply(503, 0.0, body=b'{"status": 503}')) == GATEWAY
     assert answered_by(HttpReply(0, 0.0)) == NOBODY
+
+
+@pytest.mark.parametrize(("version", "deletes"), [("3.7.1", False), ("3.7.12", True), ("3.8.0", True), ("3", True)])
+def test_alias_headers_are_deleted_where_traefik_can_and_else_the_report_says_so(
+    version: str, *, deletes: bool
+) -> None:
+    planned = plan(traefik=("traefik", version))
+    (traefik,) = planned.of_kind("traefik")
+    entry_points = yaml.safe_load(file(traefik, _STATIC))["entryPoints"].values()
+    assert {each.get("http") == {"aliasHeadersStrategy": "delete"} for each in entry_points} == {deletes}
+    assert any("aliasHeadersStrategy" in each.reason for each in planned.departures) is not deletes

@@ -8,12 +8,14 @@ from sim.backends.images.lock import BuildEntry, Component, Lock
 from sim.backends.images.naming import builds_for, renamed
 from sim.backends.images.processor import machine
 from sim.backends.images.recipe import recipe_key, short_key
-from sim.backends.images.reference import pinned
+from sim.backends.images.reference import pinned, version_in
 from sim.backends.images.server_versions import ServerVersions
 from sim.verdict import Fidelity
 
 REPOSITORY = "sim"
 BASE = "base"
+NEWER_ASKED = "the newer version was asked for"
+"""In the reason of every image of ``--server-versions newer``; saved data is recognised by it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,6 +24,8 @@ class Candidate:
 
     ``name`` is the resulting local image name. For a pulled image, ``-<version>`` is appended to the tag, because sim
     cannot add a label to it. ``version`` is the command that prints the software's version.
+    A ``superseded`` build is used where it is present, and not made. ``tested`` are the versions that sim's tests ran
+    on; it is None for a build, whose version the lock decides.
     """
 
     component: str
@@ -34,6 +38,8 @@ class Candidate:
     pull: str = ""
     digest: str | None = None
     build: BuildEntry | None = None
+    superseded: bool = False
+    tested: tuple[str, ...] | None = None
 
 
 def candidates(
@@ -42,7 +48,7 @@ def candidates(
     """Documented image, mirrors, local builds.
 
     Raises BadInput for an unknown component. ``named`` is the image that a topology sets instead of the lock's.
-    With the ``newer`` versions, a component that has such a build has no other way.
+    With the ``newer`` versions, a component that has such a build never falls back to the documented version.
     """
     entry = lock.component(component)
     below = base_key(lock)
@@ -53,11 +59,33 @@ def candidates(
         if _is_locked_here(build)
     ]
     newer = tuple(
-        replace(way, reason=f"built from {way.build.made_from}; the newer version was asked for, not {own.image}")
+        replace(way, reason=f"built from {way.build.made_from}; {NEWER_ASKED}, not {own.image}")
         for way in builds
-        if versions == "newer" and way.build and way.build.newer
+        if versions != "documented" and way.build and way.build.newer
     )
-    return newer or (*_pulls(component, own), *builds)
+    if newer:
+        return (*_newer_pulls(component, entry, own), *newer) if versions == "newer" else newer
+    return (*_pulls(component, own), *sorted(builds, key=lambda way: way.superseded))
+
+
+def _newer_pulls(component: str, entry: Component, own: Component) -> tuple[Candidate, ...]:
+    """``own`` where it names a later version than the documented ``entry``, else the lock's newer image."""
+    named, documented = version_in(own.image or ""), version_in(entry.image or "")
+    shared = min(len(named), len(documented))
+    # A shorter tag that fits, such as mysql:8 or latest, means the last version that begins so.
+    if named[:shared] > documented[:shared] or (named == documented[:shared] and named != documented):
+        return _pulls(component, own)
+    if entry.newer_image is None:
+        return ()
+    return tuple(
+        replace(
+            way,
+            documented=own.documented,
+            fidelity=Fidelity.SAME_SOFTWARE,
+            reason=f"{way.pull}; {NEWER_ASKED}, not {own.image}",
+        )
+        for way in _pulls(component, renamed(component, entry, entry.newer_image))
+    )
 
 
 def _is_locked_here(build: BuildEntry) -> bool:
@@ -109,6 +137,7 @@ def _pulled(component: str, entry: Component, reference: str, *, first: bool) ->
         version=entry.version,
         pull=pinned(reference, entry.digest),
         digest=entry.digest,
+        tested=entry.tested,
     )
 
 
@@ -132,4 +161,5 @@ def _built(component: str, entry: Component, build: BuildEntry, fidelity: Fideli
         reason=reason,
         version=build.version or entry.version,
         build=build,
+        superseded=machine() in build.superseded_on,
     )

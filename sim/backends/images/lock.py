@@ -55,7 +55,8 @@ class BuildEntry(_Strict):
     ``conda_files`` matches of them is added as ``prefix.tar``, to be unpacked in ``/opt/<software>``, unless ``put``
     names one program. ``series`` is the start of the version that the build gives, and ``newer`` marks the build of
     ``--server-versions newer``. ``go_programs`` (name → package) are built in the recipe's folder ``go``, which is laid
-    over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too.
+    over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too. On the
+    processors in ``superseded_on``, the build is made only to open saved data.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -81,6 +82,7 @@ class BuildEntry(_Strict):
     ] = ()
     series: tuple[int, ...] = ()
     newer: bool = False
+    superseded_on: tuple[str, ...] = ()
     go_module: GoModule | None = None
     go_source: GoModule | None = None
     go_programs: Mapping[Name, Annotated[str, StringConstraints(pattern=r"^[a-z.][A-Za-z0-9./_-]*$")]] = {}
@@ -109,6 +111,7 @@ class Component(_Strict):
     """One component.
 
     ``image`` is None when it is always built locally. ``version`` is the command that prints the version.
+    ``newer_image`` is the image of ``--server-versions newer``. ``tested`` are the versions that sim's tests ran on.
     """
 
     image: Reference | None = None
@@ -116,6 +119,8 @@ class Component(_Strict):
     software: str
     digest: Digest | None = None
     mirrors: tuple[Reference, ...] = ()
+    newer_image: Reference | None = None
+    tested: tuple[str, ...] = ()
     note: str = ""
     version: tuple[str, ...]
     optional: bool = False
@@ -128,8 +133,8 @@ class Component(_Strict):
 
     @model_validator(mode="after")
     def _obtainable(self) -> Component:
-        if self.image is None and (self.mirrors or self.digest):
-            raise ValueError("'mirrors' and 'digest' are an image's: give 'image', too")
+        if self.image is None and (self.mirrors or self.digest or self.newer_image):
+            raise ValueError("'mirrors', 'digest' and 'newer_image' are an image's: give 'image', too")
         if self.image is None and not self.build:
             raise ValueError("expected an 'image' or a 'build'")
         return self

@@ -31,6 +31,7 @@ def renamed(component: str, entry: Component, reference: str) -> Component:
         "section": entry.section or _BY_TOPOLOGY,
         "software": software_of(component, reference) or entry.software,
         "note": "",
+        "tested": entry.tested if software_of(component, reference) in {None, entry.software} else (),
     }
     return entry.model_copy(update=changes)
 

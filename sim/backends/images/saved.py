@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from sim.backends.images.candidate import Candidate, candidates
+from sim.backends.images.candidate import NEWER_ASKED, Candidate, candidates
 from sim.backends.images.ensure import ensure_ways
 from sim.backends.images.golden import golden_mysql, image_id
-from sim.backends.images.lock import load_lock
+from sim.backends.images.lock import Lock, load_lock
 from sim.errors import RigError
 from sim.servers.mysql.plan import server_flags
 from sim.topology.model import Topology
@@ -32,8 +32,7 @@ def image_as_saved(
     lacking = f"The data was written by {saved.software} {saved.version} ({saved.reference}), which this machine lacks."
     if name not in lock.components:
         raise RigError(lacking, next_step=f"docker pull {saved.reference}")
-    named = component_images(topology)
-    ways = [way for way in candidates(lock, name, named.get(name, "")) if could_give(way, saved)]
+    ways = ways_to(lock, saved, component_images(topology).get(name, ""))
     if not ways:
         raise RigError(lacking, next_step=_NEXT_STEP)
     here = ensure_ways({name: ways}, say=say, client=client, lock=lock)[name]
@@ -44,7 +43,13 @@ def image_as_saved(
     return here
 
 
-def could_give(way: Candidate, saved: ResolvedImage) -> bool:
+def ways_to(lock: Lock, saved: ResolvedImage, named: str = "") -> list[Candidate]:
+    """The ways that can end in the saved image, the superseded builds included."""
+    ways = candidates(lock, saved.component, named, "newer" if NEWER_ASKED in saved.reason else "documented")
+    return [replace(way, superseded=False) for way in ways if _could_give(way, saved)]
+
+
+def _could_give(way: Candidate, saved: ResolvedImage) -> bool:
     """Whether this way can end in the saved software and version. What a registry has is known only afterwards."""
     if way.build is None:
         # The reason of a local build says so in every release; the name of an initialised MySQL does not.

@@ -7,7 +7,8 @@ from typing import Literal
 
 from sim.errors import BadInput
 
-ServerVersions = Literal["documented", "newer"]
+ServerVersions = Literal["documented", "newer", "newer-built"]
+"""``newer-built`` is no user's choice: a cluster that was made when ``newer`` pulled nothing keeps its builds."""
 CHOICES: tuple[ServerVersions, ...] = ("documented", "newer")
 VARIABLE = "SIM_SERVER_VERSIONS"
 """``--server-versions`` sets it, so that it also holds for the processes that sim starts."""

@@ -41,6 +41,8 @@ class Cluster:
     """None for a cluster that was made before there was a choice."""
     node_image: str = ""
     """Empty for an API server alone, and for a cluster whose nodes were stand-ins; see :mod:`.nodes.migration`."""
+    pulls_newer: bool = False
+    """False for a cluster that was made when the newer versions were always built."""
 
     def address(self, host: int) -> str:
         return str(ipaddress.ip_network(self.subnet)[host])

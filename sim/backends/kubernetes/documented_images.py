@@ -48,6 +48,8 @@ def resolve_documented(
         versions = chosen_versions()
     else:
         versions = cluster.server_versions or _before_the_choice(client, lock, component, named.get(component, ""))
+        if versions == "newer" and not cluster.pulls_newer:
+            versions = "newer-built"
     with _BUSY[component]:
         found = ensure_images([component], say=say, client=client, lock=lock, named=named, versions=versions)
         return like_official(client, found[component], reference, say)

@@ -165,6 +165,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
             tools_image=images["network-tools"].reference,
             control_plane_image=images[COMPONENT].reference,
             server_versions=chosen_versions(),
+            pulls_newer=True,
             node_image=images[NODE_COMPONENT].reference,
         )
         try:

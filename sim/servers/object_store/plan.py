@@ -57,7 +57,9 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
         address=draft.object_store_address,
         aliases=draft.names(store.name, store.namespace),
         image=image,
-        command=_minio_command(store.console_port) if minio else _seaweedfs_command(store.api_port),
+        command=_minio_command(store.console_port)
+        if minio
+        else _seaweedfs_command(store.api_port, image.version_tuple),
         environment=minio_environment() if minio else _seaweedfs_environment(limits),
         files=() if minio else (FileSpec(S3_CONFIG, _seaweedfs_identities(draft.topology)),),
         ports=tuple(ports),
@@ -114,7 +116,7 @@ def _seaweedfs_environment(limits: Limits) -> Mapping[str, str]:
     return {"GOMEMLIMIT": str(round(_HEAP_SHARE * limits.memory_bytes))}
 
 
-def _seaweedfs_command(api_port: int) -> tuple[str, ...]:
+def _seaweedfs_command(api_port: int, version: tuple[int, ...]) -> tuple[str, ...]:
     """Ports of internal components, which have no authentication, bind to the pod's loopback; telemetry is off."""
     return (
         "weed",
@@ -132,9 +134,8 @@ def _seaweedfs_command(api_port: int) -> tuple[str, ...]:
         "-s3.ip.bind=0.0.0.0",
         f"-s3.port={api_port}",
         "-s3.port.iceberg=0",
-        "-s3.port.lance=0",
         f"-s3.config={S3_CONFIG}",
-        "-s3.autoCreateBucket=false",
+        *(("-s3.port.lance=0", "-s3.autoCreateBucket=false") if version >= (4, 48) else ()),  # 4.18 has neither
         "-metricsIp=0.0.0.0",
         f"-metricsPort={_STAND_IN_METRICS_PORT}",
     )

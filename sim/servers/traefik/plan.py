@@ -26,6 +26,7 @@ _CONFIGURATION = f"{_FOLDER}/traefik.yaml"
 _DYNAMIC = f"{_FOLDER}/dynamic"
 HTTP_PORT = 8000
 _METRICS_PORT = 8080
+_ALIAS_HEADERS_SINCE = (3, 7, 12)
 # As the gateway's readiness probe in a cluster, where that decides in place of this check, only more often: a restarted
 # gateway is back within a second.
 _HEALTH_CHECK = {"interval": "5s", "unhealthyInterval": "1s", "timeout": "3s"}
@@ -43,6 +44,13 @@ def plan_traefik(draft: Draft) -> tuple[ServerSpec, ...]:
     watched = FAIL2BAN in topology.servers and draft.runs(topology.servers[FAIL2BAN].name)
     certified = acme.certified_hosts(draft)
     requests, limits = draft.limits(documented.resources)
+    if not _deletes_alias_headers(draft):
+        draft.add_deviation(
+            name,
+            "request headers such as X_User and X.User, which PHP reads as X-User, are passed on",
+            f"Traefik {draft.images[KIND].version} has no aliasHeadersStrategy; it came with 3.7.12",
+            documented.section,
+        )
     server = ServerSpec(
         name=name,
         kind=KIND,
@@ -93,15 +101,22 @@ def metrics_port(draft: Draft) -> int:
     return next((job.port for job in jobs if job.target == "ingress"), _METRICS_PORT)
 
 
+def _deletes_alias_headers(draft: Draft) -> bool:
+    """An earlier Traefik does not start with the option. A tag such as ``v3`` means the last version that begins so."""
+    version = draft.images[KIND].version_tuple
+    return version >= _ALIAS_HEADERS_SINCE[: len(version)]
+
+
 def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> str:
     """The load balancer in front of Traefik (layer 1) may send PROXY headers; here the host takes its place."""
+    # PHP, which the services are written in, reads X_User as X-User: a client could forge what is set here.
+    aliases = {"http": {"aliasHeadersStrategy": "delete"}} if _deletes_alias_headers(draft) else {}
 
     def entry_point(port: int) -> dict[str, Any]:
         return {
             "address": f":{port}",
             "proxyProtocol": {"trustedIPs": [f"{node_address(draft.subnet)}/32"]},
-            # PHP, which the services are written in, reads X_User as X-User: a client could forge what is set here.
-            "http": {"aliasHeadersStrategy": "delete"},
+            **aliases,
         }
 
     # The trace leads from the access log to the gateway's and the services' lines.
@@ -112,7 +127,7 @@ def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> st
             "entryPoints": {
                 PLAIN: entry_point(HTTP_PORT),
                 SECURE: entry_point(https_port),
-                "traefik": {"address": f":{metrics_port(draft)}", "http": {"aliasHeadersStrategy": "delete"}},
+                "traefik": {"address": f":{metrics_port(draft)}", **aliases},
             },
             "ping": {},
             "metrics": {"prometheus": {}},

@@ -11,6 +11,7 @@ from typing import Any, cast
 import docker
 import pytest
 
+from sim.backends.images.ensure import ensure_images
 from sim.errors import Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.object_store.client import S3Server
@@ -33,7 +34,7 @@ _MINIO = "minio server /data --console-address :9001"
 _SEAWEEDFS = (
     "weed server -dir=/data -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.peers=none -master.telemetry=false "
     "-master.volumeSizeLimitMB=64 -volume.max=64 -volume.preStopSeconds=0 -filer -s3 -s3.ip.bind=0.0.0.0 "
-    "-s3.port=9000 -s3.port.iceberg=0 -s3.port.lance=0 -s3.config=/etc/s3.json -s3.autoCreateBucket=false"
+    "-s3.port=9000 -s3.port.iceberg=0 -s3.config=/etc/s3.json"
 )
 
 
@@ -46,13 +47,19 @@ _DOCUMENTED = cast(
 )
 
 
-@pytest.fixture(scope="module")
-def store(engine: docker.DockerClient) -> Iterator[S3Server]:
-    minio = image_of("object-store").software == "minio"
+@pytest.fixture(scope="module", params=["documented", "stand-in"])
+def store(engine: docker.DockerClient, request: pytest.FixtureRequest) -> Iterator[S3Server]:
+    if request.param == "documented":
+        image = image_of("object-store")
+    else:
+        image = ensure_images(["object-store"], say=print, named={"object-store": "seaweedfs:4.18"}, offline=True)[
+            "object-store"
+        ]
+    minio = image.software == "minio"
     files = {} if minio else {"/etc/s3.json": json.dumps(_CONFIG)}
     credentials = {"MINIO_ROOT_USER": "access", "MINIO_ROOT_PASSWORD": "secret-key"} if minio else {}
     command = (_MINIO if minio else _SEAWEEDFS).split()
-    with container(engine, "object-store", command, files=files, environment=credentials) as running:
+    with container(engine, "object-store", command, files=files, image=image, environment=credentials) as running:
         probe = ready_probe(
             server_spec("object-store", access_key_secret="A", secret_key_secret="S"),
             lambda _port: running.endpoint(9000),

@@ -28,8 +28,6 @@ _ARGUMENTS = (
     "--global.checkNewVersion=false",
     "--global.sendAnonymousUsage=false",
     *(f"--entryPoints.{name}.address=:{port}" for name, port in _PORTS.items()),
-    # PHP, which the services are written in, reads X_User as X-User.
-    *(f"--entryPoints.{name}.http.aliasHeadersStrategy=delete" for name in _SERVICE_PORTS),
     *(f"--entryPoints.{name}.asDefault=true" for name in _SERVICE_PORTS),
     "--ping.entryPoint=metrics",
     "--metrics.prometheus.entryPoint=metrics",
@@ -41,6 +39,10 @@ _ARGUMENTS = (
     # By default a second change waits for two seconds, in which requests go to pods that have ended.
     "--providers.providersThrottleDuration=100ms",
 )
+# PHP, which the services are written in, reads X_User as X-User. Traefik before 3.7.12 does not start with this option,
+# and which version runs is decided only when a node needs the image.
+_ALIASES = " ".join(f"--entryPoints.{name}.http.aliasHeadersStrategy=delete" for name in _SERVICE_PORTS)
+_START = f'traefik --help | grep -qi aliasHeadersStrategy && set -- "$@" {_ALIASES}; exec traefik "$@"'
 
 
 def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
@@ -89,7 +91,7 @@ def traefik_objects(name: str, namespace: str, dynamic: Object, load_balancer: s
     container = {
         "name": KIND,
         "image": documented_image(KIND),
-        "command": ["traefik", *_ARGUMENTS, *trusting],
+        "command": ["sh", "-c", _START, "traefik", *_ARGUMENTS, *trusting],
         "ports": [{"name": port, "containerPort": number} for port, number in _PORTS.items()],
         "readinessProbe": {**ping, "periodSeconds": 2},
         "securityContext": container_security(read_only_root=True),

@@ -1,0 +1,8 @@
+# The binary (MIT licence) comes from conda-forge, and is put into the context.
+ARG BASE
+FROM ${BASE}
+COPY traefik /usr/local/bin/traefik
+RUN groupadd -r -g 999 traefik && useradd -r -u 999 -g traefik -d / -s /usr/sbin/nologin traefik
+USER traefik
+EXPOSE 8000 8443 8080
+CMD ["traefik", "version"]
