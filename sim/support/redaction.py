@@ -23,6 +23,7 @@ MARK = "[redacted]"
 MIN_LENGTH = 4
 """Shorter values are not treated as secrets: replacing every ``a`` would ruin the log and protect nothing."""
 
+_SHORTEST_IN_BASE64 = 8
 _PIECE_BYTES = 8 * 2**20
 
 T = TypeVar("T")
@@ -85,6 +86,14 @@ def _spellings(secrets: Iterable[str]) -> frozenset[str]:
             spellings |= {secret, quote(raw, safe=""), _base64(raw), html.escape(secret), str(escape(secret))}
             spellings |= {json.dumps(secret, ensure_ascii=ascii_only)[1:-1] for ascii_only in (True, False)}
     return frozenset(spellings)
+
+
+def inside_base64(secret: str) -> set[str]:
+    """What base64 makes of it after other text, as in ``Authorization: Basic``: the letters that it alone decides."""
+    raw = secret.encode("utf-8", "surrogateescape")
+    if len(raw) < _SHORTEST_IN_BASE64:
+        return set()
+    return {_base64(b"\0" * before + raw)[-(-before * 4 // 3) : (before + len(raw)) * 4 // 3] for before in range(3)}
 
 
 def _base64(raw: bytes) -> str:

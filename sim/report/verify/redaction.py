@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sim.checks.verify.result import Result
 from sim.manifests.discover.inventory import Inventory
-from sim.support.redaction import MARK, MIN_LENGTH, redact, redact_file, redact_value
+from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redact_file, redact_value
 
 _EVERYDAY = "root admin guest user password secret token true false default test local production development staging"
 _SHORTEST_SECRET_LINE = 16
@@ -46,7 +46,8 @@ class Redactor:
         everyday = {each for each in secrets if each and (len(each) < MIN_LENGTH or each in public)}
         words = "|".join(map(re.escape, sorted(everyday, key=len, reverse=True)))
         pattern = re.compile(rf"({_INTRODUCTION})(?:{words})(?![\w-])") if everyday else None
-        return cls(frozenset(secrets - everyday), pattern)
+        unique = secrets - everyday
+        return cls(frozenset(unique.union(*map(inside_base64, unique))), pattern)
 
     def text(self, text: str) -> str:
         return self._in_context(redact(text, self.unique))
