@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator, Mapping
+from contextlib import closing
 
 import pytest
 
@@ -24,6 +25,7 @@ from sim.checks.operations import ATTEMPT, MUTANT
 from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.topology.load import load_topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
@@ -71,6 +73,28 @@ def test_a_wall_stands(stack: LiveStack, scenario: Scenario) -> None:
     scenario.run(context)
     result = judge(scenario, _evidence(stack, context.history.of("t")))
     assert result.verdict is Status.PASS, (result.reason, result.evidence[:5])
+
+
+def test_too_wide_permissions_on_the_broker_are_found_and_nothing_is_lost(stack: LiveStack) -> None:
+    """An idle classic queue stays, a waiting message is not delivered, and a missing exchange is not created."""
+    cluster, access, vhost = stack.servers.broker(), stack.servers.broker_access(), _TOPOLOGY.broker.vhost
+    tried = [BrokerAttempt("delete-queue", "idle"), BrokerAttempt("consume", "waiting")]
+    tried += [BrokerAttempt("redeclare-exchange", "missing"), BrokerAttempt("delete-queue", "missing")]
+    cluster.declare_queue("idle", {"x-queue-type": "classic"})
+    cluster.declare_queue("waiting", {"x-queue-type": "quorum", "x-delivery-limit": 0})
+    access.make_user("wide", "opens-nothing")
+    try:
+        with closing(cluster.publisher(1)) as publisher:
+            assert publisher.publish("", "waiting", b"invoice").outcome is Outcome.OK
+        for pattern, code in (("^$", "403"), (".*", "406")):
+            access.permit("wide", vhost, Patterns(pattern, pattern, pattern))
+            assert [each.code for each in access.attempts("wide", "opens-nothing", vhost, tried)] == [code] * 4
+        assert (cluster.waiting("idle"), cluster.get("waiting")) == (0, b"invoice")
+        assert (cluster.queue("missing"), "missing" in cluster.exchanges(vhost)) == (None, False)
+    finally:
+        access.delete_user("wide")
+        cluster.delete_queue("idle")
+        cluster.delete_queue("waiting")
 
 
 def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:

@@ -11,6 +11,8 @@ from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_te
 from sim.servers.mysql.driver import ContainerFiles, SocketAdmin, connect, fetch
 from sim.servers.mysql.permission_probes import GRANT_OPTION, SqlAttempt
 
+_NO_SUCH_GRANT = "1141"
+
 
 class MySqlAccess:
     """Implements :class:`sim.servers.access_protocol.SqlAccess`."""
@@ -74,7 +76,11 @@ class MySqlAccess:
 
     def revoke(self, user: str, host: str, privileges: str, on: str) -> None:
         target = _target(self._as_granted(user, host, on) if privileges == GRANT_OPTION else on)
-        self._admin.rows(f"REVOKE {privileges} ON {target} FROM {quoted_account(user, host)}")
+        try:
+            self._admin.rows(f"REVOKE {privileges} ON {target} FROM {quoted_account(user, host)}")
+        except Refused as refusal:
+            if refusal.code != _NO_SUCH_GRANT:  # an undo may run twice, or after a grant that failed
+                raise
 
     def _as_granted(self, user: str, host: str, on: str) -> str:
         """MySQL keeps a row for each spelling of a schema's name, and GRANT OPTION counts only in its own row."""

@@ -63,7 +63,11 @@ class S3Access:
         self._owner.make_bucket(bucket)
 
     def remove_bucket(self, bucket: str) -> None:
-        self._owner.remove_bucket(bucket)
+        try:
+            self._owner.remove_bucket(bucket)
+        except Refused as refusal:
+            if refusal.code != "NoSuchBucket":  # an undo may run twice, or after a creation that failed
+                raise
 
     def add_key(self, user: str, key: S3Key) -> None:
         self._keys.add_key(user, key)

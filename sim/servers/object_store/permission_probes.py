@@ -41,7 +41,7 @@ DELETE = StoreAttempt("delete an object", "s3:DeleteObject", "DELETE", NOT_THERE
 LIST = StoreAttempt("list its objects", "s3:ListBucket", "GET", query="list-type=2&max-keys=1")
 LIST_VERSIONS = StoreAttempt("list its versions", "s3:ListBucketVersions", "GET", query="versions&max-keys=1")
 READ_POLICY = StoreAttempt("read its policy", "s3:GetBucketPolicy", "GET", query="policy")
-WRITE_POLICY = StoreAttempt("change its policy", "s3:PutBucketPolicy", "PUT", query="policy", body=b"{}")
+WRITE_POLICY = StoreAttempt("change its policy", "s3:PutBucketPolicy", "PUT", query="policy", body=b"{")
 READ_ACL = StoreAttempt("read its access list", "s3:GetBucketAcl", "GET", query="acl")
 WRITE_ACL = StoreAttempt("change its access list", "s3:PutBucketAcl", "PUT", query="acl", body=b"<none/>")
 READ_OBJECT_ACL = StoreAttempt("read an object's access list", "s3:GetObjectAcl", "GET", THERE, "acl")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from typing import Any
 from urllib.parse import quote
@@ -17,6 +18,8 @@ _TIMEOUT_S = 5.0
 # The broker checks the right to publish first, then refuses a message with another user's ``user_id``: this tests the
 # right without publishing anything.
 _NOBODY = "sim-nobody"
+_INVALID = "sim-probe"
+"""For an argument that has to be a number: 406 where the user has the permission, 403 otherwise, and no change."""
 
 
 class RabbitAccess:
@@ -31,13 +34,14 @@ class RabbitAccess:
         login = AmqpLogin(user, password, vhost)
         answers: list[Answer] = []
         link: AmqpLink | None = None
+        deletable = self._deletable(user, vhost) if any(each.action == "delete-queue" for each in wanted) else None
         try:
             for attempt in wanted:
                 try:
                     link = link or self._dial(login)
                 except Refused as refusal:
                     return (_no(refusal),)  # one answer for all: this user may not even log in
-                answers.append(_tried(link, attempt))
+                answers.append(_tried(link, attempt, is_risky=_would_delete(attempt, deletable)))
                 if not link.renew(_TIMEOUT_S):  # a refusal closes the channel
                     link.abort()
                     link = None
@@ -45,6 +49,11 @@ class RabbitAccess:
             if link is not None:
                 link.close()
         return tuple(answers)
+
+    def _deletable(self, user: str, vhost: str) -> Patterns | None:
+        """None if the broker does not tell, as for a user of LDAP."""
+        answer = self._http("GET", f"permissions/{quote(vhost, safe='')}/{quote(user, safe='')}", self._administrator)
+        return Patterns(answer.json()["configure"], "", "") if answer.status == 200 else None
 
     def management(self, user: str, password: str, path: str) -> Answer:
         answer = self._http("GET", path, (user, password))
@@ -115,9 +124,21 @@ class RabbitAccess:
         raise last_error
 
 
-def _tried(link: AmqpLink, attempt: BrokerAttempt) -> Answer:
+def _would_delete(attempt: BrokerAttempt, patterns: Patterns | None) -> bool:
     try:
-        if attempt.action == "publish":
+        return attempt.action == "delete-queue" and (patterns is None or attempt.allowed_by(patterns))
+    except re.error:  # the broker's dialect is PCRE
+        return True
+
+
+def _tried(link: AmqpLink, attempt: BrokerAttempt, *, is_risky: bool) -> Answer:
+    def declare_wrongly(channel: Any, done: Callable[[Any], None]) -> None:
+        channel.queue_declare(attempt.resource, durable=True, arguments={"x-message-ttl": _INVALID}, callback=done)
+
+    try:
+        if is_risky:  # an idle queue is empty and unused, so it would be deleted; declaring needs the same permission
+            link.ask(str(attempt), declare_wrongly, _TIMEOUT_S)
+        elif attempt.action == "publish":
             link.publish_as(attempt.resource, _NOBODY, _TIMEOUT_S)
         else:
             link.ask(str(attempt), lambda channel, done: _start(channel, attempt, done), _TIMEOUT_S)
@@ -134,11 +155,10 @@ def _start(channel: Any, attempt: BrokerAttempt, done: Callable[[Any], None]) ->
         case "declare-queue":
             channel.queue_declare(attempt.resource, durable=True, callback=done)
         case "redeclare-exchange":
-            # Unlike the exchange that exists: 406 when the user may declare it, 403 otherwise, and nothing changes.
-            channel.exchange_declare(attempt.resource, exchange_type="fanout", durable=False, callback=done)
+            channel.exchange_declare(attempt.resource, "fanout", arguments={"alternate-exchange": 0}, callback=done)
         case "consume":
-            channel.basic_qos(prefetch_count=1)
-            channel.basic_consume(attempt.resource, _ignore, callback=done)
+            # A real consumer would requeue a waiting message, which counts towards its delivery limit.
+            channel.basic_consume(attempt.resource, _ignore, arguments={"x-priority": _INVALID}, callback=done)
         case "purge":
             channel.queue_purge(attempt.resource, callback=done)
         case "unbind":
@@ -148,7 +168,7 @@ def _start(channel: Any, attempt: BrokerAttempt, done: Callable[[Any], None]) ->
 
 
 def _ignore(*_: Any) -> None:
-    """Ignore deliveries: they are requeued when the channel closes."""
+    """There are no deliveries."""
 
 
 def _no(refusal: Refused) -> Answer:

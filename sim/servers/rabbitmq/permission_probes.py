@@ -1,8 +1,8 @@
 """Operations that test a RabbitMQ user's permissions, each harmless where it is allowed, and the permissions they need.
 
-Why they are harmless: a queue is deleted only when empty and unused; a message carries another user's ``user_id``, for
-which the broker refuses it after the permission check; an exchange is declared with a type it does not have; and the
-binding that is deleted does not exist.
+Why they are harmless: a queue that the user may delete is only declared; a message carries another user's ``user_id``,
+and a declaration or a consumer an invalid argument, for which the broker refuses them after the permission check; and
+the binding that is deleted does not exist.
 """
 
 from __future__ import annotations
