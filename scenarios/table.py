@@ -11,6 +11,7 @@ from .alerts import table as alerts
 from .conformance import table as conformance
 from .contract import table as contract
 from .edge import table as edge
+from .effects import with_effect
 from .failover import own_service
 from .failover import table as failover
 from .isolation import table as isolation
@@ -26,7 +27,7 @@ from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: with_subject(scenario)
+    scenario.name: with_effect(with_subject(scenario))
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,

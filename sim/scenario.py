@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Container, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim import released_names
 from sim.backends.capabilities import Capability
 from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
-from sim.backends.effects import Effect
+from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.history import History, Observation, Outcome
@@ -68,6 +69,7 @@ class ScenarioContext:
     parameters: Mapping[str, float] = field(default_factory=dict)
     given_cluster: ClusterUnderTest | None = None
     reset: Callable[[], str] | None = None
+    safeguard: Safeguard = field(default_factory=Safeguard)
 
     @property
     def cluster(self) -> ClusterUnderTest:
@@ -83,8 +85,20 @@ class ScenarioContext:
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
     ) -> None:
-        """Append one observation with the time ``now_s`` on this clock."""
+        """Append one observation with the time ``now_s`` on this clock.
+
+        Raises Stopped once a run on the user's cluster has to stop: what is seen after that is no evidence.
+        """
+        self.safeguard.require_leave()
         self.history.append(Observation(now_s - self.origin_s, self.scenario, actor, op, target, outcome, detail))
+
+    def undoing(self, what: str, undo: Callable[[], object]) -> AbstractContextManager[None]:
+        """Make a change inside this block; ``undo`` is called at its end, however the block ends.
+
+        On the user's cluster no limit and no Ctrl-C stops the undo. ``what`` says what it does ("the queue x is
+        deleted"), for the user to read if it fails or sim is killed.
+        """
+        return self.safeguard.undoing(what, undo)
 
     def administrator(self) -> tuple[str, str]:
         """E-mail address and password of the platform's administrator. Raises Unreachable without such an account."""

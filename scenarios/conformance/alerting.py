@@ -75,16 +75,17 @@ def _delivery(severity: str, claim: str) -> Scenario:
         def firing() -> list[Delivery]:
             return [delivery for delivery in sink.deliveries(name) if delivery.status == "firing"]
 
+        def resolve() -> None:
+            for replica in replicas:
+                replica.resolve(name, severity, {"origin": "sim"})
+
         def arrived() -> list[dict[str, str]]:
-            try:
+            with context.undoing(f"the alert {name} is resolved", resolve):
                 for replica in replicas:
                     replica.fire(name, severity, {"origin": "sim"})
                 until(context, firing, lambda seen: _channels(seen) >= set(documented.channels), _DELIVERY_S)
                 until(context, firing, lambda seen: len(seen) > len(documented.channels), _LATE_DELIVERIES_S)
                 return [{"channel": d.channel, "receiver": d.receiver} for d in firing()]
-            finally:
-                for replica in replicas:
-                    replica.resolve(name, severity, {"origin": "sim"})
 
         ask(context, ops.alert_delivery(severity), context.topology.monitoring.alertmanager.name, arrived)
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
+from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
@@ -24,6 +26,10 @@ def _scenario(name: str, claim: str, run: Callable[[ScenarioContext], None], jud
 
 def _key(context: ScenarioContext) -> str:
     return f"sim:probe:{context.rng.getrandbits(48):012x}"
+
+
+def _deleting(context: ScenarioContext, key: str) -> AbstractContextManager[None]:
+    return context.undoing(f"the Redis key {key} is deleted", partial(context.servers.cache().delete, key))
 
 
 def _password(context: ScenarioContext) -> str:
@@ -79,15 +85,13 @@ def _expiry(context: ScenarioContext) -> None:
     key = _key(context)
 
     def expired() -> dict[str, Any]:
-        try:
+        with _deleting(context, key):
             # Read back under a long limit: on a busy machine the short one can be over before the first read.
             cache.set(key, "session", expires_s=_LONG_TTL_S)
             first, left_s = cache.get(key), cache.time_to_live_s(key)
             cache.set(key, "session", expires_s=_TTL_S)
             last = until(context, lambda: cache.get(key), lambda value: value is None, _EXPIRY_DEADLINE_S)
             return {"stored": first == "session", "had_limit": left_s >= 0, "gone": last is None}
-        finally:
-            cache.delete(key)
 
     ask(context, ops.EXPIRE, cache.name, expired)
 
@@ -101,7 +105,7 @@ def _state(context: ScenarioContext) -> None:
     key = _key(context)
 
     def kept() -> dict[str, Any]:
-        try:
+        with _deleting(context, key):
             cache.set(key, "first")
             cache.set(key, "second")
             last, no_limit = cache.get(key), cache.time_to_live_s(key) == -1
@@ -111,8 +115,6 @@ def _state(context: ScenarioContext) -> None:
                 "kept_until_deleted": no_limit,
                 "deleted": cache.get(key) is None,
             }
-        finally:
-            cache.delete(key)
 
     ask(context, ops.STATE, cache.name, kept)
 

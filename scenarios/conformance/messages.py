@@ -97,7 +97,7 @@ def _quorum_by_default(context: ScenarioContext) -> None:
     name = f"{probe_prefix(context)}default"
 
     def declared() -> dict[str, Any]:
-        with probe_queues(cluster, {name: None}):
+        with probe_queues(context, {name: None}):
             seen = until(
                 context, lambda: cluster.queue(name) or {}, lambda q: len(q.get("online", ())) == 3, _ONLINE_DEADLINE_S
             )
@@ -126,7 +126,7 @@ def _confirms(context: ScenarioContext) -> None:
 
     def published() -> dict[str, Any]:
         messages = [TestMessage(f"letter-{number}", name) for number in range(_BATCH)]
-        with probe_queues(cluster, {name: None}):
+        with probe_queues(context, {name: None}):
             with publishing(context, cluster) as publisher:
                 confirmed = sum(send(publisher, "", message) for message in messages)
             kept = len(set(collect(context, cluster, name, _BATCH)))
@@ -142,7 +142,7 @@ def _unroutable(context: ScenarioContext) -> None:
     kept, nowhere = f"{prefix}kept", f"{prefix}nowhere"
 
     def returned() -> dict[str, Any]:
-        with probe_queues(cluster, {kept: None}), publishing(context, cluster) as publisher:
+        with probe_queues(context, {kept: None}), publishing(context, cluster) as publisher:
             before = send(publisher, "", TestMessage("before", kept))
             lost = send(publisher, "", TestMessage("lost", nowhere))
             after = send(publisher, "", TestMessage("after", kept))
@@ -162,7 +162,7 @@ def _redelivery(context: ScenarioContext) -> None:
     name = f"{probe_prefix(context)}redelivery"
 
     def redelivered() -> dict[str, Any]:
-        with probe_queues(cluster, {name: None}):
+        with probe_queues(context, {name: None}):
             with publishing(context, cluster) as publisher:
                 send(publisher, "", TestMessage("failing", name))
             first = until(
@@ -192,7 +192,7 @@ def _dead_letters(context: ScenarioContext, op: str, arguments: Mapping[str, Any
     work = f"{prefix}work"
 
     def followed() -> dict[str, Any]:
-        with probe_queues(cluster, {work: arguments}):
+        with probe_queues(context, {work: arguments}):
             with publishing(context, cluster) as publisher:
                 send(publisher, "", TestMessage("failing", work), prefix)
             if op == "reject":

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 from sim.checks import operations as ops
@@ -41,15 +41,19 @@ def _scenario(
     )
 
 
+def deleting_object(context: ScenarioContext, bucket: str, key: str) -> AbstractContextManager[None]:
+    """A test object of that name is gone after the block, with all its versions."""
+    delete = functools.partial(context.servers.object_store().delete, bucket, key, every_version=True)
+    return context.undoing(f"the object {bucket}/{key} is deleted", delete)
+
+
 @contextmanager
 def _probe_object(context: ScenarioContext, store: ObjectStore, bucket: str) -> Iterator[str]:
     """A temporary test object, deleted afterwards with all its versions. Raises Refused when it cannot be written."""
     key = f"sim-probe/{context.rng.getrandbits(48):012x}.txt"
-    try:
+    with deleting_object(context, bucket, key):
         _granted(store.put(bucket, key, _FIRST), f"PUT {bucket}")
         yield key
-    finally:
-        store.delete(bucket, key, every_version=True)
 
 
 def _granted(answer: ObjectAnswer, what: str) -> ObjectAnswer:

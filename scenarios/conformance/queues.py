@@ -14,7 +14,7 @@ from sim.scenario import ScenarioContext
 from sim.servers.messaging_protocol import BrokerCluster, Publisher
 from sim.services.contract.queues import BindingSpec, QueueSpec, dead_letter_queue, service_queues
 
-from ..broker_cleanup import PROBE_HEADER
+from ..broker_cleanup import PROBE_HEADER, deleting_queues
 
 _ARRIVAL_S = 5.0
 
@@ -42,15 +42,12 @@ def probe_prefix(context: ScenarioContext) -> str:
 
 
 @contextmanager
-def probe_queues(cluster: BrokerCluster, queues: Mapping[str, Mapping[str, Any] | None]) -> Iterator[None]:
+def probe_queues(context: ScenarioContext, queues: Mapping[str, Mapping[str, Any] | None]) -> Iterator[None]:
     """Declare the queues on entry and delete them on exit, even if not all were declared."""
-    try:
+    with deleting_queues(context, queues):
         for name, arguments in queues.items():
-            cluster.declare_queue(name, arguments)
+            context.servers.broker().declare_queue(name, arguments)
         yield
-    finally:
-        for name in queues:
-            cluster.delete_queue(name)
 
 
 @contextmanager
@@ -82,7 +79,7 @@ def route(
     prefix = probe_prefix(context)
     subscribers = _events_queues(context, cluster, exchange)
     names = list(dict.fromkeys(binding.queue for binding in bindings))
-    with probe_queues(cluster, {prefix + name: None for name in names}):
+    with probe_queues(context, {prefix + name: None for name in names}):
         for binding in bindings:
             cluster.bind_queue(prefix + binding.queue, exchange, binding.routing_key, binding.arguments or None)
         with publishing(context, cluster) as publisher:

@@ -16,6 +16,7 @@ from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.topology.plan.access import BrokerUser, broker_users
 from sim.verdict import Verdict
 
+from ..broker_cleanup import deleting_queues
 from .attempts import control, new_name, new_password, one, record_attempts, with_expected_table
 from .checks import broker as checks
 from .checks.access import AMQP, HTTP, AccessCheck, controlled
@@ -37,12 +38,10 @@ def _user(
     context: ScenarioContext, name: str, password: str, tags: tuple[str, ...] = (), patterns: Patterns = _EVERYTHING
 ) -> Iterator[None]:
     access = context.servers.broker_access()
-    try:
+    with context.undoing(f"the RabbitMQ user {name} is deleted", partial(access.delete_user, name)):
         access.make_user(name, password, tags)
         access.permit(name, _vhost(context), patterns)
         yield
-    finally:
-        access.delete_user(name)
 
 
 def canary(context: ScenarioContext) -> None:
@@ -65,10 +64,8 @@ def _permission_canary(context: ScenarioContext) -> None:
     @contextmanager
     def permitted() -> Iterator[None]:
         access.permit(name, _vhost(context), _EVERYTHING)
-        try:
-            yield
-        finally:
-            access.permit(name, _vhost(context), _NOTHING)
+        yield
+        access.permit(name, _vhost(context), _NOTHING)
 
     with _user(context, name, password, patterns=_NOTHING):
         control(
@@ -86,10 +83,8 @@ def _tag_canary(context: ScenarioContext) -> None:
     @contextmanager
     def tagged() -> Iterator[None]:
         access.tag(name, ("monitoring",))
-        try:
-            yield
-        finally:
-            access.tag(name, ())
+        yield
+        access.tag(name, ())
 
     with _user(context, name, password, patterns=_NOTHING):
         control(context, context.topology.broker.name, tagged, lambda: access.management(name, password, "overview"))
@@ -113,11 +108,9 @@ def _vhosts(context: ScenarioContext) -> None:
         checks.ANOTHERS_VHOST: another,
         checks.DEFAULT_VHOST: checks.DEFAULT_VHOST,
     }
-    try:
+    with context.undoing(f"the vhost {another} is deleted", partial(access.delete_vhost, another)):
         access.make_vhost(another)
         vhosts(context, broker_users(context.topology), names)
-    finally:
-        access.delete_vhost(another)
 
 
 def vhosts(context: ScenarioContext, users: tuple[BrokerUser, ...], names: Mapping[str, str]) -> None:
@@ -161,14 +154,11 @@ def strays(context: ScenarioContext, users: tuple[BrokerUser, ...]) -> None:
     tried = checks.stray_operations(stray, new, context.topology.broker.exchanges[0].name)
     asked = [(operation.action, kind) for operation, kind in tried]
     operations = tuple(operation for operation, _ in tried)
-    try:
+    with deleting_queues(context, (stray, new)):
         cluster.declare_queue(stray)
         for user in users:
             attempts = partial(access.attempts, user.name, _password(context, user), _vhost(context), operations)
             record_attempts(context, user.name, context.topology.broker.name, asked, attempts)
-    finally:
-        for queue in (stray, new):
-            cluster.delete_queue(queue)
 
 
 def _users(context: ScenarioContext) -> None:

@@ -28,11 +28,9 @@ def canary(context: ScenarioContext) -> None:
 
     @contextmanager
     def made() -> Iterator[None]:
-        try:
+        with context.undoing(f"the Redis user {name} is deleted", partial(access.delete_user, name)):
             access.set_user(name, "reset", "on", f">{password}", "~sim-canary", "+@all", "-@dangerous")
             yield
-        finally:
-            access.delete_user(name)
 
     def read() -> Answer:
         return access.attempts(name, password, (_PROBE,))[0]

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from sim.checks import operations as ops
@@ -19,9 +18,10 @@ Probes = Mapping[str, Probe]
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """``loosen`` weakens a permission; ``undo`` restores it, even after an incomplete change.
+    """``loosen`` weakens a permission; ``undo`` restores the state that was found, even after an incomplete change.
 
     ``probes`` are the parts of checks that this mutation can affect, by the check's name. Only these are run.
+    ``obstacle``: why it is not applied, such as an account of that name that is not sim's to drop.
     """
 
     name: str
@@ -30,6 +30,7 @@ class Mutant:
     loosen: Callable[[], object]
     undo: Callable[[], object]
     probes: Probes
+    obstacle: str = ""
 
 
 def play(context: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -> None:
@@ -38,8 +39,12 @@ def play(context: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -
     for check, whole in control.items():
         _probe(context, BEFORE, check, whole)
     for mutant in mutants:
+        if mutant.obstacle:
+            _record(context, mutant, Outcome.INDETERMINATE, f"not applied: {mutant.obstacle}")
+            continue
         try:
-            with _applied(mutant):
+            with context.undoing(f"this no longer holds: {mutant.name}", mutant.undo):
+                mutant.loosen()
                 for check, probe in mutant.probes.items():
                     _probe(context, mutant.name, check, probe)
         except SimError as error:
@@ -48,15 +53,6 @@ def play(context: ScenarioContext, control: Probes, mutants: Iterable[Mutant]) -
             _record(context, mutant, Outcome.OK, "")
     for check, whole in control.items():
         _probe(context, AFTER, check, whole)
-
-
-@contextmanager
-def _applied(mutant: Mutant) -> Iterator[None]:
-    try:
-        mutant.loosen()
-        yield
-    finally:
-        mutant.undo()
 
 
 def _record(context: ScenarioContext, mutant: Mutant, outcome: Outcome, message: str) -> None:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 
@@ -57,44 +58,53 @@ def _widened(context: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
             operator,
             context.topology.broker.name,
             partial(access.permit, user.name, vhost, wider),
-            partial(access.permit, user.name, vhost, own),
+            _restoring(context, user.name, vhost),
             probes,
         )
+
+
+def _restoring(context: ScenarioContext, user: str, vhost: str) -> Callable[[], None]:
+    """Gives the user the permissions that it has now."""
+    access, found = context.servers.broker_access(), context.servers.broker().permissions(vhost).get(user)
+    return partial(access.permit, user, vhost, Patterns(*found)) if found else partial(access.forbid, user, vhost)
 
 
 def _tagged(context: ScenarioContext, user: BrokerUser) -> Iterator[Mutant]:
     access = context.servers.broker_access()
     for tag in ("management", "administrator"):
+        found = context.servers.broker().users().get(user.name)
         yield Mutant(
             f"broker: {user.name} is tagged {tag}",
             "tag a service's user",
             context.topology.broker.name,
             partial(access.tag, user.name, (tag,)),
-            partial(access.tag, user.name, ()),
+            partial(access.tag, user.name, tuple(found or ())),
             {"isolation/broker-management": partial(broker.management, users=(user,))},
+            "there is no such user" if found is None else "",
         )
 
 
 def _elsewhere(context: ScenarioContext) -> Iterator[Mutant]:
-    """Access to the default virtual host. It is created once for all users, because that takes a second."""
+    """Access to the default virtual host. One that is missing is created once for all users: that takes a second."""
     access = context.servers.broker_access()
-    try:
-        access.make_vhost(DEFAULT_VHOST)
+    with ExitStack() as undos:
+        if DEFAULT_VHOST not in context.servers.broker().vhosts():
+            delete = partial(access.delete_vhost, DEFAULT_VHOST)
+            undos.enter_context(context.undoing(f"the vhost {DEFAULT_VHOST} is deleted", delete))
+            access.make_vhost(DEFAULT_VHOST)
         for user in broker_users(context.topology):
             yield Mutant(
                 f"broker: {user.name} may enter the default virtual host",
                 "open another virtual host",
                 context.topology.broker.name,
                 partial(access.permit, user.name, DEFAULT_VHOST, Patterns(_ANYTHING, _ANYTHING, _ANYTHING)),
-                partial(access.forbid, user.name, DEFAULT_VHOST),
+                _restoring(context, user.name, DEFAULT_VHOST),
                 {
                     "isolation/broker-vhosts": partial(
                         broker.vhosts, users=(user,), names={DEFAULT_VHOST: DEFAULT_VHOST}
                     )
                 },
             )
-    finally:
-        access.delete_vhost(DEFAULT_VHOST)
 
 
 def _strangers(context: ScenarioContext) -> Iterator[Mutant]:
@@ -112,4 +122,5 @@ def _strangers(context: ScenarioContext) -> Iterator[Mutant]:
             loosen,
             partial(access.delete_user, name),
             _USERS,
+            "that user exists" if name in context.servers.broker().users() else "",
         )

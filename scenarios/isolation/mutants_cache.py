@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from sim.errors import Refused, Unreachable
 from sim.scenario import ScenarioContext
 from sim.servers.redis.permission_probes import ON_ALL
 from sim.topology.plan.access import CacheUser, cache_users
@@ -40,17 +41,12 @@ def mutants(context: ScenarioContext) -> Iterator[Mutant]:
 
 def _with_rule(context: ScenarioContext, user: str, rule: str, operator: str, probes: Probes) -> Mutant:
     access = context.servers.cache_access()
-    kept: list[str] = []
-
-    def loosen() -> None:
-        kept.extend(access.rules(user))
-        access.set_user(user, rule)
-
-    def undo() -> None:
-        if kept:
-            access.set_user(user, *kept)
-
-    return Mutant(f"cache: {user} {rule}", operator, access.name, loosen, undo, probes)
+    try:
+        found, obstacle = access.rules(user), ""
+    except (Refused, Unreachable) as error:
+        found, obstacle = (), str(error)
+    loosen, undo = partial(access.set_user, user, rule), partial(access.set_user, user, *found)
+    return Mutant(f"cache: {user} {rule}", operator, access.name, loosen, undo, probes, obstacle)
 
 
 def _stranger(context: ScenarioContext, like: CacheUser) -> Mutant:

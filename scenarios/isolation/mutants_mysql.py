@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from sim.scenario import ScenarioContext
@@ -19,6 +20,7 @@ DATABASES = "isolation/databases"
 # Privileges that administrators often add carelessly, by recipient.
 _TO_OWNER = ("SELECT", "FILE", "PROCESS", "SUPER", "CREATE USER", "RELOAD", "REPLICATION CLIENT")
 _TO_EXPORTER = ("SELECT", "SUPER", "FILE")
+_EXISTS = "that account exists"
 _SERVER_WIDE = "grant a server-wide privilege"
 
 
@@ -35,6 +37,7 @@ def _probe(name: str, server: ServerSpec) -> Probes:
 
 def _grants(context: ScenarioContext, server: ServerSpec, another: ServerSpec) -> Iterator[Mutant]:
     own, schema = server.facts["user"], server.facts["schema"]
+    held = {user: context.servers.sql(server.name).grants(user) for user in (own, EXPORTER_USER)}
     statements, table = _probe("statements", server), _probe("grants", server)
     for given, operator, probes in (
         ((own, ALL, f"{another.facts['schema']}.*"), "grant another's schema", table),
@@ -45,7 +48,19 @@ def _grants(context: ScenarioContext, server: ServerSpec, another: ServerSpec) -
         *(((own, privilege, "*.*"), _SERVER_WIDE, statements) for privilege in _TO_OWNER),
         *(((EXPORTER_USER, privilege, "*.*"), _SERVER_WIDE, statements) for privilege in _TO_EXPORTER),
     ):
-        yield _grant(context, server, given, operator, probes)
+        obstacle = "the account has that privilege" if is_held(given[1], given[2], held[given[0]]) else ""
+        yield replace(_grant(context, server, given, operator, probes), obstacle=obstacle)
+
+
+def is_held(privilege: str, on: str, grants: Sequence[str]) -> bool:
+    """Whether revoking it would take anything from an account with these lines of ``SHOW GRANTS``."""
+    held: set[str] = set()
+    for line in grants:
+        privileges, _, rest = line.removeprefix("GRANT ").partition(" ON ")
+        if rest.partition(" TO ")[0].translate(str.maketrans("", "", "`'\\")) == on:
+            held |= {each.strip() for each in privileges.split(",")} - {"USAGE"}
+            held |= {GRANT_OPTION} if "WITH GRANT OPTION" in rest else set()
+    return bool(held) if privilege == ALL else privilege in held or (ALL in held and privilege != GRANT_OPTION)
 
 
 def _grant(
@@ -69,6 +84,7 @@ def _accounts(context: ScenarioContext, server: ServerSpec, another: ServerSpec)
     root = context.servers.secret(server.facts["root_password_secret"])
     foreign = context.servers.secret(another.facts["password_secret"])
     roots, accounts = _probe("root", server), _probe("accounts", server)
+    existing = {(each.user, each.host) for each in context.servers.sql(server.name).accounts()}
     anonymous: Probes = {DATABASES: partial(databases.try_logins_as, server=server, users=(ANONYMOUS,))}
     for user, host, password, operator, probes in (
         ("root", "%", root, "let root in from afar", roots),
@@ -85,8 +101,10 @@ def _accounts(context: ScenarioContext, server: ServerSpec, another: ServerSpec)
             partial(access.make_account, user, host, password),
             partial(access.drop_account, user, host),
             probes,
+            _EXISTS if (user, host) in existing else "",
         )
-    yield _let_in(context, server, another.facts["user"], foreign)
+    let_in = _let_in(context, server, another.facts["user"], foreign)
+    yield replace(let_in, obstacle=_EXISTS if (another.facts["user"], "%") in existing else "")
 
 
 def _let_in(context: ScenarioContext, server: ServerSpec, user: str, password: str) -> Mutant:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from sim.scenario import ScenarioContext
-from sim.servers.object_store.policies import allowing, public_read
+from sim.servers.object_store.policies import allowing
 from sim.topology.model import Bucket
 from sim.topology.plan.access import bucket_users
 
@@ -30,13 +30,13 @@ def mutants(context: ScenarioContext) -> Iterator[Mutant]:
 
 
 def _opened(context: ScenarioContext, bucket: Bucket, principal: str, who: str, action: str) -> Mutant:
-    """Add a statement to the bucket's policy; existing public access remains.
+    """Add a statement to the bucket's policy; those that it has remain.
 
     S3 servers differ in which statements they apply to which users. So the check reads the policy itself, and tries
     requests only where all servers apply it (anonymous reading and listing).
     """
     access = context.servers.store_access()
-    before = public_read(bucket.name) if bucket.policy == "public-read" else None
+    before = dict(access.policy(bucket.name)) or None
     statements = [*(before or {}).get("Statement", ()), *allowing([principal], [action], bucket.name)["Statement"]]
     probes: Probes = {"isolation/buckets-policies": partial(object_store.policies, buckets=(bucket.name,))}
     if principal == _ANYBODY and action in {_READ, _LIST}:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from contextlib import closing
+
 from sim.scenario import Scenario, ScenarioContext
 
 from . import broker, cache, mutants_broker, mutants_cache, mutants_mysql, mutants_store, mysql
 from . import object_store as store
 from .checks.mutations import Mutations
 from .databases import DATABASES
-from .mutant import play
+from .mutant import Mutant, play
 
 CHECKS = (DATABASES, *mysql.SCENARIOS, *broker.SCENARIOS, *store.SCENARIOS, *cache.SCENARIOS)
 MAKERS = (mutants_mysql.mutants, mutants_broker.mutants, mutants_store.mutants, mutants_cache.mutants)
@@ -16,7 +19,13 @@ MAKERS = (mutants_mysql.mutants, mutants_broker.mutants, mutants_store.mutants, 
 
 def run(context: ScenarioContext) -> None:
     control = {check.name: check.run for check in CHECKS}
-    play(context, control, (mutant for make in MAKERS for mutant in make(context)))
+    with closing(_mutants(context)) as mutants:  # a maker may have something to undo
+        play(context, control, mutants)
+
+
+def _mutants(context: ScenarioContext) -> Generator[Mutant, None, None]:
+    for make in MAKERS:
+        yield from make(context)
 
 
 MUTATIONS = Scenario(

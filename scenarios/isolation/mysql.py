@@ -9,6 +9,7 @@ from typing import Any, Protocol
 
 from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask
+from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.mysql.permission_probes import PERMISSION_PROBES
@@ -37,11 +38,9 @@ def canary(context: ScenarioContext) -> None:
 @contextmanager
 def _account(context: ScenarioContext, name: str, user: str, password: str) -> Iterator[None]:
     server = context.servers.sql(name)
-    try:
+    with context.undoing(f"the account {user} on {name} is dropped", partial(server.drop_account, user)):
         server.create_account(user, password, context.plan.server(name).facts["schema"])
         yield
-    finally:
-        server.drop_account(user)
 
 
 class Observer(Protocol):
@@ -93,14 +92,16 @@ def _views(context: ScenarioContext, server: ServerSpec) -> None:
         access.make_schema(another)
         return True
 
-    made = ask(context, ops.ANOTHER_SCHEMA, server.name, make)
+    # Its undo fails too where the server does not answer, which is on record by then.
+    made = None
     try:
-        for user, password in _logins(context, server).items():
-            if made:
+        with context.undoing(f"the schema {another} on {server.name} is dropped", partial(access.drop_schema, another)):
+            made = ask(context, ops.ANOTHER_SCHEMA, server.name, make)
+            for user, password in _logins(context, server).items() if made else ():
                 record_attempts(context, user, server.name, asked, partial(seen, user, password))
-    finally:
+    except (Refused, Unreachable):
         if made:
-            access.drop_schema(another)
+            raise
 
 
 def _shown(there: object) -> Answer:

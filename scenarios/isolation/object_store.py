@@ -26,6 +26,7 @@ from sim.topology.model import Bucket
 from sim.topology.plan.access import BucketUser, bucket_users
 from sim.verdict import Verdict
 
+from ..conformance.object_store import deleting_object
 from .attempts import control, new_name, one, record_attempts, with_expected_table
 from .checks import object_store as checks
 from .checks.access import S3, AccessCheck, controlled
@@ -58,16 +59,14 @@ def _objects(context: ScenarioContext) -> Iterator[_Names]:
     prefix = f"sim-probe/{context.rng.getrandbits(48):012x}"
     names = _Names(f"{prefix}-there", f"{prefix}-new", f"{prefix}-missing")
     buckets = [bucket.name for bucket in context.topology.object_store.buckets]
-    try:
+    with ExitStack() as undos:
         for bucket in buckets:
+            for name in (names.there, names.new, names.missing):
+                undos.enter_context(deleting_object(context, bucket, name))
             done = store.put(bucket, names.there, _BODY)
             if not done.accepted:
                 raise Refused(f"PUT {bucket} with the owner's key was refused ({done.status}).", done.code)
         yield names
-    finally:
-        for bucket in buckets:
-            for name in (names.there, names.new, names.missing):
-                store.delete(bucket, name, every_version=True)
 
 
 def canary(context: ScenarioContext) -> None:
@@ -77,17 +76,14 @@ def canary(context: ScenarioContext) -> None:
     @contextmanager
     def opened() -> Iterator[None]:
         access.set_policy(bucket, allowing(["*"], ["s3:GetObject"], bucket))
-        try:
-            yield
-        finally:
-            access.set_policy(bucket, None)
+        yield
+        access.set_policy(bucket, None)
 
-    with ExitStack() as undo:
+    with context.undoing(f"the bucket {bucket} is removed", partial(access.remove_bucket, bucket)):
         access.make_bucket(bucket)
-        undo.callback(access.remove_bucket, bucket)
-        undo.callback(store.delete, bucket, "sim-probe", every_version=True)
-        store.put(bucket, "sim-probe", _BODY)
-        control(context, access.name, opened, partial(access.attempt, None, READ, bucket, "sim-probe"))
+        with deleting_object(context, bucket, "sim-probe"):
+            store.put(bucket, "sim-probe", _BODY)
+            control(context, access.name, opened, partial(access.attempt, None, READ, bucket, "sim-probe"))
 
 
 def _key(context: ScenarioContext, user: BucketUser) -> S3Key:

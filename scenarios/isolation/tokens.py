@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 
 from sim.checks.facts import until
@@ -95,12 +95,10 @@ def _published_canary(context: ScenarioContext, admin: Shopper) -> None:
 
     @contextmanager
     def made() -> Iterator[None]:
-        _done(admin.ask("PUT", where, body), "make a site")
-        try:
+        with context.undoing(f"the website {site} is deleted", partial(admin.ask, "DELETE", where)):
+            _done(admin.ask("PUT", where, body), "make a site")
             yield
-        finally:
-            _done(admin.ask("DELETE", where), "remove a site")
-            until(context, lambda: admin.ask("GET", where).status, lambda status: status == 404, _REVOKED_S)
+        until(context, lambda: admin.ask("GET", where).status, lambda status: status == 404, _REVOKED_S)
 
     control(context, context.servers.gateway().name, made, lambda: _answer(admin.ask("GET", where)))
 
@@ -109,18 +107,17 @@ def _published_canary(context: ScenarioContext, admin: Shopper) -> None:
 def _everyone(context: ScenarioContext, admin: Shopper) -> Iterator[dict[str, Shopper]]:
     """One account for each role. The roles are revoked afterwards."""
     people = {ADMINISTRATOR: admin}
-    try:
+    with ExitStack() as undos:
         for role in ROLES:
             if role not in people:
                 people[role] = enrol(context)
+                if role != CUSTOMER:
+                    what = f"the account {people[role].login.email} loses the role {role}"
+                    undos.enter_context(context.undoing(what, partial(_give, admin, people[role], CUSTOMER)))
                 _give(admin, people[role], role)
                 fresh = sign_in(context, people[role].login)
                 people[role] = Shopper(fresh.gateway, fresh.login, fresh.address, people[role].user_id, fresh.token)
         yield people
-    finally:
-        for role, shopper in people.items():
-            if role not in {ADMINISTRATOR, CUSTOMER}:
-                _give(admin, shopper, CUSTOMER)
 
 
 def _strangers(context: ScenarioContext) -> None:

@@ -10,9 +10,11 @@ import json
 import random
 import threading
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
+from sim.backends.effects import Stopped
 from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome, only
@@ -23,7 +25,7 @@ from sim.services.contract.queues import QueueSpec, dead_letter_queue, requests_
 from sim.support.waiting import poll
 from sim.topology.model import Topology
 
-from ..broker_cleanup import PROBE_HEADER
+from ..broker_cleanup import PROBE_HEADER, deleting_queues
 from .checks.bad_messages import AFTER, ANSWERED, BEFORE, DEAD, IGNORED, judge_flood
 from .selling import until
 from .shoppers import enrol
@@ -100,14 +102,12 @@ def _run(context: ScenarioContext, messages: int) -> None:
     mark = f"{context.rng.getrandbits(48):012x}"
     shopper = enrol(context, stays=True)
     answers = _reply_queue(mark)
-    context.servers.broker().declare_queue(answers)
-    try:
+    with deleting_queues(context, (answers,)):
+        context.servers.broker().declare_queue(answers)
         _record_pods(context, pods, BEFORE)
         _publish_all(context, queues, messages, mark)
         _record_drained(context, [queue.name for queue in queues])
         _record_replies(context, answers)
-    finally:
-        context.servers.broker().delete_queue(answers)
     dead = _take_dead_letters(context, [dead_letter_queue(d) for d in deployments.values()], mark)
     context.record(ops.DRAINED, "dead letters", Outcome.OK, messages=0, dead=dead)
     for path in ("/api/auth/me", "/api/products?limit=1", "/api/baskets/current", "/api/orders?limit=1"):
@@ -130,6 +130,14 @@ def _publish_all(context: ScenarioContext, queues: Sequence[QueueSpec], messages
     until(context, lambda: not any(thread.is_alive() for thread in threads), _PUBLISH_DEADLINE_S, poll_s=0.25)
 
 
+@contextmanager
+def _until_stopped() -> Iterator[None]:
+    """For a thread: the scenario meets the same stop, and ends."""
+    with suppress(Stopped):
+        yield
+
+
+@_until_stopped()
 def _publish_share(context: ScenarioContext, queues: Sequence[QueueSpec], count: int, seed: int, mark: str) -> None:
     rng = random.Random(seed)  # noqa: S311 - reproducible, not secret
     publisher = context.servers.broker().publisher(seed)
@@ -138,6 +146,7 @@ def _publish_share(context: ScenarioContext, queues: Sequence[QueueSpec], count:
     expected = dict.fromkeys((DEAD, ANSWERED, IGNORED), 0)
     try:
         for _ in range(count):
+            context.safeguard.require_leave()
             message, queue = next(malformed), rng.choice(queues)
             sent = publisher.publish(
                 "",

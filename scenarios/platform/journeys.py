@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
+from functools import partial
 from typing import Any
 
 from sim.checks.journey import Step, judge_journey
@@ -45,7 +47,13 @@ def asked_services(steps: Iterable[Step]) -> Iterator[str]:
 def _auth(context: ScenarioContext) -> None:
     runner = start_journey(context)
     runner.name(given_roles=["administrator", "customer"])
-    runner.run(account_steps.AUTH)
+
+    def demote() -> None:
+        if {"customer_id", "admin_token"} <= runner.memory.keys():
+            runner.ask(account_steps.AUTH[-1])
+
+    with context.undoing(f"the account {runner.memory['customer_email']} is no administrator", demote):
+        runner.run(account_steps.AUTH)
 
 
 def _sav(context: ScenarioContext) -> None:
@@ -70,17 +78,12 @@ def _messages_broker(context: ScenarioContext) -> None:
     runner.run(dead_letter_steps.MESSAGES_BROKER)
     broker, mark = context.servers.broker(), str(runner.memory["mark"])
     deployment = context.topology.services["messages-broker"].name
-    publisher = broker.publisher(context.rng.getrandbits(32))
-    try:
-        publisher.publish(
-            "", deployment, b"nobody knows", headers={PROBE_HEADER: mark}, properties={"message_id": f"sim-{mark}"}
-        )
-    finally:
-        publisher.close()
-    try:
+    dead = dead_letter_queue(deployment)
+    with context.undoing(f"sim's message is taken from {dead}", partial(broker.take_marked, dead, PROBE_HEADER, mark)):
+        with closing(broker.publisher(context.rng.getrandbits(32))) as publisher:
+            properties = {"message_id": f"sim-{mark}"}
+            publisher.publish("", deployment, b"nobody knows", headers={PROBE_HEADER: mark}, properties=properties)
         runner.run(dead_letter_steps.MESSAGES_BROKER_DEAD)
-    finally:
-        broker.take_marked(dead_letter_queue(deployment), PROBE_HEADER, mark)
 
 
 def _journey(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from enum import IntEnum
 
 from sim.errors import RigError
@@ -26,3 +28,22 @@ class Stopped(RigError):  # noqa: N818 - no failure: the user's limit, or the ow
 
 class NotAllowed(RigError):  # noqa: N818 - as above
     """The action has an effect that the user has not allowed there. Nothing was sent."""
+
+
+class Safeguard:
+    """What keeps scenarios within the user's consent. This one is for a stack where everything is allowed."""
+
+    def declaring(self, effect: Effect) -> AbstractContextManager[None]:  # noqa: ARG002 - any
+        """Around a scenario with that effect."""
+        return nullcontext()
+
+    def require_leave(self) -> None:
+        """Raises Stopped once the run has to stop."""
+
+    @contextmanager
+    def undoing(self, what: str, undo: Callable[[], object]) -> Iterator[None]:  # noqa: ARG002 - nobody is told
+        """See :meth:`sim.scenario.ScenarioContext.undoing`."""
+        try:
+            yield
+        finally:
+            undo()

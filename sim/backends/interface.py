@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from sim.backends.capabilities import Capability
+from sim.backends.effects import Effect
 from sim.backends.preparing import Say, StackOptions, TopologyFile, available_kinds, check_names
 from sim.backends.stack_under_test import StackUnderTest
 from sim.clock import Clock, SystemClock
@@ -94,6 +95,10 @@ class Backend(ABC):
     @abstractmethod
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
         """What cannot be done here, each with the reason for leaving a scenario out."""
+
+    def forbids(self, effect: Effect, namespaces: Iterable[str]) -> str:
+        """Why the user has not allowed that effect on servers in these namespaces; empty if they have."""
+        return ""
 
     def others(self) -> Sequence[Backend]:
         """Where a run that starts its own stacks tries the scenarios for which this backend lacks a capability."""

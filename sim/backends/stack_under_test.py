@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from sim.backends.control import Control
+from sim.backends.effects import Safeguard
 from sim.backends.reset_report import Reset
 from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.protocol import Servers
@@ -44,6 +45,14 @@ class StackUnderTest(Protocol):
     def machine(self) -> Host:
         """The machine and the engine on which the stack runs."""
         ...
+
+
+@runtime_checkable
+class Guarded(Protocol):
+    """A stack that is the user's, where only some effects are allowed, and for a limited time."""
+
+    @property
+    def safeguard(self) -> Safeguard: ...
 
 
 @runtime_checkable

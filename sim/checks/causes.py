@@ -36,7 +36,9 @@ def rig_faults(observations: Sequence[Observation]) -> tuple[str, ...]:
 
 
 def was_interrupted(observations: Sequence[Observation]) -> bool:
-    return any(o.detail.get("message") == INTERRUPTED for o in only(observations, ops.RIG_FAULT))
+    return any(
+        o.detail.get("message") == INTERRUPTED or o.detail.get("stopped") for o in only(observations, ops.RIG_FAULT)
+    )
 
 
 def rig_left_a_fault(observations: Sequence[Observation]) -> bool:

@@ -15,12 +15,18 @@ from sim.errors import BadInput
 if TYPE_CHECKING:
     from sim.backends.kubernetes.drilled import Work
 
-_NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "disposable")
+_NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "probe_user", "disposable")
 
 
 def context_options(command: Command) -> Command:
     default = Limits()
     for option in (
+        click.option(
+            "--probe-user",
+            type=click.IntRange(min=1),
+            metavar="UID",
+            help="With --context: the user of sim's pods, where admission rejects 65534.",
+        ),
         click.option(
             "--probe-image",
             default=default.probe_image,

@@ -37,7 +37,7 @@ _OPTION_NAMES = {
     "no_policies": "--no-policies",
 }
 _WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "reuse", "stack", "project")
-_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "disposable", "probe_image", "on", "strict")
+_REPEATED = ("topology_path", *_WHICH_STACK, "context_name", "disposable", "probe_image", "probe_user", "on", "strict")
 _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
 _IN_MEMORY = {
     "keep": "a run in memory leaves nothing up",
@@ -130,6 +130,7 @@ def run(
     disposable: tuple[str, ...],
     time_limit: float,
     probe_image: str,
+    probe_user: int | None,
     keep: str,
     minutes: float | None,
     jobs: int | None,
@@ -181,7 +182,9 @@ def run(
         to_repeat=tuple(_options_to_repeat(context)),
     )
     if context_name or print_role:
-        backend = NamedContext(environment, Limits(time_limit, probe_image=probe_image), say, disposable)
+        backend = NamedContext(
+            environment, Limits(time_limit, probe_image=probe_image, probe_user=probe_user), say, disposable
+        )
         request = replace(request, backend=backend, reuse=True, stack=context_name)
         if dry_run or print_role:
             from sim.cli import run_on_context  # noqa: PLC0415 - loads the drivers

@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import click
 
+from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.preview import own_objects
 from sim.backends.kubernetes.shared.stack import ACTIVITIES, namespaces_of
 from sim.backends.preparing import read_topology_file
 from sim.cli import context_options
-from sim.run.pipeline import RunRequest
-from sim.run.placement import assign, places_for
+from sim.run.pipeline import RunRequest, selection_for
+from sim.scenario import Scenario
+
+_DOES = {
+    Effect.READS: "only reads",
+    Effect.ADDS_TEST_DATA: "adds test data, and removes it",
+    Effect.DISRUPTS_PODS: "disrupts pods",
+    Effect.CHANGES_USER_DATA: "MAY CHANGE YOUR DATA, ACCOUNTS OR SETTINGS",
+}
 
 
 def print_role(backend: NamedContext, request: RunRequest) -> None:
@@ -20,17 +30,25 @@ def print_role(backend: NamedContext, request: RunRequest) -> None:
 
 
 def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
-    found = backend.find(request.stack, request.options.topology_path, backend.say)
-    places = places_for(backend, found.file, request.options, found)
-    assigned, left_out = assign(request.choose(found.file.topology), places)
+    chosen = selection_for(request, backend.say)
+    (batch,) = chosen.batches
+    found = batch.place.running
+    assert found is not None  # noqa: S101 - a context starts nothing
+    reasons = Counter(each.reason for each in chosen.left_out)
     lines = [
         *own_objects(KubernetesApi(Context(found.name)), backend.remit(found.name, found.plan)),
         "",
-        "Logs in to these servers, and runs commands in their pods; it stops none",
+        "Logs in to these servers, reads their Secrets and logs, and runs commands in their pods; it stops none",
         *(f"  {server.namespace}/{server.name}" for server in found.plan.servers),
         "",
-        "Runs these scenarios. They write test data; that of those with * (customers, orders) stays",
-        *(f"  {each.name}{' *' * each.needs_reset_after}" for _, scenarios in assigned for each in scenarios),
-        *(["", f"Leaves out {len(left_out)} scenarios; the report gives each one's reason"] if left_out else ()),
+        "Runs these scenarios, in this order",
+        *(f"  {each.name}: {_does(each)}" for step in batch.steps for each in step),
+        *(["", f"Leaves out {len(chosen.left_out)} scenarios"] if reasons else ()),
+        *(f"  {count}: {reason}" for reason, count in reasons.items()),
     ]
     click.echo("\n".join(lines))
+
+
+def _does(scenario: Scenario) -> str:
+    through_services = scenario.effect is Effect.ADDS_TEST_DATA and "service" in scenario.needs
+    return "adds test customers, products or orders, which stay" if through_services else _DOES[scenario.effect]

@@ -30,7 +30,8 @@ def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[St
         return None
     api = KubernetesApi(Context(given["context_name"]))
     consent = ask_consent(api, namespaces_of(inventory), activities, given["disposable"])
-    remit = Remit(consent, activities, Limits(given["time_limit"], given["error_limit"], given["probe_image"]))
+    limits = Limits(given["time_limit"], given["error_limit"], given["probe_image"], given["probe_user"])
+    remit = Remit(consent, activities, limits)
     if given["dry_run"]:
         click.echo("\n".join(preview(inventory, remit, steps, live)))
         return None

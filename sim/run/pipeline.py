@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.interface import Backend
-from sim.backends.preparing import StackOptions, TopologyFile, read_topology_file
+from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
 from sim.backends.table import BACKENDS
 from sim.record import LeftOut, Record
 from sim.report.write import PAGE_FILE, new_run_directory
@@ -49,26 +49,41 @@ class RunRequest:
     to_repeat: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """What a request comes to: the ``scenarios`` that run, in the order of the request, and what is left out."""
+
+    file: TopologyFile
+    scenarios: tuple[Scenario, ...]
+    batches: Sequence[Batch]
+    left_out: tuple[LeftOut, ...]
+
+
+def selection_for(request: RunRequest, say: Say) -> Selection:
+    """For a run and for its ``--dry-run``. It only reads. Raises BadInput."""
+    backend = BACKENDS[request.backend] if isinstance(request.backend, str) else request.backend
+    topology_path = request.options.topology_path
+    running = backend.find(request.stack, topology_path, say) if request.reuse else None
+    file = running.file if running else read_topology_file(topology_path, say)
+
+    chosen = request.choose(file.topology)
+    assigned, left_out = assign(chosen, places_for(backend, file, request.options, running))
+
+    division = Division(request.jobs, request.keep, request.serial, request.watched)
+    batches, without_stack = divide(assigned, division, say)
+    return Selection(file, _in_order(chosen, batches), batches, (*left_out, *without_stack))
+
+
 def run_scenarios(request: RunRequest, output: Output) -> Record:
     """Run the requested scenarios and write the report into ``request.reports``/``run_id``.
 
     Raises BadInput before anything starts. A stack that cannot be started or removed raises SimError, and Ctrl-C
     KeyboardInterrupt, after the report of what has run.
     """
-    backend = BACKENDS[request.backend] if isinstance(request.backend, str) else request.backend
-    topology_path = request.options.topology_path
-    running = backend.find(request.stack, topology_path, output.say) if request.reuse else None
-    file = running.file if running else read_topology_file(topology_path, output.say)
-
-    chosen = request.choose(file.topology)
-    assigned, left_out = assign(chosen, places_for(backend, file, request.options, running))
-
-    division = Division(request.jobs, request.keep, request.serial, request.watched)
-    batches, without_stack = divide(assigned, division, output.say)
-
-    with _new_run(request, file, _in_order(chosen, batches), batches, (*left_out, *without_stack), output) as run:
+    chosen = selection_for(request, output.say)
+    with _new_run(request, chosen, output) as run:
         scheduler = Scheduler(run, output, request.worker)
-        scheduler.execute(batches)
+        scheduler.execute(chosen.batches)
         return scheduler.report()
 
 
@@ -79,15 +94,9 @@ def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Sce
 
 
 @contextmanager
-def _new_run(  # noqa: PLR0917 - one argument for each step of the run so far
-    request: RunRequest,
-    file: TopologyFile,
-    scenarios: tuple[Scenario, ...],
-    batches: Sequence[Batch],
-    left_out: Sequence[LeftOut],
-    output: Output,
-) -> Iterator[Run]:
+def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator[Run]:
     """The run with its seed, clock and folder. The folder is removed if nothing was written there."""
+    file, scenarios, batches = chosen.file, chosen.scenarios, chosen.batches
     main = next(batch for batch in batches if batch.main).place
     untested = request.untested(file.topology, scenarios)
     seed = secrets.randbelow(2**32) if request.seed is None else request.seed
@@ -103,7 +112,7 @@ def _new_run(  # noqa: PLR0917 - one argument for each step of the run so far
         clock=main.backend.clock(free_running=request.watched or any(len(batch.stacks) > 1 for batch in batches)),
         announce=output.announce,
         listen=output.listen,
-        left_out=(*left_out, *untested),
+        left_out=(*chosen.left_out, *untested),
         options=request.to_repeat,
     )
     try:

@@ -67,7 +67,14 @@ class Place:
                 *(lacking_for_all(scenario, topology, plan) if plan else ()),
             )
         )
-        return f"the {self.noun} lacks {absent}" if absent else ""
+        return f"the {self.noun} lacks {absent}" if absent else self._forbidden(self.fitted(scenario))
+
+    def _forbidden(self, scenario: Scenario) -> str:
+        if self.running is None:
+            return ""
+        plan, kinds = self.running.plan, {*scenario.needs, *scenario.optional_kinds}
+        namespaces = [server.namespace for server in plan.servers if server.kind in kinds]
+        return self.backend.forbids(scenario.effect, namespaces or [plan.namespace])
 
 
 Assigned = Sequence[tuple[Place, tuple[Scenario, ...]]]

@@ -5,11 +5,12 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sim.actions.failed_requests.collecting import FailureRecorder
-from sim.backends.stack_under_test import OnCluster, StackUnderTest
+from sim.backends.effects import Safeguard, Stopped
+from sim.backends.stack_under_test import Guarded, OnCluster, StackUnderTest
 from sim.checks.causes import AFTER, BEFORE, INTERRUPTED
 from sim.checks.operations import ABSENT, RESET, RIG_FAULT
 from sim.clock import Clock
@@ -128,6 +129,12 @@ class ScenarioRunner:
         self._follow_pods()
         plan = self.stack.plan
         context = self._context(scenario)
+        safeguard = self.stack.safeguard if isinstance(self.stack, Guarded) else context.safeguard
+        try:
+            safeguard.require_leave()
+        except Stopped as stop:
+            context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
+            return True
         absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
         if scenario.all_services:
             up = {server.app for server in plan.servers}
@@ -145,10 +152,13 @@ class ScenarioRunner:
             context = self._context(scenario)  # with the addresses that the pods have now
         recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
         # Beside others, requests that fail are not those of a scenario that sends none.
-        with (
-            nullcontext() if self.beside_others and "gateway" not in scenario.needs else recorder.during(scenario.name)
-        ):
-            whole = _run(scenario, context)
+        unwatched, whole = self.beside_others and "gateway" not in scenario.needs, False
+        try:
+            with nullcontext() if unwatched else recorder.during(scenario.name):
+                whole = _run(scenario, context, safeguard)
+        except Stopped as stop:  # also from the count of failed requests, before or after the scenario
+            if not whole:
+                context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
         if not whole:
             self.needed.forget()
         self.needed.record_down(scenario, context, AFTER, self._follow_pods)
@@ -160,9 +170,12 @@ class ScenarioRunner:
                 self.stack.follow_pods()
 
 
-def _run(scenario: Scenario, context: ScenarioContext) -> bool:
+def _run(scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> bool:
     try:
-        scenario.run(context)
+        with safeguard.declaring(scenario.effect):
+            scenario.run(replace(context, safeguard=safeguard))
+    except Stopped:
+        raise
     except KeyboardInterrupt:
         # The observations so far are still judged, but an interrupted scenario must not pass as complete.
         context.record(RIG_FAULT, "", Outcome.FAILED, message=INTERRUPTED)

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -16,7 +14,7 @@ from sim.backends.kubernetes.probing.killing import kill
 from sim.backends.kubernetes.resources import DEPLOYMENTS, NODES, STATEFUL_SETS
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.credentials import filled_in
-from sim.backends.kubernetes.shared.lease import DUTIES, _take_over, is_within
+from sim.backends.kubernetes.shared.lease import is_within
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
 from sim.run.verify.live.caution import error_rate_exceeded, in_batches
@@ -132,14 +130,3 @@ def test_a_password_is_read_back_from_the_file_that_a_template_made_of_it() -> N
 def test_an_undo_that_a_dead_drill_left_is_applied_only_where_drills_are_allowed(path: str, is_ours: bool) -> None:
     consent = Consent("staging", "https://127.0.0.1:9", {"shop": "uid"}, {}, {}, ("drill-1",))
     assert is_within(path, consent) is is_ours
-
-
-def test_an_undo_outside_of_the_allowed_namespaces_is_left_to_the_user_by_name() -> None:
-    consent = Consent("staging", "https://127.0.0.1:9", {"shop": "uid"}, {}, {}, ())
-    undo = {"what": "bank/web has 3 replicas", "path": DEPLOYMENTS.path("bank", "web"), "patch": []}
-    duties = json.dumps({"namespace_uid": "uid", "undo": [undo]})
-    lease = {"metadata": {"namespace": "shop", "uid": "1", "annotations": {DUTIES: duties}}, "spec": {"renewTime": "t"}}
-    cannot_patch: Any = SimpleNamespace(get=lambda *_: None, delete=lambda *_: None)
-    said: list[str] = []
-    _take_over(cannot_patch, lease, consent, said.append)
-    assert said[-1] == "not healed, because this run may not change it; see by hand that bank/web has 3 replicas"

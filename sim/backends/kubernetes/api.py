@@ -3,45 +3,37 @@
 from __future__ import annotations
 
 import json
-import os
+import math
 import threading
-from collections.abc import Iterator, Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from http import HTTPStatus
-from pathlib import Path
-from typing import Any, Protocol
-from urllib.parse import urlencode, urlsplit
+from typing import Any, Protocol, TypeVar
+from urllib.parse import urlencode
 
-from urllib3 import BaseHTTPResponse, Timeout
+from urllib3 import BaseHTTPResponse, HTTPHeaderDict, Timeout
 from urllib3.exceptions import HTTPError
 
 from sim.backends.effects import NotAllowed
+from sim.backends.kubernetes.login import Context as Context  # noqa: PLC0414 - every user of the API names one
+from sim.backends.kubernetes.login import Login, log_in
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
-from sim.errors import BadInput, Refused, Unreachable
-from sim.topology.plan.model import LOOPBACK
+from sim.errors import Refused, Unreachable
 
+_T = TypeVar("_T")
 _TIMEOUT_S = 120.0
 _CONNECT_S = 15.0
 _WATCH_S = 300
-_CONNECTIONS = 64
+_RETRIES, _RETRYING_S = 10, 30.0
+_BUSY = (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE)
 _MANAGER = "sim"
-NOT_FOUND, CONFLICT, FORBIDDEN = (str(each.value) for each in (HTTPStatus(404), HTTPStatus(409), HTTPStatus(403)))
+UNAUTHORIZED, FORBIDDEN, NOT_FOUND, CONFLICT = "401", "403", "404", "409"
 """Values of ``Refused.code``."""
 MERGE_PATCH, JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
 REVIEWS = Resource("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 """Creating one stores nothing: it asks for a permission."""
-
-
-@dataclass(frozen=True, slots=True)
-class Context:
-    """Always named: sim never uses a kubeconfig's current context.
-
-    ``kubeconfig`` None: where kubectl looks, so the cluster is the user's.
-    """
-
-    name: str
-    kubeconfig: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +47,17 @@ class Answer:
 
     def json(self) -> Any:
         return json.loads(self.content)
+
+
+class Rejected(Refused):
+    """The API server's refusal. ``retry_after_s`` is infinite unless the server is only busy."""
+
+    def __init__(self, what: str, status: int, body: bytes, headers: Mapping[str, str]) -> None:
+        super().__init__(what, str(status), evidence=message_of(body))
+        asked = headers.get("retry-after", "")
+        # A PodDisruptionBudget answers like a busy server, and its refusal is a result.
+        is_busy = status in _BUSY and asked.isdigit() and b"disruption budget" not in body
+        self.retry_after_s = float(asked) if is_busy else math.inf
 
 
 class Checkpoint(Protocol):
@@ -74,28 +77,38 @@ class KubernetesApi:
         self.context = context
         self._gate = gate
         self._lock = threading.Lock()
-        self._client: Any = None
+        self._login: Login | None = None
 
-    @property
-    def client(self) -> Any:
-        """The official ``ApiClient``. Raises BadInput when the kubeconfig has no usable context of that name."""
+    def login(self, rejected: Login | None = None) -> Login:
+        """Renewed when it expires, or is the ``rejected`` one. Raises BadInput when the context cannot be used."""
         with self._lock:
-            self._client = self._client or _client_of(self.context)
-        return self._client
+            if self._login is None or self._login is rejected or time.time() >= self._login.renew_at_s:
+                self._login = log_in(self.context)
+            return self._login
 
     @property
     def server(self) -> str:
-        return str(self.client.configuration.host)
+        return str((self._login or self.login()).client.configuration.host)
 
-    def login(self) -> dict[str, str]:
-        """The header with a token, renewed if need be; none where a certificate says who we are."""
-        tokens = self.client.configuration.auth_settings().values()
-        return next(({"authorization": token["value"]} for token in tokens if token["value"]), {})
+    def persisting(self, send: Callable[[Login], _T], within_s: float = _TIMEOUT_S) -> _T:
+        """As kubectl: it logs in again after a 401, and waits as long as a busy server asks, within a bound."""
+        login, is_renewed, ends_s = self.login(), False, time.monotonic() + min(within_s, _RETRYING_S)
+        for _ in range(_RETRIES):
+            try:
+                return send(login)
+            except Rejected as error:
+                if error.code == UNAUTHORIZED and not is_renewed:
+                    login, is_renewed = self.login(rejected=login), True
+                elif time.monotonic() + error.retry_after_s < ends_s:
+                    time.sleep(error.retry_after_s)
+                else:
+                    raise
+        return send(login)
 
     def behind(self, gate: Checkpoint) -> KubernetesApi:
         """The same login, for whatever ``gate`` admits."""
         gated = KubernetesApi(self.context, gate)
-        gated._client = self.client
+        gated._login = self._login
         return gated
 
     def admit(self, method: str, path: str, body: Any = None) -> None:
@@ -107,7 +120,7 @@ class KubernetesApi:
 
     def disconnect(self) -> None:
         """The next request opens a new connection."""
-        self.client.rest_client.close()
+        self.login().client.rest_client.close()
 
     def get(self, resource: Resource, namespace: str, name: str) -> Object | None:
         try:
@@ -190,20 +203,25 @@ class KubernetesApi:
     ) -> BaseHTTPResponse:
         if method != "GET" and path != REVIEWS.path():
             self.admit(method, path, body)
-        # Not the client's typed calls: they know no custom kinds, and their models cost more than the requests.
-        answer: BaseHTTPResponse = self.client.rest_client.pool_manager.request(
-            method,
-            f"{self.server}{path}?{urlencode(parameters)}".removesuffix("?"),
-            body=None if body is None else json.dumps(body, ensure_ascii=False).encode(),
-            headers={"Content-Type": "application/json", "User-Agent": _MANAGER, **self.login(), **headers},
-            timeout=Timeout(connect=_CONNECT_S, read=timeout_s),
-            retries=False,
-            preload_content=False,
-        )
-        if answer.status >= HTTPStatus.MULTIPLE_CHOICES:
-            what = f"The API server refused {method} {path}."
-            raise Refused(what, str(answer.status), evidence=message_of(answer.data))
-        return answer
+
+        def send(login: Login) -> BaseHTTPResponse:
+            sent = HTTPHeaderDict(login.headers())
+            sent.update({"Content-Type": "application/json", "User-Agent": _MANAGER, **headers})
+            # Not the client's typed calls: they know no custom kinds, and their models cost more than the requests.
+            answer: BaseHTTPResponse = login.client.rest_client.pool_manager.request(
+                method,
+                f"{self.server}{path}?{urlencode(parameters)}".removesuffix("?"),
+                body=None if body is None else json.dumps(body, ensure_ascii=False).encode(),
+                headers=sent,
+                timeout=Timeout(connect=_CONNECT_S, read=timeout_s),
+                retries=False,
+                preload_content=False,
+            )
+            if answer.status >= HTTPStatus.MULTIPLE_CHOICES:
+                raise Rejected(f"The API server refused {method} {path}.", answer.status, answer.data, answer.headers)
+            return answer
+
+        return self.persisting(send, timeout_s)
 
     @contextmanager
     def _answering(self) -> Iterator[None]:
@@ -229,22 +247,3 @@ def message_of(body: bytes) -> str:
     with suppress(ValueError, KeyError, TypeError):
         return str(json.loads(body)["message"])
     return body[:500].decode(errors="replace")
-
-
-def _client_of(context: Context) -> Any:
-    from kubernetes import client, config  # noqa: PLC0415 - it takes a second to load
-
-    configuration = client.Configuration()
-    file = str(context.kubeconfig or os.environ.get("KUBECONFIG") or Path.home() / ".kube" / "config")
-    try:
-        config.load_kube_config(file, context.name, configuration, persist_config=False)
-    except Exception as error:  # also whatever its YAML reader and the user's login program raise
-        raise BadInput(
-            f"The context {context.name!r} of {file} cannot be used.",
-            evidence=str(error).partition("\n")[0][:300],
-            next_step="kubectl config get-contexts",
-        ) from error
-    if urlsplit(configuration.host).hostname == LOOPBACK:
-        configuration.proxy = None
-    configuration.connection_pool_maxsize = _CONNECTIONS
-    return client.ApiClient(configuration)

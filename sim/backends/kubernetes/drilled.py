@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Protocol
 
@@ -13,11 +13,12 @@ from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.api import JSON_PATCH, NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.permissions import Disruption
-from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of, uid_of
+from sim.backends.kubernetes.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
+CORDONED = "sim.local/cordoned"
 STAND_IN = "sim/stand-in"
 """An image that sim's own clusters run: it answers 200 on its container's ports, and ignores its command."""
 
@@ -134,3 +135,13 @@ def undo_of(resource: Resource, found: Object, what: str, field: str, values: tu
         for path, value in (("/metadata/uid", uid_of(found)), (field, during))
     ]
     return Undo(what, resource.path(namespace_of(found), name_of(found)), [*tests, back | {"path": field}])
+
+
+def cordon_of(node: Object) -> tuple[Object, Undo]:
+    """The merge patch and its undo. The annotation tells whoever finds the node cordoned where that comes from."""
+    note = "by a drill of sim; if none is running: kubectl uncordon"
+    undo = undo_of(NODES, node, f"{name_of(node)} is uncordoned", "/spec/unschedulable", (None, True))
+    unmarking = {"op": "remove", "path": f"/metadata/annotations/{CORDONED.replace('/', '~1')}"}
+    change = {"metadata": {"annotations": {CORDONED: note}}, "spec": {"unschedulable": True}}
+    # Added first, so that the undo does not fail where somebody has removed the annotation.
+    return change, replace(undo, patch=[*undo.patch, unmarking | {"op": "add", "value": ""}, unmarking])

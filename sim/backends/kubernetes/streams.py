@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import json
 import socket
+import ssl
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
+from importlib import import_module
 from typing import Any
 from urllib.parse import urlencode
 
-from sim.backends.kubernetes.api import KubernetesApi, message_of
+from sim.backends.kubernetes.api import KubernetesApi, Rejected
+from sim.backends.kubernetes.login import Login
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
 
@@ -30,19 +33,22 @@ class Channels:
     """
 
     def __init__(self, api: KubernetesApi, pod: Object, verb: str, parameters: Mapping[str, object]) -> None:
-        from kubernetes.stream.ws_client import create_websocket, get_websocket_url  # noqa: PLC0415 - slow to load
-
         self._pod = f"{namespace_of(pod)}/{name_of(pod)}"
         path = PODS.path(namespace_of(pod), name_of(pod), verb)
         api.admit("GET", path)
-        url = f"{api.server}{path}?{urlencode(parameters, doseq=True)}"
-        try:
-            self._socket: Any = create_websocket(api.client.configuration, get_websocket_url(url), api.login())
-        except Exception as error:  # the library's own errors, and those of sockets
-            if code := getattr(error, "status_code", None):
-                words = message_of(getattr(error, "resp_body", None) or str(error).encode())
-                raise Refused(f"The API server refused {verb} for {self._pod}.", str(code), evidence=words) from error
-            raise Unreachable(f"No stream to {self._pod} was opened.", evidence=str(error)[:300]) from error
+        url = f"{api.server.replace('http', 'ws', 1)}{path}?{urlencode(parameters, doseq=True)}"
+
+        def connect(login: Login) -> Any:
+            try:
+                return _websocket(login, url)
+            except Exception as error:  # the library's own errors, and those of sockets
+                if code := getattr(error, "status_code", None):
+                    body = getattr(error, "resp_body", None) or str(error).encode()
+                    headers = getattr(error, "resp_headers", None) or {}
+                    raise Rejected(f"The API server refused {verb} for {self._pod}.", code, body, headers) from error
+                raise Unreachable(f"No stream to {self._pod} was opened.", evidence=str(error)[:300]) from error
+
+        self._socket = api.persisting(connect)
         self._socket.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def send(self, data: bytes, channel: int = _INPUT) -> None:
@@ -51,9 +57,12 @@ class Channels:
         except Exception as error:  # as above
             raise Unreachable(f"The stream to {self._pod} broke off.", evidence=str(error)[:300]) from error
 
-    def end_input(self) -> None:
+    def require_closable_input(self) -> None:
         if self._socket.getheaders().get("sec-websocket-protocol") != _CLOSES_INPUT:
             raise RigError("This API server cannot end a command's input: that takes Kubernetes 1.30.")
+
+    def end_input(self) -> None:
+        self.require_closable_input()
         self.send(bytes([_INPUT]), _CLOSE)
 
     def receive(self, timeout_s: float | None) -> tuple[int, bytes] | None:
@@ -73,6 +82,25 @@ class Channels:
         self._socket.shutdown()
 
 
+def _websocket(login: Login, url: str) -> Any:
+    """As the official client's, which drops every header but the token, and so would act as another user."""
+    ws_client: Any = import_module("kubernetes.stream.ws_client")  # slow to load
+
+    given = login.client.configuration
+    tls = {
+        "cert_reqs": ssl.CERT_REQUIRED if given.verify_ssl else ssl.CERT_NONE,
+        "ca_certs": given.ssl_ca_cert,
+        "certfile": given.cert_file,
+        "keyfile": given.key_file,
+        "server_hostname": given.tls_server_name,
+    }
+    headers = [*login.headers(), ("sec-websocket-protocol", f"{_CLOSES_INPUT},v4.channel.k8s.io")]
+    options = {"header": [f"{name}: {value}" for name, value in headers]}
+    opened = ws_client.WebSocket(sslopt={name: value for name, value in tls.items() if value is not None})
+    opened.connect(url, **(ws_client.websocket_proxycare(options, given, url, None) if given.proxy else options))
+    return opened
+
+
 def attach(api: KubernetesApi, pod: Object, container: str) -> Channels:
     return Channels(api, pod, "attach", {"container": container, "stdin": "true", "stdout": "true", "stderr": "true"})
 
@@ -80,12 +108,14 @@ def attach(api: KubernetesApi, pod: Object, container: str) -> Channels:
 def execute(
     api: KubernetesApi, pod: Object, container: str, argv: Sequence[str], stdin: bytes = b""
 ) -> tuple[int, str]:
-    """The exit code, and standard output and error. Raises Unreachable where the container does not run."""
+    """The exit code, and standard output and error. Raises Unreachable where the container does not run.
+
+    The input is not closed, which API servers before 1.30 cannot: the command has to know where it ends.
+    """
     output, ends_s = bytearray(), time.monotonic() + _COMMAND_S
     with closing(_command(api, pod, container, argv, with_input=bool(stdin))) as channels:
         if stdin:
             channels.send(stdin)
-            channels.end_input()
         while message := channels.receive(max(ends_s - time.monotonic(), 1.0)):
             if message[0] == _STATUS and message[1]:
                 code, failure = _ending(message[1])
@@ -101,6 +131,7 @@ def stream_command(
     failures: list[BaseException] = []
     said, code = b"", None
     with closing(_command(api, pod, container, argv, with_input=True)) as channels:
+        channels.require_closable_input()
         threading.Thread(target=_feed, args=(channels, stdin, failures), name=f"to {argv[0]}", daemon=True).start()
         while code is None and (message := channels.receive(None)):
             channel, data = message

@@ -50,7 +50,7 @@ class ClusterControl(PodView, PodEngine):
 
     def _main(self, server: str, *, fresh: bool = True) -> tuple[Object, Object]:
         pod = self.pods.of(server, fresh=fresh)
-        return pod, main_status(pod)
+        return pod, main_status(pod, self._plan.server(server))
 
     def state(self, server: str) -> ServerState:
         """The kernel knows of an end seconds before the API does, and of freezing and changed limits at all."""
@@ -79,7 +79,7 @@ class ClusterControl(PodView, PodEngine):
         """From the node's files. The API server passes a log on line by line, and takes a core from the drill."""
         pod = self.pods.of(server)
         try:
-            return self._nodes.log(pod, main_container(pod)["name"], since, tail)
+            return self._nodes.log(pod, main_container(pod, self._plan.server(server))["name"], since, tail)
         except RigError:  # the pod has no node that runs
             return super()._stamped(server, since=since, tail=tail)
 

@@ -16,31 +16,41 @@ from sim.backends.kubernetes.platform.pods import ServerPods
 from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
 from sim.manifests.read.values import amount
-from sim.topology.plan.model import Plan
+from sim.topology.plan.model import Plan, ServerSpec
 
 # Values are read from the input: a command line is in the API server's audit log, and in the node's process list.
 # The dot keeps the line breaks at a value's end, which the shell would drop.
 _WITH_VARIABLES = (
     'while IFS= read -r line && [ -n "$line" ]; do line=$(printf %b. "$line"); export "${line%.}"; done; exec "$@"'
 )
+_PROXIES = frozenset({"istio-proxy", "linkerd-proxy", "kuma-sidecar", "consul-dataplane", "envoy"})
 _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n"})
 
 
-def main_container(pod: Object) -> Object:
-    found: Object = pod["spec"]["containers"][0]
+def main_container(pod: Object, server: ServerSpec) -> Object:
+    """By the server's ports, else by its name, else as kubectl chooses: a mesh may have put its proxy first."""
+    ports = {port.number for port in server.ports}
+    default = (pod["metadata"].get("annotations") or {}).get("kubectl.kubernetes.io/default-container")
+
+    def likeness(container: Object) -> tuple[int, bool, bool, bool]:
+        shared = ports & {each["containerPort"] for each in container.get("ports", ())}
+        name = container["name"]
+        return len(shared), name in {server.app, server.kind}, name == default, name not in _PROXIES
+
+    found: Object = max(pod["spec"]["containers"], key=likeness)
     return found
 
 
-def main_status(pod: Object) -> Object:
+def main_status(pod: Object, server: ServerSpec) -> Object:
     """Raises Unreachable until the kubelet has reported on the container."""
     for status in pod["status"].get("containerStatuses", ()):
-        if status["name"] == main_container(pod)["name"]:
+        if status["name"] == main_container(pod, server)["name"]:
             return dict(status)
     raise Unreachable(f"{name_of(pod)} has no container.", next_step=f"kubectl describe pod {name_of(pod)}")
 
 
 class PodView:
-    """The reading half of :class:`sim.backends.control.Inspection`. A server is the first container of its pod."""
+    """The reading half of :class:`sim.backends.control.Inspection`. It needs nothing but the API."""
 
     def __init__(self, api: KubernetesApi, plan: Plan, namespaces: Sequence[str] = ("",)) -> None:
         self.api = api
@@ -50,7 +60,7 @@ class PodView:
     def state(self, server: str) -> ServerState:
         try:
             pod = self.pods.of(server)
-            status, container = main_status(pod), main_container(pod)
+            status, container = main_status(pod, self._plan.server(server)), self._main_container(pod, server)
         except Unreachable:
             return ServerState("missing")
         running = status["state"].get("running")
@@ -73,15 +83,15 @@ class PodView:
     def execute(
         self, server: str, argv: Sequence[str], environment: Mapping[str, str] | None = None
     ) -> tuple[int, str]:
-        pod, (command, variables) = self.pods.of(server), with_variables(argv, environment or {})
-        return streams.execute(self.api, pod, main_container(pod)["name"], command, variables)
+        pod, (command, variables) = self.pods.of(server), with_variables(argv, environment or {}, then_input=False)
+        return streams.execute(self.api, pod, self._main_container(pod, server)["name"], command, variables)
 
     def stream(
         self, server: str, argv: Sequence[str], environment: Mapping[str, str], stdin: Iterable[bytes] = ()
     ) -> Iterator[bytes]:
         pod, (command, variables) = self.pods.of(server), with_variables(argv, environment)
         given = (chunk for chunks in ([variables], stdin) for chunk in chunks if chunk)
-        return streams.stream_command(self.api, pod, main_container(pod)["name"], command, given)
+        return streams.stream_command(self.api, pod, self._main_container(pod, server)["name"], command, given)
 
     def environment(self, server: str) -> tuple[str, ...]:
         return tuple(sorted(self.variables(server)))
@@ -94,7 +104,7 @@ class PodView:
         return {name: value for name, _, value in (each.partition("=") for each in output.split("\0")) if name}
 
     def exposed(self, server: str, values: Mapping[str, str]) -> tuple[str, ...]:
-        container = main_container(self.pods.of(server))
+        container = self._main_container(self.pods.of(server), server)
         texts = [*self.variables(server).values(), *container.get("command", ()), *container.get("args", ())]
         return tuple(sorted(name for name, value in values.items() if any(value in text for text in texts)))
 
@@ -126,6 +136,9 @@ class PodView:
         lines = parse_log("\n".join(self._stamped(server, since=since)), began_s)
         return tuple(line for line in lines if line[0] >= since_s)
 
+    def _main_container(self, pod: Object, server: str) -> Object:
+        return main_container(pod, self._plan.server(server))
+
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
         """A restart makes a new container, and drills also read what a server wrote before they killed it."""
         pod, texts = self.pods.of(server), []
@@ -134,15 +147,23 @@ class PodView:
         asked |= {} if tail is None else {"tailLines": str(tail)}
         for previous in ("true", "false"):
             with suppress(Refused):  # there is no such run
-                which = {"container": main_container(pod)["name"], "previous": previous}
+                which = {"container": self._main_container(pod, server)["name"], "previous": previous}
                 texts.append(self.api.request("GET", path, parameters=asked | which).text)
         # While a container is down, both are the same run. One that was removed has a notice in place of its log.
         return [line for text in dict.fromkeys(texts) for line in text.splitlines() if line[:1].isdigit()]
 
 
-def with_variables(argv: Sequence[str], environment: Mapping[str, str]) -> tuple[Sequence[str], bytes]:
-    """The command, and the first bytes of its input."""
+def with_variables(
+    argv: Sequence[str], environment: Mapping[str, str], *, then_input: bool = True
+) -> tuple[Sequence[str], bytes]:
+    """The command, and the first bytes of its input. Without ``then_input`` it does not wait for the input's end."""
     if not environment:
         return argv, b""
     lines = "".join(f"{name}={value.translate(_ESCAPES)}\n" for name, value in environment.items())
-    return ("sh", "-c", _WITH_VARIABLES, "sh", *argv), f"{lines}\n".encode()
+    return (
+        "sh",
+        "-c",
+        _WITH_VARIABLES if then_input else f"{_WITH_VARIABLES} </dev/null",
+        "sh",
+        *argv,
+    ), f"{lines}\n".encode()

@@ -10,10 +10,10 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from sim.backends.kubernetes import streams
-from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.api import FORBIDDEN, KubernetesApi
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.clock import SystemClock
-from sim.errors import RigError, SimError
+from sim.errors import Refused, RigError, SimError
 from sim.support.waiting import poll
 
 NOBODY = 65534
@@ -90,12 +90,22 @@ def run_in_pod(
     """Runs ``main()`` of the last of ``modules``; each may import those before it. Raises SimError."""
     name = f"sim-{secrets.token_hex(4)}"
     container = {"name": name, "image": image, "command": [*PYTHON, _LOADER], "stdin": True, "stdinOnce": True}
-    api.request(
-        "PATCH",
-        PODS.path(namespace_of(pod), name_of(pod), "ephemeralcontainers"),
-        {"spec": {"ephemeralContainers": [container | {"securityContext": restricted()} | (settings or {})]}},
-        headers={"Content-Type": "application/strategic-merge-patch+json"},
-    )
+
+    def add(security: Object) -> None:
+        api.request(
+            "PATCH",
+            PODS.path(namespace_of(pod), name_of(pod), "ephemeralcontainers"),
+            {"spec": {"ephemeralContainers": [container | {"securityContext": security} | (settings or {})]}},
+            headers={"Content-Type": "application/strategic-merge-patch+json"},
+        )
+
+    try:
+        add(restricted())
+    except Refused as error:
+        # Admission may insist on certain users, as OpenShift does. It has accepted the pod's own.
+        if error.code not in {FORBIDDEN, "422"} or settings or not (user := _user_of(pod)):
+            raise
+        add(restricted(user))
     state = poll(lambda: _state(api, pod, name), SystemClock(), deadline_s=_START_S, satisfied=_is_decided, poll_s=0.5)
     if "running" not in state:
         raise RigError(
@@ -114,6 +124,12 @@ def run_in_pod(
         evidence = session.errors.decode(errors="replace")[-300:] or str(error)
         raise RigError(f"sim's program in {name_of(pod)} did not answer.", evidence=evidence) from error
     return session
+
+
+def _user_of(pod: Object) -> int | None:
+    spec = pod["spec"]
+    stated = (each.get("securityContext", {}).get("runAsUser") for each in (spec, *spec["containers"]))
+    return next(filter(None, stated), None)
 
 
 def _state(api: KubernetesApi, pod: Object, container: str) -> Object:

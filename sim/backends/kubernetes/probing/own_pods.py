@@ -2,17 +2,38 @@
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Iterable, Sequence
 
 from sim.backends.kubernetes.probing.containers import PYTHON, restricted
-from sim.backends.kubernetes.resources import Object
+from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, Resource
 
 ROLE = "sim.local/role"
 """A label of everything that sim makes in somebody's namespace."""
 CLIENTS = ("relay", "load")
 """The roles that connect to the platform's pods."""
 _RESOURCES = {"requests": {"cpu": "100m", "memory": "32Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}}
+_NO_SIDECAR = {
+    "labels": {
+        "sidecar.istio.io/inject": "false",
+        "istio.io/dataplane-mode": "none",
+        "kuma.io/sidecar-injection": "disabled",
+    },
+    "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
+}
+"""A mesh's proxy would accept every connection of sim's, whether or not a server listens."""
+
+
+def fitted(resource: Resource, new: Object, user: int | None) -> Object:
+    """A pod or Deployment of sim's for somebody's cluster: outside of any service mesh, and as ``user`` if given."""
+    new = copy.deepcopy(new)
+    if pod := new if resource == PODS else new["spec"]["template"] if resource == DEPLOYMENTS else None:
+        for field, entries in _NO_SIDECAR.items():
+            pod["metadata"][field] = pod["metadata"].get(field, {}) | entries
+        for container in pod["spec"]["containers"] if user is not None else ():
+            container["securityContext"]["runAsUser"] = user
+    return new
 
 
 def named(role: str, namespace: str, name: str = "") -> Object:

@@ -24,6 +24,7 @@ _ROLE = "relay"
 _PORT = 8123
 _READY_S = 180.0
 _ANSWER_S = 30.0
+_TOO_EARLY = ("error looking up service account", "status unknown for quota")
 
 
 def ready_pod(cluster: DrilledCluster, role: str) -> Object:
@@ -34,6 +35,8 @@ def ready_pod(cluster: DrilledCluster, role: str) -> Object:
         return [pod for pod in found if "deletionTimestamp" not in pod["metadata"]]
 
     def is_decided(found: list[Object]) -> bool:
+        if not found:
+            _require_admission(cluster, role)
         return any(has_condition(pod, "Ready") or "ImagePullBackOff" in str(pod["status"]) for pod in found)
 
     found = poll(pods, SystemClock(), deadline_s=_READY_S, satisfied=is_decided, poll_s=0.5)
@@ -45,6 +48,19 @@ def ready_pod(cluster: DrilledCluster, role: str) -> Object:
         evidence=str(states or [each["status"].get("conditions") for each in found] or "no pod was admitted")[:400],
         next_step=f"kubectl -n {cluster.home} get events; if it is the image, --probe-image with one that has Python",
     )
+
+
+def _require_admission(cluster: DrilledCluster, role: str) -> None:
+    for deployment in cluster.api.items(DEPLOYMENTS, cluster.home, labelSelector=f"{own_pods.ROLE}={role}"):
+        for condition in deployment.get("status", {}).get("conditions", ()):
+            # The controller tries again, and these two pass within moments of a namespace's or an account's creation.
+            is_early = any(words in condition.get("message", "") for words in _TOO_EARLY)
+            if (condition["type"], condition["status"]) == ("ReplicaFailure", "True") and not is_early:
+                raise RigError(
+                    f"The namespace {cluster.home} does not admit sim's pod {role}.",
+                    evidence=condition["message"][:600],
+                    next_step="if it is the pod's user, --probe-user UID; if it is the image, --probe-image REF",
+                )
 
 
 class Relay:

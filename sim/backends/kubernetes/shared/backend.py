@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from sim.backends.capabilities import Capability
+from sim.backends.effects import Effect
 from sim.backends.interface import Backend, FoundStack
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.limits import Limits
@@ -34,6 +35,12 @@ class NamedContext(Backend):
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
         return LACKS
+
+    def forbids(self, effect: Effect, namespaces: Iterable[str]) -> str:
+        flags = " ".join(f"--disposable {name}" for name in dict.fromkeys(namespaces) if name not in self.disposable)
+        if effect < Effect.CHANGES_USER_DATA or not flags:
+            return ""
+        return f"it may change your data, accounts or settings, and runs only with {flags}"
 
     def documented(self, file: TopologyFile) -> Plan:
         """Every server that the platform may have there, with the images that the topology names."""

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
+from functools import cached_property
 
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
@@ -18,7 +20,9 @@ from sim.backends.kubernetes.probing.relay import ready_pod
 from sim.backends.kubernetes.resources import (
     DEPLOYMENTS,
     LEASES,
+    NAMESPACES,
     NETWORK_POLICIES,
+    PODS,
     SERVICE_ACCOUNTS,
     Object,
     Resource,
@@ -29,10 +33,12 @@ from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.clock import SystemClock
+from sim.errors import SimError
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import wait_until
 
 _GUARD = "guard"
+_UID_RANGE = "openshift.io/sa.scc.uid-range"
 _WATCHING_S = 60.0
 _ROLES, _BINDINGS, _CLUSTER_ROLES, _CLUSTER_BINDINGS = (
     Resource(f"{RBAC}/v1", f"{kind.lower()}s", kind)
@@ -62,10 +68,17 @@ class SharedCluster:
         self.probe_image = remit.limits.probe_image
         self.left_out: Mapping[Work, str] = remit.consent.left_out
         self._remit = remit
-        self._hold = hold
+        self.hold = hold
 
     def create(self, resource: Resource, new: Object) -> Object:
-        return self._hold.create(resource, new)
+        return self.hold.create(resource, own_pods.fitted(resource, new, self._user))
+
+    @cached_property
+    def _user(self) -> int | None:
+        """Of sim's pods: the one that was given, or the first that OpenShift has allotted to the namespace."""
+        home = self.api.get(NAMESPACES, "", self.home) or {"metadata": {}}
+        allotted = re.match(r"\d+", (home["metadata"].get("annotations") or {}).get(_UID_RANGE, ""))
+        return self._remit.limits.probe_user or (int(allotted[0]) if allotted else None)
 
     def image_for(self, reference: str) -> Provided | None:
         return None if is_stand_in(reference) else Provided()
@@ -75,10 +88,10 @@ class SharedCluster:
 
     def remember(self, undo: Undo) -> None:
         self.require_leave()
-        self._hold.remember(undo)
+        self.hold.remember(undo)
 
     def forget(self, undo: Undo) -> None:
-        self._hold.forget(undo)
+        self.hold.forget(undo)
 
     def require_leave(self) -> None:
         self.gate.require_leave()
@@ -108,7 +121,11 @@ def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None])
         cluster = SharedCluster(api, remit, hold, gate)
         say(f"starting sim's guard in {cluster.home}")
         _start_guard(cluster, remit, hold)
-        yield cluster
+        try:
+            yield cluster
+        finally:
+            if stop := gate.reached:
+                say(stop)
         say("removing sim's objects")
 
 
@@ -149,12 +166,15 @@ def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None
     )
     spec |= {"serviceAccountName": account, "automountServiceAccountToken": True}
     cluster.create(DEPLOYMENTS, own_pods.deployment(_GUARD, home, spec))
-    ready_pod(cluster, _GUARD)
+    log = PODS.path(home, name_of(ready_pod(cluster, _GUARD)), "log")
 
     def unguarded() -> str | None:
         found = cluster.api.get(LEASES, home, lease.NAME) or {"metadata": {}}
-        return (
-            None if lease.WATCHED in found["metadata"].get("annotations", {}) else "it has not reached the API server"
-        )
+        if lease.WATCHED in found["metadata"].get("annotations", {}):
+            return None
+        said = ""
+        with suppress(SimError):
+            said = cluster.api.request("GET", log, parameters={"tailLines": "1"}).text.strip()
+        return f"it has not reached the API server; its log: {said or 'empty'}"
 
     wait_until(unguarded, "sim's guard watches its Lease", SystemClock(), deadline_s=_WATCHING_S, poll_s=0.5)

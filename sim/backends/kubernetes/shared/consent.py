@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from sim.backends.effects import Effect
-from sim.backends.kubernetes.api import KubernetesApi
+from sim.backends.kubernetes.api import FORBIDDEN, UNAUTHORIZED, KubernetesApi
 from sim.backends.kubernetes.drilled import Activity, Work
 from sim.backends.kubernetes.permissions import Disruption, Right
 from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, uid_of
 from sim.backends.kubernetes.shared.rights import missing_rights
-from sim.errors import BadInput
+from sim.errors import BadInput, Refused
 
 LABEL, ALLOWED, NEVER = "sim.local/drills", "allowed", "never"
 """``allowed`` on a namespace or a node; ``never`` on a pod that is to be spared."""
@@ -58,7 +58,7 @@ def ask_consent(
     refused: dict[str, str] = {}
     left_out: dict[Work, str] = {}
     for name in dict.fromkeys(namespaces):
-        missing = missing_rights(api, name, (Activity.OBSERVE, *activities))
+        missing = _missing_rights(api, name, (Activity.OBSERVE, *activities))
         found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
         if name.startswith(_SYSTEM):
             refused[name] = "it is one of Kubernetes' own"
@@ -74,7 +74,7 @@ def ask_consent(
         raise BadInput(
             f"sim may work in no namespace of the context {api.context.name}.",
             evidence="\n".join(f"{name}: {reason}" for name, reason in refused.items()),
-            next_step=f"its owner runs: {labelling}; --print-role prints the rights that sim needs",
+            next_step=f"its owner runs: {labelling}; --print-role prints the permissions that sim needs",
         )
     for name in disposable:
         if name not in allowed:
@@ -88,6 +88,19 @@ def ask_consent(
     if not nodes:
         left_out |= dict.fromkeys(drains, f"no node has the label {LABEL}={ALLOWED}")
     return Consent(api.context.name, api.server, allowed, refused, left_out, nodes, frozenset(disposable))
+
+
+def _missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
+    try:
+        return missing_rights(api, namespace, activities)
+    except Refused as error:
+        if error.code not in {UNAUTHORIZED, FORBIDDEN}:
+            raise
+        raise BadInput(
+            f"The API server does not accept the login of the context {api.context.name}.",
+            evidence=f"{error.code} {error.evidence}",
+            next_step=f"log in again, then: kubectl --context {shlex.quote(api.context.name)} auth whoami",
+        ) from error
 
 
 def _lacking(rights: list[Right]) -> str:

@@ -7,16 +7,19 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.operators.kinds import EXTERNAL_SECRETS
 from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.platform.view import PodView
-from sim.backends.kubernetes.resources import SECRETS, name_of
+from sim.backends.kubernetes.resources import SECRETS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, SimError
+from sim.manifests.discover.embedded import names_a_secret, secrets_inside
 from sim.servers.vault.entries import vault_places
 from sim.topology.model import Topology
 from sim.topology.plan.model import PLACEHOLDER, Plan, ServerSpec
 
 _AT_ONCE = 8
+_LONG = 12
 _FIELD = re.compile(r"\{\{ *\.(\w+) *\}\}")
 
 
@@ -26,6 +29,47 @@ class _Found(dict[str, str]):
             f"The secret {name} was not found in this cluster.",
             evidence="no server's environment has it, and no Secret that an ExternalSecret makes",
         )
+
+
+class PodSecrets:
+    """The values in the Secrets of the pods whose logs are read, for the report to redact."""
+
+    def __init__(self, api: KubernetesApi, plan: Plan) -> None:
+        self.values: dict[str, str] = {}
+        self._api = api
+        self._public = repr(plan)
+        self._read: set[tuple[str, str]] = set()
+
+    def read(self, pod: Object) -> str:
+        """Why one of its Secrets cannot be read; empty if all were."""
+        namespace, spec = namespace_of(pod), pod["spec"]
+        if any("csi" in volume for volume in spec.get("volumes", ())):
+            return "a CSI volume may hold secrets that are in no Secret"
+        for name, is_optional in _secrets_named(spec):
+            if (namespace, name) in self._read:
+                continue
+            try:
+                secret = self._api.get(SECRETS, namespace, name)
+            except SimError as error:
+                return f"{error.what} {error.evidence}"
+            if secret is None and not is_optional:
+                return f"the Secret {name} does not exist any more"
+            for key, text in secret_values(secret).items():
+                # Replacing every "true", or a database's name, would ruin the report.
+                is_whole = names_a_secret(key) or (len(text) >= _LONG and text not in self._public)
+                for each in (*([text.strip()] if is_whole else ()), *secrets_inside(text, is_secret=True)):
+                    self.values[f"{namespace}/{name}/{key} {len(self.values)}"] = each
+            self._read.add((namespace, name))
+        return ""
+
+
+def _secrets_named(part: object) -> Iterator[tuple[str, bool]]:
+    """In variables and volumes, each with whether it is optional."""
+    for key, value in part.items() if isinstance(part, dict) else enumerate(part) if isinstance(part, list) else ():
+        if key in {"secretKeyRef", "secretRef", "secret"}:
+            yield value.get("secretName") or value["name"], bool(value.get("optional"))
+        else:
+            yield from _secrets_named(value)
 
 
 def find_secrets(view: PodView, plan: Plan, topology: Topology) -> Mapping[str, str]:

@@ -20,9 +20,10 @@ from sim.support.uninterrupted import uninterrupted
 
 
 class Gate:
-    """Safe to share between threads. The time limit counts from when it is made."""
+    """Safe to share between threads. The time limit counts from now. ``reached``: why it has stopped the run."""
 
     def __init__(self, consent: Consent, limits: Limits) -> None:
+        self.reached = ""
         self._consent = consent
         self._limits = limits
         self._ends_s = time.monotonic() + 60 * limits.minutes
@@ -41,10 +42,14 @@ class Gate:
         if self._cleanups:
             return
         if self._stop_reason:
-            raise Stopped(f"Stopped: {self._stop_reason}.")
-        if time.monotonic() > self._ends_s:
+            stop = Stopped(f"Stopped: {self._stop_reason}.")
+        elif time.monotonic() > self._ends_s:
             limit = f"{self._limits.minutes:g} minutes"
-            raise Stopped(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
+            stop = Stopped(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
+        else:
+            return
+        self.reached = stop.what
+        raise stop
 
     def allows(self, effect: Effect, namespace: str) -> bool:
         return self._consent.allows(effect, namespace)

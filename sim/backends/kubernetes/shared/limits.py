@@ -17,3 +17,4 @@ class Limits:
     minutes: float = 30.0
     error_percent: float = 50.0
     probe_image: str = PYTHON_IMAGE
+    probe_user: int | None = None

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.probing.own_pods import ways_in
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, name_of
+from sim.backends.kubernetes.resources import LEASES, NETWORK_POLICIES, name_of
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.cluster import Remit
 
@@ -17,6 +17,11 @@ def own_objects(api: KubernetesApi, remit: Remit) -> Iterator[str]:
     yield f"Stops after {limits.minutes:g} minutes, or when the namespace loses its label."
     yield from (f"Left out: the namespace {name}, because {why}." for name, why in consent.refused.items())
     yield from (f"Left out: to {activity}, because {why}." for activity, why in consent.left_out.items())
+    for name in filter(consent.disposable.__contains__, consent.namespaces):
+        yield f"Disposable: data, accounts and settings in {name} may be changed or lost."
+    for name in consent.namespaces:
+        owed = lease.owed_in(lease.duties_of(api.get(LEASES, name, lease.NAME)))
+        yield from (f"First, if it may, it undoes what an earlier run has left: {each['what']}." for each in owed)
     yield ""
     yield f"Creates; undo: deleted at the end, or by sim-guard {lease.DURATION_S} s after sim has died"
     for name in consent.namespaces:

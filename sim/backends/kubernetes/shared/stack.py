@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from datetime import datetime
 from typing import NoReturn
 
 from sim.backends.capabilities import Capability
@@ -25,7 +27,8 @@ from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster, shared_cluster
 from sim.backends.kubernetes.shared.consent import Consent
-from sim.backends.kubernetes.shared.credentials import find_secrets
+from sim.backends.kubernetes.shared.credentials import PodSecrets, find_secrets
+from sim.backends.kubernetes.shared.safeguard import ContextSafeguard
 from sim.backends.preparing import Say
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError, Unreachable
@@ -61,7 +64,7 @@ def as_it_runs(plan: Plan, consent: Consent) -> Plan:
 
 def _with_image(server: ServerSpec, pod: Object) -> ServerSpec:
     """Only the name is known of what the nodes have pulled."""
-    reference, image = main_container(pod)["image"], server.image
+    reference, image = main_container(pod, server)["image"], server.image
     if reference == image.reference:
         return server
     fidelity = Fidelity.STAND_IN if reference.startswith("sim/") else Fidelity.SAME_SOFTWARE
@@ -75,9 +78,10 @@ class _Inspection(PodView):
         super().__init__(cluster.api, plan, cluster.namespaces)
         self._cluster = cluster
         self._relay = relay
+        self.secrets = PodSecrets(cluster.api, plan)
 
     def endpoints(self, server: str) -> Mapping[int, Endpoint]:
-        self._cluster.require_leave()
+        self._cluster.gate.permit_declared(self._plan.server(server).namespace)
         address = self.pods.of(server)["status"].get("podIP")
         if not address:
             raise Unreachable(f"The pod of {server} has no address yet.")
@@ -85,6 +89,12 @@ class _Inspection(PodView):
 
     def endpoint(self, server: str, port: str) -> Endpoint:
         return self.endpoints(server)[self._plan.server(server).port(port).number]
+
+    def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
+        """No log is read before the report can redact what the pod may have written of its Secrets."""
+        if unread := self.secrets.read(self.pods.of(server)):
+            raise Unreachable(f"The log of {server} is not read, since its Secrets could not be.", evidence=unread)
+        return super()._stamped(server, since=since, tail=tail)
 
     def ready(self, server: str) -> bool:
         with suppress(Unreachable):
@@ -105,9 +115,11 @@ class SharedStack:
     def __init__(self, cluster: SharedCluster, relay: Relay, found: FoundStack, consent: Consent) -> None:
         self.id, self.plan, self._consent = found.name, found.plan, consent
         view = self._view = _Inspection(cluster, relay, found.plan)
-        self.secrets = find_secrets(view, found.plan, found.file.topology)
+        planned = find_secrets(view, found.plan, found.file.topology)
+        self.secrets = ChainMap(view.secrets.values, dict(planned))
+        self.safeguard = ContextSafeguard(cluster.gate, cluster.hold, planned)
         self.control = without(view, LACKS)
-        self.servers = LiveServers(self.plan, view.endpoint, self.secrets, view.execute, view.stream)
+        self.servers = LiveServers(self.plan, view.endpoint, planned, view.execute, view.stream)
 
     def rows(self) -> tuple[ServerRow, ...]:
         def row(server: ServerSpec) -> ServerRow:
@@ -132,15 +144,19 @@ class SharedStack:
 
 @contextmanager
 def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedStack]:
-    with shared_cluster(KubernetesApi(Context(found.name)), remit, say) as cluster, relay_in(cluster) as relay:
+    with (
+        shared_cluster(KubernetesApi(Context(found.name)), remit, say) as cluster,
+        relay_in(cluster) as relay,
+        cluster.gate.declaring(Effect.READS),  # between scenarios
+    ):
         for namespace in cluster.namespaces:
             admit_clients(cluster, namespace)
-        with cluster.gate.declaring(Effect.READS):
-            stack = SharedStack(cluster, relay, found, remit.consent)
+        stack = SharedStack(cluster, relay, found, remit.consent)
         served = [each for each in found.plan.servers if each.ports and stack.control.ready(each.name)]
         poll(
             lambda: not any(relay.refusal(each.address, each.ports[0].number) for each in served),
             SystemClock(),
             deadline_s=_ADMITTED_S,  # for the policies that admit the relay
         )
+        stack.safeguard.heal(stack.servers, say)
         yield stack

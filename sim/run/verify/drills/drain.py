@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import NOT_FOUND
-from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, undo_of
+from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, cordon_of
 from sim.backends.kubernetes.permissions import RBAC, Disruption, permissions
 from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
 from sim.checks.verify.live.drill_facts import DrillFacts
@@ -70,10 +70,10 @@ def _cordoned(cluster: DrilledCluster, node: str) -> Iterator[None]:
     if live["spec"].get("unschedulable"):
         yield
         return
-    undo = undo_of(NODES, live, f"{node} is uncordoned", "/spec/unschedulable", (None, True))
+    cordon, undo = cordon_of(live)
     cluster.remember(undo)
     try:
-        cluster.api.patch(NODES, "", node, {"spec": {"unschedulable": True}})
+        cluster.api.patch(NODES, "", node, cordon)
         yield
     finally:
         with cluster.cleaning_up():

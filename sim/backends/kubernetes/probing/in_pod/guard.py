@@ -1,7 +1,7 @@
 """Undoes sim's faults once sim no longer renews its Lease, and then deletes everything that sim has made.
 
 Arguments: the Lease's path, and the names of its two annotations: one says that this program watches, the other has
-what is to be undone and deleted.
+what is to be undone and deleted. While anything is not undone the Lease stays, and with it this pod and its log.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ _POLL_S = 2.0
 _MERGE, _JSON_PATCH = "application/merge-patch+json", "application/json-patch+json"
 
 
-def _ask(method: str, path: str, body: object = None, kind: str = "application/json") -> Any:
-    """None where the server refuses for good. Raises OSError for what may pass."""
+def _ask(method: str, path: str, body: object = None, kind: str = "application/json") -> tuple[int, Any]:
+    """The status, and the object if there is one. Raises OSError for what may pass."""
     tls = ssl.create_default_context(cafile=_ACCOUNT / "ca.crt")
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the CAs of older clusters have no key identifiers
     server = os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"])
     connection = HTTPSConnection(*server, timeout=10, context=tls)
     try:
@@ -35,9 +36,9 @@ def _ask(method: str, path: str, body: object = None, kind: str = "application/j
         connection.close()
     if answer.status == HTTPStatus.TOO_MANY_REQUESTS or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         raise OSError(f"status {answer.status}")
-    if method != "GET":
+    if method != "GET" or answer.status != HTTPStatus.OK:
         print(method, path, answer.status, flush=True)  # noqa: T201 - the pod's log
-    return json.loads(content) if answer.status < HTTPStatus.MULTIPLE_CHOICES else None
+    return answer.status, json.loads(content) if answer.status < HTTPStatus.MULTIPLE_CHOICES else None
 
 
 def _heal(path: str, lease: Any, stored: str) -> None:
@@ -46,19 +47,33 @@ def _heal(path: str, lease: Any, stored: str) -> None:
         "metadata": {"resourceVersion": lease["metadata"]["resourceVersion"]},
         "spec": {"holderIdentity": "guard"},
     }
-    if _ask("PATCH", path, taking, _MERGE) is not None:
-        duties = json.loads(lease["metadata"]["annotations"][stored])
-        for undo in reversed(duties["undo"]):
-            _ask("PATCH", undo["path"], undo["patch"], _JSON_PATCH)
-        for owner in (*duties["delete"], path):
+    if _ask("PATCH", path, taking, _MERGE)[1] is None:
+        return
+    duties = json.loads(lease["metadata"]["annotations"][stored])
+    left = [undo for undo in reversed(duties["undo"]) if not _is_undone(undo)][::-1]
+    for each in (*left, *duties["open"]):
+        print("not undone: see that", each["what"], flush=True)  # noqa: T201 - the pod's log
+    if not left:
+        for owner in duties["delete"]:
             _ask("DELETE", owner)
+    if left or duties["open"]:
+        rest = duties | {"undo": left, "delete": duties["delete"] if left else []}
+        _ask("PATCH", path, {"metadata": {"annotations": {stored: json.dumps(rest)}}}, _MERGE)
+    else:
+        _ask("DELETE", path)
+
+
+def _is_undone(undo: Any) -> bool:
+    """Also where the object is gone, or somebody has changed the same thing since."""
+    status, patched = _ask("PATCH", undo["path"], undo["patch"], _JSON_PATCH)
+    return patched is not None or status in {HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESSABLE_ENTITY}
 
 
 def main(path: str, watching: str, stored: str) -> None:
     renewed, seen_s = None, time.monotonic()
     while True:
         try:
-            lease = _ask("GET", path)
+            lease = _ask("GET", path)[1]
             if lease is not None and watching not in lease["metadata"]["annotations"]:
                 _ask("PATCH", path, {"metadata": {"annotations": {watching: "true"}}}, _MERGE)
             # By this pod's own clock: sim's may be wrong.
@@ -66,6 +81,7 @@ def main(path: str, watching: str, stored: str) -> None:
                 renewed, seen_s = lease and lease["spec"]["renewTime"], time.monotonic()
             elif time.monotonic() - seen_s > lease["spec"]["leaseDurationSeconds"]:
                 _heal(path, lease, stored)
+                seen_s = time.monotonic()
         except (OSError, HTTPException) as error:
             print(error, flush=True)  # noqa: T201 - as above
         time.sleep(_POLL_S)

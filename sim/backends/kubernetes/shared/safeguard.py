@@ -1,0 +1,59 @@
+"""The gate and the Lease as scenarios meet them; see :class:`sim.backends.effects.Safeguard`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
+
+from sim.backends.effects import Effect, Safeguard
+from sim.backends.kubernetes.shared.gate import Gate
+from sim.backends.kubernetes.shared.lease import Hold
+from sim.backends.kubernetes.shared.leftovers import apply_leftover, as_leftover, effect_of
+from sim.errors import SimError
+from sim.servers.protocol import Servers
+
+
+class ContextSafeguard(Safeguard):
+    def __init__(self, gate: Gate, hold: Hold, secrets: Mapping[str, str]) -> None:
+        self._gate = gate
+        self._hold = hold
+        self._secrets = secrets
+
+    def declaring(self, effect: Effect) -> AbstractContextManager[None]:
+        return self._gate.declaring(effect)
+
+    def require_leave(self) -> None:
+        self._gate.require_leave()
+
+    @contextmanager
+    def undoing(self, what: str, undo: Callable[[], object]) -> Iterator[None]:
+        """An undo that fails stays in the Lease, and is printed when the run ends."""
+        self._gate.require_leave()
+        leftover = as_leftover(what, undo, self._secrets)
+        try:
+            self._hold.owe(leftover)
+        except BaseException:
+            self._hold.settle(leftover)
+            raise
+        try:
+            yield
+        finally:
+            with self._gate.cleaning_up():
+                try:
+                    undo()
+                except SimError as error:
+                    leftover["why"] = error.what
+                    raise
+                self._hold.settle(leftover)
+
+    def heal(self, servers: Servers, say: Callable[[str], None]) -> None:
+        """Applies what earlier runs have left open on servers, newest first."""
+        for leftover in reversed([each for each in self._hold.owed() if "path" not in each]):
+            try:
+                with self._gate.declaring(effect_of(leftover)), self._gate.cleaning_up():
+                    apply_leftover(leftover, servers, self._secrets)
+            except SimError as error:
+                leftover["why"] = f"{error.what} {error.next_step and f'Try: {error.next_step}'}".strip()
+            else:
+                self._hold.settle(leftover)
+                say(f"healed: {leftover['what']}")
