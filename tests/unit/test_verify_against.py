@@ -8,6 +8,7 @@ import pytest
 
 from sim.checks.verify.against import compare_results
 from sim.checks.verify.live.durability import WRITES_LOST
+from sim.checks.verify.live.isolated import OPEN_SERVER
 from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.starts import NOT_STARTED
 from sim.checks.verify.live.survives import NO_RETURN, SINGLE_POINT
@@ -24,6 +25,7 @@ _STARTS = NOT_STARTED.passed(_DB, "Ready")
 _STAND_IN = NOT_STARTED.unknown(_DB, "a stand-in ran", origin=Origin.STAND_IN, beyond_fidelity=True)
 _CRASHES_HERE = NOT_STARTED.unknown(_DB, "It crashes here, but its host is outside")
 _RECOVERS, _ALONE = NO_RETURN.passed(_DB, "back"), SINGLE_POINT.failed(_DB, "down")
+_OPEN = OPEN_SERVER.failed(_DB, "open")
 _BLIND = no_evidence(Step.SURVIVES).unknown("", "none of your programs ran")
 _REFUSED = Rule("refused", Step.ACCEPTED, Severity.ERROR, "An API server refuses it")
 _UNASKED = _REFUSED.unknown("", "--no-server", beyond_fidelity=True)
@@ -47,7 +49,7 @@ _CASES: dict[str, tuple[list[Result], list[Result], str]] = {
     "no evidence on both sides": ([_BLIND], [_BLIND], "undecided"),
     "no evidence before": ([_BLIND], [_LOST], "undecided"),
     "no evidence now": ([_ALONE], [_BLIND], "undecided"),
-    "an old report has no extent": ([_LOST], [replace(_LOST, extent={"rows": 1})], ""),
+    "an old report has no extent": ([_OPEN], [replace(_OPEN, extent={"web": 1})], ""),
     "an object is accepted now": ([_REFUSED.failed(_DB, "no")], [_REFUSED.passed("", "none")], "better"),
     "broken YAML is fixed, and no side asked an API server": (
         [_REFUSED.failed(_DB, "no"), replace(_UNASKED, rule=replace(_REFUSED, name="warned"))],

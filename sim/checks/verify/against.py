@@ -159,8 +159,9 @@ def _key(result: Result) -> _Key:
 
 
 def _exceeds(one: Result, other: Result) -> bool:
-    """A report of an earlier release may have no extent, which says nothing of it."""
-    grown = bool(other.extent) and any(amount > other.extent.get(part, 0) for part, amount in one.extent.items())
+    """A report of an earlier release has no extent in step 4."""
+    is_comparable = other.extent or one.rule.step is not Step.ISOLATED
+    grown = bool(is_comparable) and any(amount > other.extent.get(part, 0) for part, amount in one.extent.items())
     return grown or one.severity.rank < other.severity.rank
 
 
