@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -17,12 +16,10 @@ from sim.cli.output_file import write_output
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.manifests.audit.audit import Audit, audit_manifests, audit_variants, with_findings
 from sim.manifests.audit.model import Severity
-from sim.manifests.audit.text import audit_text
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
-from sim.report.audit_junit import render_audit_junit
-from sim.report.audit_sarif import render_audit_sarif
+from sim.report.audit import WRITERS, audit_text
 from sim.report.printable import printable
 from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
@@ -71,11 +68,10 @@ def audit(
         found = audit_with_server(manifests, Path.cwd(), server=server)
     else:
         found = _audit_topology(topology_path, environment, server=server)
-    if sarif is not None:
-        write_output(sarif, render_audit_sarif(found))
-    if junit is not None:
-        write_output(junit, render_audit_junit(found))
-    click.echo(_document(found) if as_json else printable(audit_text(found, whole=whole)), nl=as_json)
+    for form, path in (("sarif", sarif), ("junit", junit)):
+        if path is not None:
+            write_output(path, WRITERS[form](found))
+    click.echo(WRITERS["json"](found) if as_json else printable(audit_text(found, whole=whole)), nl=as_json)
     failed = found.findings if strict else found.count(Severity.ERROR)
     return EXIT_PLATFORM_FAILED if failed else EXIT_PASS
 
@@ -124,27 +120,3 @@ def _rendered(topology_path: Path | None, environment: EnvironmentName) -> Itera
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text, encoding="utf-8")
         yield root, root / overlay, root / layout.manifests["argocd"]
-
-
-def _document(found: Audit) -> str:
-    findings = [
-        {
-            "rule": each.rule.name,
-            "subject": each.subject,
-            "message": each.message,
-            "file": each.file,
-            "line": each.line,
-            "severity": each.rule.severity,
-        }
-        for each in found.findings
-    ]
-    document = {
-        "schema": 1,
-        "objects": found.objects,
-        "rules": [rule.name for rule in found.judged],
-        "not_checked": {rule.name: why for rule, why in found.not_checked.items()},
-        "server": found.server or None,
-        "findings": findings,
-        "notes": found.notes,
-    }
-    return json.dumps(document, indent=2, ensure_ascii=False)

@@ -19,8 +19,7 @@ from sim.cli import options
 from sim.cli.compare_builds import BuildComparison, is_build, try_builds
 from sim.cli.output_file import write_output
 from sim.errors import BadInput
-from sim.report.comparison import Row, document, heads, rows
-from sim.report.comparison_junit import render_comparison_junit
+from sim.report.comparison import Row, document, heads, render_comparison_junit, rows
 from sim.report.comparison_page import render_comparison_html
 from sim.report.write import JUNIT_FILE, PAGE_FILE
 from sim.topology.model import EnvironmentName

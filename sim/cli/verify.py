@@ -48,7 +48,7 @@ from sim.verdict import Status
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
-_COPIES = {"junit": write.JUNIT_FILE, "sarif": write.SARIF_FILE, "markdown": write.MARKDOWN_FILE}
+_COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
 _WIDEST = 110
 
 

@@ -9,6 +9,8 @@ from typing import Any
 from sim.checks.comparison.model import Call, Change, Comparison
 from sim.checks.statistics.ratios import Ratio
 from sim.record import plain
+from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.printable import one_line
 from sim.report.summary import number_text
 
 KINDS = {Call.REGRESSION: "fail", Call.IMPROVEMENT: "pass", Call.SAME: "pass", Call.INCONCLUSIVE: "unknown"}
@@ -116,3 +118,15 @@ def document(comparison: Comparison) -> dict[str, Any]:
         "changes": plain(comparison.changes),
         "verdicts": plain(comparison.verdicts),
     }
+
+
+def render_comparison_junit(comparison: Comparison) -> str:
+    """A test case for each figure. An inconclusive one is an error, so that a CI gate cannot pass without evidence."""
+    cases: dict[str, list[Case]] = {}
+    for row in rows(comparison):
+        ending = {Call.REGRESSION: Ending.FAILURE, Call.INCONCLUSIVE: Ending.ERROR}.get(row.call, Ending.PASSED)
+        message = f"{row.call.value}: {row.why}"
+        values = one_line(f"{row.before} → {row.after}, {row.change or 'no ratio'} worse ({row.interval or 'none'})")
+        text = f"{message}. {values}" if ending is Ending.PASSED else values
+        cases.setdefault(row.scenario, []).append(Case(row.scenario, row.metric, ending, message, text))
+    return write_junit("sim compare", [Suite(name, own, {"time": "0"}) for name, own in cases.items()], time="0")

@@ -19,7 +19,7 @@ from sim.history import Observation, read_history
 from sim.record import HISTORY_FILE, RECORD_FILE, Record
 from sim.report.histograms import write_histograms
 from sim.report.html import render_html
-from sim.report.junit import render_junit
+from sim.report.run_junit import render_junit
 from sim.support.redaction import redact, redact_file, redact_value
 from sim.topology.model import Topology
 

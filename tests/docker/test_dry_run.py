@@ -120,7 +120,7 @@ def test_chart_is_rendered_by_helm_and_refused_at_its_template(api: KubernetesAp
     (tmp_path / "templates/a.yaml").write_text(manifest("ConfigMap", "a", "data:\n  port: {{ add 80 1 }}"))
     found = read_paths([tmp_path])
     (finding,) = audit_set(found, tmp_path, dry_run(api, found)).findings
-    assert (finding.rule, finding.file, finding.line) == (REFUSED, "templates/a.yaml", 6)
+    assert (finding.rule, finding.place.file, finding.place.line) == (REFUSED, "templates/a.yaml", 6)
 
 
 def test_diff_names_the_updates_that_are_refused_and_no_others(tmp_path: Path) -> None:

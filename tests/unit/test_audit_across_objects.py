@@ -14,10 +14,10 @@ from click.testing import CliRunner
 from sim.cli.audit import audit
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audit import REFUSED, Audit, audit_manifests, audit_set
-from sim.manifests.audit.text import audit_text
 from sim.manifests.audit.topology_budgets import budget_findings
 from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
+from sim.report.audit import audit_text
 from sim.topology.load import parse_topology, topology_text
 from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
@@ -36,7 +36,7 @@ def _audit(folder: Path, text: str, answers: ServerAnswers | None = None) -> Aud
 )
 def test_each_rule_finds_its_mistake(tmp_path: Path, rule: str, severity: str, words: str, text: str) -> None:
     found = _audit(tmp_path, text)
-    assert [each.rule.severity for each in found.findings if each.rule.name == rule and words in each.message][:1] == [
+    assert [each.severity for each in found.findings if each.rule.name == rule and words in each.message][:1] == [
         severity
     ]
     assert "sesame" not in audit_text(found, whole=True)
@@ -49,7 +49,7 @@ def test_correct_manifests_have_no_finding(tmp_path: Path, name: str) -> None:
 
 def test_finding_is_located_in_the_object_of_its_own_namespace(tmp_path: Path) -> None:
     text = "".join(manifest("NetworkPolicy", "closed", "spec:\n  podSelector: {}", each) for each in ("north", "south"))
-    found = [(each.subject, each.line) for each in _audit(tmp_path, text).findings]
+    found = [(each.subject, each.place.line) for each in _audit(tmp_path, text).findings]
     assert found == [("NetworkPolicy north/closed", 6), ("NetworkPolicy south/closed", 12)]
 
 
@@ -167,8 +167,8 @@ def test_budget_of_a_topology_that_allows_no_eviction_is_shown_at_its_line(neede
     text = topology_text().replace("minAvailable: 2", f"minAvailable: {needed}")
     topology = parse_topology(text, "own.yaml")
     (finding,) = budget_findings(topology, topology.environments["staging"], text, "own.yaml")
-    assert (finding.rule.name, finding.rule.severity) == ("drain-blocked", severity)
-    assert f"minAvailable: {needed}" in text.splitlines()[finding.line - 1]
+    assert (finding.rule.name, finding.severity) == ("drain-blocked", severity)
+    assert f"minAvailable: {needed}" in text.splitlines()[finding.place.line - 1]
 
 
 _PING = "exec: {command: [sh, -c, 'rabbitmqctl -q ping']}"

@@ -181,7 +181,7 @@ def test_each_rule_finds_its_mistake(tmp_path: Path, rule: str, where: str, valu
     found = [finding for finding in _audit(tmp_path, _with_field(where, value)).findings if finding.rule.name == rule]
     assert found, rule
     assert expected in found[0].message
-    assert found[0].file.endswith(".yaml")
+    assert found[0].place.file.endswith(".yaml")
 
 
 def test_every_rule_has_a_mistake_in_the_table_above() -> None:
@@ -206,8 +206,8 @@ def test_policy_that_selects_a_namespace_renamed_by_an_overlay_is_reported(tmp_p
     (base / "kustomization.yaml").write_text(yaml.safe_dump({"resources": names}))
     (overlay / "kustomization.yaml").write_text(yaml.safe_dump({"resources": ["../base"], "namespace": "shop-prod"}))
     (finding,) = audit_manifests(overlay, tmp_path).findings
-    line = (base / "policy.yaml").read_text().splitlines()[finding.line - 1]
-    assert (finding.rule.name, finding.file) == ("namespace-renamed", "base/policy.yaml")
+    line = (base / "policy.yaml").read_text().splitlines()[finding.place.line - 1]
+    assert (finding.rule.name, finding.place.file) == ("namespace-renamed", "base/policy.yaml")
     assert "shop" in line
 
 

@@ -19,8 +19,8 @@ from sim.history import Outcome
 from sim.record import Record, ScenarioResult
 from sim.report.charts.scenario_charts import charts
 from sim.report.html import render_html
-from sim.report.junit import render_junit
 from sim.report.logged_spans import logged_spans
+from sim.report.run_junit import render_junit
 from sim.report.runbook import runbook
 from sim.report.terminal import print_record
 from sim.scenario import Evidence

@@ -15,20 +15,16 @@ from sim import __version__
 from sim.checks.comparison.model import Call, Comparison, Question, VerdictChange
 from sim.checks.comparison.runs import Build
 from sim.checks.verify.against import compare_results
-from sim.checks.verify.result import Origin, Rule, Severity, Step, StepRun
-from sim.cli.audit import _document
 from sim.cli.verify_view import View
 from sim.manifests.audit import model as audit
-from sim.manifests.audit.text import audit_text
-from sim.manifests.discover.model import Place
 from sim.record import LeftOut, Record
-from sim.report.audit_junit import render_audit_junit
-from sim.report.audit_sarif import render_audit_sarif
-from sim.report.comparison_junit import render_comparison_junit
-from sim.report.junit import render_junit
+from sim.report.audit import WRITERS
+from sim.report.comparison import render_comparison_junit
+from sim.report.run_junit import render_junit
 from sim.report.verify import ci
 from sim.report.verify.markdown import render_markdown
 from sim.report.verify.model import Against, Report
+from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from tests.unit.report_sample import sample_record, sample_topology
 
@@ -59,10 +55,10 @@ def _audit() -> audit.Audit:
         )
     )
     findings = (
-        audit.Finding(broken, "", "a template. Try: name its chart", "/charts/my shop/a.yaml", 3),
-        audit.Finding(broken, _DB, "it has no port", "k8s/my db.yaml", 7),
-        audit.Finding(replace(broken, severity=audit.Severity.WARNING), _WEB, "it may have none", "k8s/web.yaml", 2),
-        audit.Finding(likely, _WEB, "it has one replica", "k8s/web.yaml", 9),
+        broken.failed("", "a template", place=Place("/charts/my shop/a.yaml", 3), mend="name its chart"),
+        broken.failed(_DB, "it has no port", place=Place("k8s/my db.yaml", 7)),
+        broken.failed(_WEB, "it may have none", place=Place("k8s/web.yaml", 2), severity=Severity.WARNING),
+        likely.failed(_WEB, "it has one replica", place=Place("k8s/web.yaml", 9)),
     )
     kinds, judged = {"Deployment": 2}, (broken, likely, fine)
     return audit.Audit(Path("k8s"), Path(), kinds, judged, findings, ("a note",), {unasked: "no server"}, "v1.34")
@@ -97,10 +93,10 @@ def _against() -> Report:
 _REPORTS: dict[str, Callable[[], str]] = {
     "run.xml": lambda: render_junit(_run()),
     "compare.xml": lambda: render_comparison_junit(_comparison()),
-    "audit.xml": lambda: render_audit_junit(_audit()),
-    "audit.sarif": lambda: render_audit_sarif(_audit()),
-    "audit.txt": lambda: audit_text(_audit()),
-    "audit.json": lambda: _document(_audit()),
+    "audit.xml": lambda: WRITERS["junit"](_audit()),
+    "audit.sarif": lambda: WRITERS["sarif"](_audit()),
+    "audit.txt": lambda: WRITERS["terminal"](_audit()),
+    "audit.json": lambda: WRITERS["json"](_audit()),
     "verify.xml": lambda: ci.render_junit(_verification()),
     "verify.sarif": lambda: ci.render_sarif(_verification()),
     "verify.md.txt": lambda: render_markdown(_verification()),

@@ -8,7 +8,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from sim.record import Record
-from sim.report.junit import render_junit
+from sim.report.run_junit import render_junit
 from sim.verdict import Status
 from tests.unit.report_sample import sample_record, sample_topology
 

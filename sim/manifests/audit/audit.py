@@ -3,25 +3,27 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from sim import result
 from sim.errors import BadInput
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Audit, Finding, Remark, Rule, Severity
+from sim.manifests.audit.model import Audit, Remark, Rule, Severity
 from sim.manifests.audit.refusals import with_answers
 from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
 from sim.manifests.audit.rules.table import RULES
 from sim.manifests.read.manifest_set import ManifestSet, Unread
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.variants import variants
+from sim.result import Place, Result
 
-__all__ = ["REFUSED", "RULES", "Audit", "Finding", "audit_manifests", "audit_set", "audit_variants", "with_findings"]
+__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_variants", "with_findings"]
 
 NOT_ASKED = "no API server was asked"
-_RANKS = {rule: rank for rank, rule in enumerate(RULES)}
+_RANKS = {rule.name: rank for rank, rule in enumerate(RULES)}
 
 
 def audit_manifests(root: Path, base: Path) -> Audit:
@@ -43,7 +45,7 @@ def audit_variants(
             next_step="name a folder of manifests",
         )
     audits = [audit_set(each, base, ask(each) if ask and each.read else None, why_not) for each in variants(found)]
-    findings = sorted(dict.fromkeys(finding for each in audits for finding in each.findings), key=_order)
+    findings = _in_order(finding for each in audits for finding in each.findings)
     failed = {finding.rule for finding in findings}
     not_checked = {rule: why for each in audits for rule, why in each.not_checked.items() if rule not in failed}
     return replace(
@@ -65,7 +67,9 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
     findings = [_unread(each, base) for each in (*found.unread, *found.ignored)]
     findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
     failed = {finding.rule for finding in findings}
-    not_checked = {rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed}
+    not_checked: dict[result.Rule, str] = {
+        rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed
+    }
     notes = list(found.notes)
     if answers is None and REFUSED in failed and found.read:
         notes.append(f"an API server may refuse more: {why_not}")
@@ -78,15 +82,15 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
         base,
         Counter(known.kind for known in found.objects),
         tuple(rule for rule in RULES if rule not in not_checked),
-        sorted(dict.fromkeys(findings), key=_order),
+        _in_order(findings),
         notes,
         not_checked,
         answers.version if answers else "",
     )
 
 
-def with_findings(audit: Audit, more: Sequence[Finding]) -> Audit:
-    return replace(audit, findings=sorted([*audit.findings, *more], key=_order))
+def with_findings(audit: Audit, more: Sequence[Result]) -> Audit:
+    return replace(audit, findings=_in_order([*audit.findings, *more]))
 
 
 def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[Rule, str]]:
@@ -98,16 +102,25 @@ def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str
         yield REFUSED, answers.gaps
 
 
-def _unread(unread: Unread, base: Path) -> Finding:
-    message = f"{unread.message.removesuffix('.')}. Try: {unread.next_step}" if unread.next_step else unread.message
-    return Finding(RULE_OF_CAUSE[unread.cause], "", message, unread.location.relative_to(base), unread.location.line)
+def _unread(unread: Unread, base: Path) -> Result:
+    rule, place = RULE_OF_CAUSE[unread.cause], Place(unread.location.relative_to(base), unread.location.line)
+    message = unread.message.removesuffix(".") if unread.next_step else unread.message
+    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend)
 
 
-def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Finding:
+def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
     location = found.locate(remark.subject, *remark.path)
-    rule = replace(rule, severity=Severity.WARNING) if remark.doubtful else rule
-    return Finding(rule, str(remark.subject), remark.message, location.relative_to(base), location.line, remark.subject)
+    place, severity = (
+        Place(location.relative_to(base), location.line),
+        Severity.WARNING if remark.doubtful else rule.severity,
+    )
+    return rule.failed(remark.subject, remark.message, place=place, severity=severity)
 
 
-def _order(finding: Finding) -> tuple[bool, int, str, int]:
-    return finding.rule.severity is Severity.WARNING, _RANKS[finding.rule], finding.file, finding.line
+def _in_order(findings: Iterable[Result]) -> list[Result]:
+    """Each once, and errors first."""
+    distinct = {(*each.key, each.message, each.mend, each.place): each for each in findings}
+    return sorted(
+        distinct.values(),
+        key=lambda each: (each.severity.rank, _RANKS[each.rule.name], each.place.file, each.place.line),
+    )

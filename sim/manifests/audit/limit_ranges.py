@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark
+from sim.manifests.audit.remark import Remark
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Container, Workload
 from sim.manifests.read.values import amount, mapping

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.manifests.audit.model import Remark
+from sim.manifests.audit.remark import Remark
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
 from sim.manifests.read.objects import ObjectId
 from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant

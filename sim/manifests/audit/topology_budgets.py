@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
-from sim.manifests.audit.model import Finding, Severity
 from sim.manifests.audit.rules.budgets import DRAIN_BLOCKED
 from sim.manifests.render.kustomize.availability import blocking_budgets
+from sim.result import Place, Result, Severity
 from sim.topology.marked_yaml import read_marked
 from sim.topology.model import Environment, Topology
 
 
-def budget_findings(topology: Topology, environment: Environment, text: str, file: str) -> Iterator[Finding]:
+def budget_findings(topology: Topology, environment: Environment, text: str, file: str) -> Iterator[Result]:
     """``text`` and ``file`` are the topology's. A budget that another environment can use is a warning."""
     document = read_marked(text)
     blocking = [{each[:2] for each in blocking_budgets(topology, other)} for other in topology.environments.values()]
     for index, deployment, pods in blocking_budgets(topology, environment):
         everywhere = all((index, deployment) in each for each in blocking)
-        rule = DRAIN_BLOCKED if everywhere else replace(DRAIN_BLOCKED, severity=Severity.WARNING)
+        severity = DRAIN_BLOCKED.severity if everywhere else Severity.WARNING
         needed = topology.disruption_budgets[index].min_available
         message = f"minAvailable: {needed} with replicas: {pods} allows no eviction, so the budget is not rendered"
         line = document.position(("disruptionBudgets", index)).value.line
-        yield Finding(rule, f"PodDisruptionBudget {deployment}-pdb", message, file, line)
+        yield DRAIN_BLOCKED.failed(
+            f"PodDisruptionBudget {deployment}-pdb", message, place=Place(file, line), severity=severity
+        )

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sim.manifests.read.objects import ObjectId
+from sim.result import NOWHERE as NOWHERE  # noqa: PLC0414
+from sim.result import Place as Place  # noqa: PLC0414
 from sim.servers.container import Container as Container  # noqa: PLC0414
 from sim.servers.container import FieldPath as FieldPath  # noqa: PLC0414
 from sim.servers.container import Mount as Mount  # noqa: PLC0414
@@ -14,18 +16,6 @@ from sim.servers.kinds import STORES
 from sim.servers.login import Credentials as Credentials  # noqa: PLC0414
 from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
-
-
-@dataclass(frozen=True, slots=True, order=True)
-class Place:
-    file: str
-    line: int
-
-    def __str__(self) -> str:
-        return f"{self.file}:{self.line}" if self.line else self.file
-
-
-NOWHERE = Place("", 0)
 
 
 @dataclass(frozen=True, slots=True)

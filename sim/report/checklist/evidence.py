@@ -109,7 +109,7 @@ def _by_manifests(wanted: Manifests, audits: Sequence[Audit]) -> tuple[State, st
     if findings:
         first = findings[0]
         more = f", and {len(findings) - 1} more" if len(findings) > 1 else ""
-        return State.BROKEN, f"{first.file}:{first.line} {first.subject}: {first.message}{more}"
+        return State.BROKEN, f"{first.place} {first.subject}: {first.message}{more}"
     counted = {
         kinds: sum(audit.kinds.get(kind, 0) for audit in audits for kind in kinds.split("|")) for kinds in wanted.kinds
     }

@@ -7,12 +7,10 @@ from collections.abc import Iterator
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
 from sim.checks.verify.jobs import job_results
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.checks.verify.result import Origin, Result, Step
 from sim.errors import SimError
-from sim.manifests.audit import model as audit
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import audit_set
-from sim.manifests.discover.model import Place
 from sim.run.verify.context import Verification
 
 
@@ -26,26 +24,18 @@ def accepted(context: Verification) -> Iterator[Result]:
             needed = live or context.server is True
             why_not = f"no API server was asked: {error.what}"
     found = audit_set(context.manifests, context.base, answers, why_not)
-    for each in found.findings:
-        severity = Severity(each.rule.severity.value)
-        message, _, next_step = each.message.partition(". Try: ")
-        place, mend = Place(each.file, each.line), next_step or each.rule.mend
-        yield _rule(each.rule).failed(each.subject, message, place=place, severity=severity, mend=mend)
+    yield from found.findings
     failed = {each.rule for each in found.findings}
     for rule in found.judged:
         if rule not in failed:
-            yield _rule(rule).passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
+            yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
     for rule, why in found.not_checked.items():
         mend = "sim doctor" if needed else "--server" if answers is None else ""
-        yield _rule(rule).unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
+        yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
     context.notes += found.notes
     yield from account_results(context.inventory)
     yield from job_results(context.inventory)
     yield from chart_value_results(context.manifests, context.values, context.base)
-
-
-def _rule(rule: audit.Rule) -> Rule:
-    return Rule(rule.name, Step.ACCEPTED, Severity(rule.severity.value), rule.title, rule.mend)
 
 
 def _ask(context: Verification, *, live: bool) -> ServerAnswers:

@@ -1,0 +1,18 @@
+"""What a rule of the audit says of an object, before it is traced to a file and a line."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import ObjectId
+
+
+@dataclass(frozen=True, slots=True)
+class Remark:
+    """``path`` leads to the field. ``doubtful`` makes it a warning even if its rule finds errors."""
+
+    subject: ObjectId
+    message: str
+    path: FieldPath = ()
+    doubtful: bool = False

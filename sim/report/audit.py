@@ -1,0 +1,133 @@
+"""An audit in each format. The text is for a terminal of 80 columns."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from sim.manifests.audit.model import Audit
+from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.printable import one_line
+from sim.report.sarif import sarif_result, write_sarif
+from sim.result import Result, Rule, Severity
+from sim.support.wrapping import wrapped
+
+_SHOWN_PLACES = 3
+_SHOWN_MESSAGES = 6
+_NAMED_RULES = 4
+
+
+def audit_text(audit: Audit, *, whole: bool = False) -> str:
+    """Unless ``whole``, long lists are cut short."""
+    groups: dict[tuple[Rule, Severity], list[Result]] = defaultdict(list)
+    for finding in audit.findings:
+        groups[finding.rule, finding.severity].append(finding)
+    lines: list[str] = []
+    for (rule, severity), found in groups.items():
+        lines += [wrapped(f"{severity} {rule.name}: {rule.title}", ""), *_listed(found, whole=whole)]
+        lines += [wrapped(f"Mend: {rule.mend}"), ""]
+    if audit.notes:
+        lines += ["notes", *(wrapped(note) for note in audit.notes), ""]
+    if audit.not_checked:
+        lines += ["not checked", *_not_checked(audit), ""]
+    return "\n".join([*lines, wrapped(_summary(audit), "", "")]) + "\n"
+
+
+def _listed(findings: Sequence[Result], *, whole: bool) -> Iterator[str]:
+    """Each message once, followed by the first places where it was found."""
+    by_message: dict[str, list[Result]] = defaultdict(list)
+    for finding in findings:
+        by_message[_message(finding)].append(finding)
+    shown = list(by_message.items())[: None if whole else _SHOWN_MESSAGES]
+    for message, places in shown:
+        yield wrapped(message)
+        for each in places[: None if whole else _SHOWN_PLACES]:
+            yield wrapped(f"{each.place} {each.subject}".rstrip(), " " * 4, " " * 8)
+        if len(places) > _SHOWN_PLACES and not whole:
+            yield f"    and {len(places) - _SHOWN_PLACES} more"
+    if len(shown) < len(by_message):
+        yield f"  and {len(findings) - sum(len(places) for _, places in shown)} more of this rule; --all lists them"
+
+
+def _not_checked(audit: Audit) -> Iterator[str]:
+    names: dict[str, list[str]] = defaultdict(list)
+    for rule, why in audit.not_checked.items():
+        names[why].append(rule.name)
+    for why, rules in names.items():
+        yield wrapped(f"{', '.join(rules) if len(rules) <= _NAMED_RULES else f'{len(rules)} rules'}: {why}")
+
+
+def _summary(audit: Audit) -> str:
+    errors, warnings = (_counted(audit.count(severity), severity) for severity in (Severity.ERROR, Severity.WARNING))
+    passed = len(audit.judged) - len({finding.rule for finding in audit.findings})
+    rules = f"{passed} of {len(audit.judged) + len(audit.not_checked)} rules passed"
+    rules += f", {len(audit.not_checked)} not checked" if audit.not_checked else ""
+    server = f"; API server {audit.server}" if audit.server else ""
+    return f"{_counted(audit.objects, 'object')}: {errors}, {warnings}; {rules}{server}"
+
+
+def _counted(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def _message(finding: Result) -> str:
+    """With the next step, where that is not its rule's."""
+    return finding.message if finding.mend == finding.rule.mend else f"{finding.message}. Try: {finding.mend}"
+
+
+def _junit(audit: Audit) -> str:
+    """A test case for each rule. Warnings are listed, but do not fail."""
+
+    def case(rule: Rule) -> Case:
+        own = [each for each in audit.findings if each.rule == rule]
+        lines = [one_line(f"{each.place}: {each.subject} {_message(each)}") for each in own]
+        name, text = f"{rule.name}: {rule.title}", "\n".join(lines)
+        if any(each.severity is Severity.ERROR for each in own):
+            return Case("manifests", name, Ending.FAILURE, lines[0], text)
+        if rule in audit.not_checked:
+            return Case("manifests", name, Ending.SKIPPED, f"not checked: {audit.not_checked[rule]}")
+        return Case("manifests", name, text=text)
+
+    return write_junit("sim audit", [Suite(str(audit.root), list(map(case, (*audit.judged, *audit.not_checked))))])
+
+
+def _sarif(audit: Audit) -> str:
+    results = [sarif_result(each, ": ".join(filter(None, (each.subject, _message(each))))) for each in audit.findings]
+    not_checked = [
+        {"level": "note", "message": {"text": f"not checked: {why}"}, "associatedRule": {"id": rule.name}}
+        for rule, why in audit.not_checked.items()
+    ]
+    return write_sarif("sim audit", (*audit.judged, *audit.not_checked), results, not_checked)
+
+
+def _json(found: Audit) -> str:
+    findings = [
+        {
+            "rule": each.rule.name,
+            "subject": each.subject,
+            "message": _message(each),
+            "file": each.place.file,
+            "line": each.place.line,
+            "severity": each.severity,
+        }
+        for each in found.findings
+    ]
+    document = {
+        "schema": 1,
+        "objects": found.objects,
+        "rules": [rule.name for rule in found.judged],
+        "not_checked": {rule.name: why for rule, why in found.not_checked.items()},
+        "server": found.server or None,
+        "findings": findings,
+        "notes": found.notes,
+    }
+    return json.dumps(document, indent=2, ensure_ascii=False)
+
+
+WRITERS: Mapping[str, Callable[[Audit], str]] = {
+    "terminal": audit_text,
+    "json": _json,
+    "junit": _junit,
+    "sarif": _sarif,
+}

@@ -1,0 +1,60 @@
+"""A run for ``junit.xml``: one test suite per group, one test case per scenario.
+
+FAIL is a failure, or skipped if it is a known contradiction in the document. UNKNOWN is an error, or skipped if only
+the images that ran prevent a result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from sim.checks.judging import counts
+from sim.record import Record, ScenarioResult
+from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.summary import by_group
+from sim.verdict import Status
+
+
+def render_junit(record: Record) -> str:
+    timestamp = record.started_at.removesuffix("Z").split("+")[0]
+    properties = {
+        "run": record.run_id,
+        "environment": record.environment,
+        "seed": str(record.seed),
+        "runtime": record.runtime,
+        "strict": str(record.strict).lower(),
+        **{f"image.{row.component}": f"{row.used} ({row.fidelity})" for row in record.images},
+    }
+    suites = [
+        Suite(group, [_case(record, each) for each in own], {"timestamp": timestamp, "time": _time(own)}, properties)
+        for group, own in by_group(record.scenarios).items()
+    ]
+    if left_out := [
+        Case(each.name.partition("/")[0], each.name, Ending.SKIPPED, each.reason, time=_time(()))
+        for each in record.left_out
+    ]:
+        suites.append(Suite("left out", left_out, {"time": _time(())}, counts=False))
+    return write_junit(record.platform or "sim", suites, time=_time(record.scenarios))
+
+
+def _case(record: Record, result: ScenarioResult) -> Case:
+    properties = {
+        "claim": result.claim,
+        "section": result.section,
+        "verdict": result.verdict.value,
+        "fidelity": result.fidelity.value,
+        **({"about": result.about.value} if result.about else {}),
+        **({"stack": result.stack} if result.stack else {}),
+        **{f"number.{name}": repr(number) for name, number in sorted(result.numbers.items())},
+    }
+    if result.verdict is Status.PASS:
+        ending, lines = Ending.PASSED, [result.reason, *result.evidence] if result.evidence else []
+    else:
+        ending = Ending.FAILURE if result.verdict is Status.FAIL else Ending.ERROR
+        ending = ending if counts(result, strict=record.strict) else Ending.SKIPPED
+        lines = [result.claim, result.reason, *result.evidence]
+    return Case(result.group, result.name, ending, result.reason, "\n".join(lines), _time([result]), properties)
+
+
+def _time(results: Sequence[ScenarioResult]) -> str:
+    return f"{sum(each.ended_s - each.began_s for each in results):.3f}"

@@ -1,0 +1,172 @@
+"""What ``sim verify`` and ``sim audit`` find: every rule gives results of this one shape. The audit is step 1."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import TypedDict, Unpack
+
+from sim.verdict import Fidelity, Status
+
+
+class Step(StrEnum):
+    """In the order in which they run. The value is the name on the command line."""
+
+    ACCEPTED = "accepted"
+    DOCUMENTED = "documented"
+    STARTS = "starts"
+    ISOLATED = "isolated"
+    SURVIVES = "survives"
+    FAST = "fast"
+
+    @property
+    def number(self) -> int:
+        return list(Step).index(self) + 1
+
+    @property
+    def question(self) -> str:
+        return ("Accepted?", "As documented?", "Starts?", "Isolated?", "Survives?", "Fast enough?")[self.number - 1]
+
+
+class Severity(StrEnum):
+    """How bad a failure is, worst first."""
+
+    CRITICAL = "critical"
+    """Data is lost, or open to those who must not have it."""
+    ERROR = "error"
+    """It does not work, or breaks what the topology promises."""
+    WARNING = "warning"
+    """It works until something happens. Fails the command only with ``--strict``."""
+
+    @property
+    def rank(self) -> int:
+        return list(Severity).index(self)
+
+
+class Origin(StrEnum):
+    """Whose result it is: what would have to change for another outcome."""
+
+    MANIFESTS = "your manifests"
+    IMAGES = "your images"
+    TOPOLOGY = "the topology"
+    SIM_SETTING = "a setting that sim chose"
+    STAND_IN = "a stand-in"
+    SIM = "sim itself"
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Place:
+    file: str
+    line: int
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}" if self.line else self.file
+
+
+NOWHERE = Place("", 0)
+
+
+class Details(TypedDict, total=False):
+    """The optional fields of a result."""
+
+    aspect: str
+    place: Place
+    mend: str
+    severity: Severity
+    origin: Origin
+    fidelity: Fidelity
+    numbers: Mapping[str, float]
+    beyond_fidelity: bool
+    documented: str
+    found: str
+    extent: Mapping[str, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """``title`` says what is wrong when it fails, ``promise`` what holds when it passes, ``mend`` what to change.
+
+    ``reason`` says what follows from the fault.
+    """
+
+    name: str
+    step: Step
+    severity: Severity
+    title: str
+    mend: str = ""
+    promise: str = ""
+    reason: str = ""
+
+    def failed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
+        return self._result(Status.FAIL, subject, message, evidence, {"mend": self.mend, **details})
+
+    def passed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
+        return self._result(Status.PASS, subject, message, evidence, details)
+
+    def unknown(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
+        return self._result(Status.UNKNOWN, subject, message, evidence, details)
+
+    def _result(
+        self, status: Status, subject: object, message: str, evidence: tuple[str, ...], details: Details
+    ) -> Result:
+        complete: Details = {"severity": self.severity, **details}
+        return Result(self, status, str(subject), message, evidence, **complete)
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """One rule's outcome for one subject, usually an object.
+
+    ``aspect`` tells apart the results of one rule for one subject, and is the same in every run. ``documented`` and
+    ``found`` are the two sides of a difference from the topology. ``beyond_fidelity`` marks an UNKNOWN whose only
+    reason is a stand-in, or something that was left out on purpose. ``extent`` says how far each part of a failure is
+    from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
+    users have accepted a failure.
+    """
+
+    rule: Rule
+    status: Status
+    subject: str
+    message: str
+    evidence: tuple[str, ...] = ()
+    aspect: str = ""
+    place: Place = NOWHERE
+    mend: str = ""
+    severity: Severity = Severity.ERROR
+    origin: Origin = Origin.MANIFESTS
+    fidelity: Fidelity = Fidelity.DOCUMENTED
+    numbers: Mapping[str, float] = field(default_factory=dict)
+    beyond_fidelity: bool = False
+    documented: str = ""
+    found: str = ""
+    extent: Mapping[str, float] = field(default_factory=dict)
+    accepted: str = ""
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """What identifies a result from one run to the next."""
+        return self.rule.name, self.subject, self.aspect
+
+
+@dataclass(frozen=True, slots=True)
+class StepRun:
+    step: Step
+    results: tuple[Result, ...]
+    duration_s: float = 0.0
+
+
+def unfinished(step: Step) -> Rule:
+    """The rule of the UNKNOWN with which a step ends early. What such a step does not report may still be so."""
+    return Rule(f"{step}-unfinished", step, Severity.ERROR, "The step did not finish")
+
+
+@dataclass(frozen=True, slots=True)
+class Replacement:
+    """Something ran in place of what the manifests name: ``used`` for ``wanted``, usually images."""
+
+    subject: str
+    wanted: str
+    used: str
+    fidelity: Fidelity
+    reason: str = ""
