@@ -4475,11 +4475,7 @@ configs:
            {
             "Sid": "PublicRead",
             "Effect": "Allow",
-            "Principal": {
-             "AWS": [
-              "*"
-             ]
-            },
+            "Principal": "*",
             "Action": [
              "s3:GetObject"
             ],
@@ -4508,11 +4504,7 @@ configs:
            {
             "Sid": "PublicRead",
             "Effect": "Allow",
-            "Principal": {
-             "AWS": [
-              "*"
-             ]
-            },
+            "Principal": "*",
             "Action": [
              "s3:GetObject"
             ],

@@ -46,7 +46,7 @@ def allowing(principals: Iterable[str], actions: Iterable[str], bucket: str) -> 
         "Statement": [
             {
                 "Effect": "Allow",
-                "Principal": {"AWS": [*principals]},
+                "Principal": _principal(*principals),
                 "Action": [*actions],
                 "Resource": [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"],
             }
@@ -62,12 +62,17 @@ def public_read(bucket: str) -> dict[str, Any]:
             {
                 "Sid": "PublicRead",
                 "Effect": "Allow",
-                "Principal": {"AWS": ["*"]},
+                "Principal": _principal("*"),
                 "Action": ["s3:GetObject"],
                 "Resource": [f"arn:aws:s3:::{bucket}/*"],
             }
         ],
     }
+
+
+def _principal(*names: str) -> str | dict[str, list[str]]:
+    """Anyone is written in the short form, the only one that SeaweedFS 4.18 parses."""
+    return "*" if names == ("*",) else {"AWS": [*names]}
 
 
 def allowances(document: Mapping[str, Any]) -> frozenset[tuple[str, str, str]]:
