@@ -10,8 +10,8 @@ from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.errors import BadInput
 from sim.history import Outcome
+from sim.manifests.read.policies import load_manifests
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.policy.loading import load_manifests
 from sim.topology.policy.objects import Cluster, Protocol
 
 from .canary import close_and_open

@@ -9,10 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.manifests.read.policies import load_manifests
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll
 from sim.topology.plan.pod_labels import APP, CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
-from sim.topology.policy.loading import load_manifests
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.objects import Protocol
 from sim.topology.policy.verdict import Oracle

@@ -12,12 +12,13 @@ import click
 from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli import options
 from sim.errors import BadInput
+from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.support.wrapping import wrapped
 from sim.topology.model import EnvironmentName
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.policy.implied_pods import with_implied_pods
-from sim.topology.policy.loading import Manifests, load_manifests
+from sim.topology.policy.loading import Manifests
 from sim.topology.policy.matrix import matrix_text
 from sim.topology.policy.name_resolution import notes_on_names
 from sim.topology.policy.table import expected_table, table_document
@@ -43,7 +44,8 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
 
     With a kustomization.yaml of its own, DIR is what 'kubectl apply -k DIR' deploys, and nothing else. Without one it
     is every manifest below it, as for 'kubectl apply -R -f DIR', and each kustomization there that no other refers to
-    is built; a Component never is. Nothing is fetched: remote bases and Helm charts are refused by name.
+    is built; a Component never is. A Helm chart is rendered with its own values. Nothing is fetched: remote bases are
+    refused by name.
     """
     if directory is not None and options.names_topology():
         raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")

@@ -27,7 +27,7 @@ def given_policies(
         return None
     if none:
         raise BadInput("--policies and --no-policies exclude each other.", next_step="leave one out")
-    from sim.topology.policy.loading import load_manifests  # noqa: PLC0415 - most commands read no manifest
+    from sim.manifests.read.policies import load_manifests  # noqa: PLC0415 - most commands read no manifest
 
     manifests = load_manifests(directory)
     for note in filter(None, (*manifests.left_out, manifests.passed_over)):

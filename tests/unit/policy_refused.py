@@ -103,7 +103,7 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
         "apiVersion",
         "expected networking.k8s.io/v1",
     ),
-    "no apiVersion": (_changed(_POLICY, "apiVersion", None), "apiVersion", "required: networking.k8s.io/v1"),
+    "no apiVersion": (_changed(_POLICY, "apiVersion", None), "apiVersion", "required"),
     "no kind": (_changed(_POLICY, "kind", None), "kind", "required"),
     "unknown policy type": (
         policy("x", "p", policyTypes=["Ingress", "egress"]),

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from sim.topology.policy.loading import Manifests, load_manifests
+from sim.manifests.read.policies import load_manifests
+from sim.topology.policy.loading import Manifests
 
 Manifest = dict[str, Any]
 

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.topology.policy.loading import Manifests, load_manifests
+from sim.manifests.read.policies import load_manifests
+from sim.topology.policy.loading import Manifests
 from sim.topology.policy.objects import LabelSelector
 from tests.unit.policy_sample import folder
 
@@ -141,12 +142,12 @@ def test_kustomization_that_a_component_lists_is_deployed_only_with_it(
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("resources: [gone.yaml]", "kustomization.yaml:1:13: kustomization: resources[0]: 'gone.yaml': no such file"),
-        ("resources: [empty]", "not built by kustomize: "),
-        ("resources: [loop]", "not built by kustomize: "),
-        ("resources: p.yaml", "not built by kustomize: "),
+        ("resources: [gone.yaml]", "kustomization.yaml:1:1: 'gone.yaml': no such file"),
+        ("resources: [empty]", ": kustomize: "),
+        ("resources: [loop]", ": kustomize: "),
+        ("resources: p.yaml", ": kustomize: "),
         ("resources: [../outside.yaml]", "kubectl kustomize --load-restrictor LoadRestrictionsNone "),
-        ("a: [", "not built by kustomize: "),
+        ("a: [", "kustomization.yaml:2:1: not valid YAML"),
         ("", "kustomization.yaml is empty"),
         (f"resources: [{'a' * 5000}]", "no such file or folder"),
         ("resources: ['https://shop.invalid/a.yaml']", "'https://shop.invalid/a.yaml' is remote: nothing is fetched"),

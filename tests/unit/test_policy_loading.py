@@ -12,10 +12,10 @@ import pytest
 
 from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.errors import BadInput
+from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.policies import policy_files
 from sim.topology.policy import files
-from sim.topology.policy.loading import load_manifests
 from sim.topology.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
 from tests.unit.policy_sample import folder, loaded, namespace, pod, policy
 
@@ -68,7 +68,6 @@ def test_yaml_and_json_files_in_folders_are_loaded_and_other_kinds_counted(tmp_p
             "service.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: s}\n",
             "calico.yaml": "apiVersion: projectcalico.org/v3\nkind: NetworkPolicy\nmetadata: {name: c}\nspec: {x: 1}\n",
             "values.yaml": "replicas: 3\n",
-            "Chart.yaml": "apiVersion: v2\nname: chart\n",
             ".github/workflow.yaml": "{{ no yaml }}",
             "notes.txt": "no manifest",
         },
@@ -80,12 +79,18 @@ def test_yaml_and_json_files_in_folders_are_loaded_and_other_kinds_counted(tmp_p
     assert dict(manifests.ignored) == {
         "NetworkPolicy (projectcalico.org/v3)": 1,
         "Service": 1,
-        "no Kubernetes object": 2,
     }
     assert manifests.notes == (
+        "left out, for they are no Kubernetes objects: documents of values.yaml",
         "not judged here, though they too decide who reaches whom: 1 NetworkPolicy (projectcalico.org/v3)",
         "Deployment default/web: 2 of 5 replicas",
     )
+
+
+def test_a_helm_chart_is_rendered(tmp_path: Path) -> None:
+    chart = {"Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n", "values.yaml": "name: till\n"}
+    folder(tmp_path, chart | {"templates/pod.yaml": _POD.replace("one", "{{ .Values.name }} ")})
+    assert _names(load_manifests(tmp_path).cluster) == ["default/till"]
 
 
 def test_several_json_documents_in_one_file_are_loaded(tmp_path: Path) -> None:
@@ -190,9 +195,7 @@ def test_identical_objects_count_once_and_different_ones_of_one_name_are_refused
     assert len(load_manifests(folder(tmp_path, {"a.yaml": text, "b/a.yaml": text})).cluster.policies) == 1
     folder(tmp_path, {"b/a.yaml": text.replace("matchLabels:", "matchLabels: {a: b}")})
     refusal = _refusal(tmp_path)
-    assert (
-        "b/a.yaml:4:18: document 1 (NetworkPolicy deny): metadata.name: a second NetworkPolicy default/deny" in refusal
-    )
+    assert "b/a.yaml:4:18: NetworkPolicy deny: metadata.name: a second NetworkPolicy default/deny" in refusal
     assert "unlike the first in a.yaml" in refusal
     assert "Try: name a folder" in refusal
 
@@ -209,20 +212,20 @@ def _alias_bomb() -> str:
         ("a.yaml", _alias_bomb().encode(), "more than 100000 values once aliases are expanded"),
         ("a.yaml", b"kind: Pod\nspec: " + b"[" * 200, "nested more than 100 levels deep"),
         ("a.yaml", b"kind: Pod\n\0", "a binary file (a zero byte at offset 10)"),
-        ("a.yaml", b"kind: Pod\nname: \xff\n", "a.yaml:2:7: not UTF-8 text (byte 0xff in"),
+        ("a.yaml", b"kind: Pod\nname: \xff\n", "a.yaml:2:1: not UTF-8 text (byte 0xff in"),
         ("a.json", b'{"kind": "NetworkPolicy", }}', "not valid YAML"),
-        ("a.yaml", b"{{- if .x }}\nkind: NetworkPolicy\n{{ end }}\n", "a template: render it first"),
+        ("a.yaml", b"{{- if .x }}\nkind: NetworkPolicy\n{{ end }}\n", "a Helm template, which must be rendered first"),
         ("a.yaml", b"kind: Pod\nkind: Pod\n", "kind: duplicate key"),
         ("a.yaml", b"kind: Pod\nspec: !!python/object:os.system {}\n", "tag '!!python/object:os.system'"),
         ("a.yaml", b"kind: Pod\n\x1b[0m", "control character U+001B"),
         ("a.yaml", b"kind: 1\napiVersion: v1\n", "kind: expected text"),
-        ("a.yaml", b"kind: Pod\n", "apiVersion: required: v1"),
+        ("a.yaml", b"kind: Pod\n", "apiVersion: required"),
         ("a.yaml", b"kind: Secret\n", "apiVersion: required"),
         ("a.yaml", b"spec: {}\napiVersion: v1\n", "kind: required"),
         ("a.yaml", b"kind: List\nitems: [{kind: Pod, apiVersion: v1}]", "items[0].metadata.name: required"),
-        ("a.yaml", b"- a\n- b\n", "no pods, workloads or network policies in 1 manifest files"),
+        ("a.yaml", b"- a\n- b\n", "no pods, workloads or network policies"),
         ("a.yaml", b"", "no pods, workloads or network policies"),
-        ("a.txt", b"kind: Pod", "no pods, workloads or network policies in 0 manifest files"),
+        ("a.txt", b"kind: Pod", "no pods, workloads or network policies"),
     ],
 )  # fmt: skip
 def test_invalid_or_empty_manifests_are_refused_with_the_reason(
@@ -240,7 +243,7 @@ def test_unreadable_files_without_relevant_objects_are_skipped_and_named(tmp_pat
 def test_missing_oversized_irregular_and_too_many_files_are_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert "no such folder" in _refusal(tmp_path / "gone")
+    assert "no such file or folder" in _refusal(tmp_path / "gone")
     (tmp_path / "big.yaml").write_bytes(b"#" * (files.MAX_FILE_BYTES + 1))
     os.mkfifo(tmp_path / "pipe.yaml")
     (tmp_path / "dangling.yaml").symlink_to(tmp_path / "gone")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.topology.policy.loading import load_manifests
+from sim.manifests.read.policies import load_manifests
 from sim.topology.policy.objects import (
     Direction,
     IPBlock,
@@ -35,7 +35,6 @@ def test_manifest_that_the_api_server_would_refuse_is_refused_with_its_field(nam
     lines = [line for line in str(refusal.value).splitlines() if f": {path}" in line and expected in line]
     assert lines, str(refusal.value)
     assert lines[0].startswith("  a.json:1:")
-    assert ": document 1" in lines[0]
 
 
 def test_problems_of_all_files_are_reported_together_in_order(tmp_path: Path) -> None:
@@ -63,10 +62,10 @@ def test_problems_of_all_files_are_reported_together_in_order(tmp_path: Path) ->
     block = "spec.ingress[0].from[0].ipBlock"
     excepted = f"{block}.except[0]: '11.0.0.0/16': must be a strict subset of cidr (10.0.0.0/8)"
     assert [re.sub(r"(?<=json:1):\d+", "", line.strip()) for line in rest] == [
-        f"a.json:1: document 1 (List): items[0].spec.ingress[1].from[1]: must specify a peer: {peers}",
-        "a.json:1: document 1 (List): items[1].spec.egress[0].ports[1].port: 0: must be between 1 and 65535",
-        f"b.yaml:18:11: document 2 (NetworkPolicy web): {excepted}",
-        f"b.yaml:20:13: document 2 (NetworkPolicy web): spec.ingress[0].ports[0].port: 'http_': {spelling}",
+        f"a.json:1: NetworkPolicy p: spec.ingress[1].from[1]: must specify a peer: {peers}",
+        "a.json:1: NetworkPolicy q: spec.egress[0].ports[1].port: 0: must be between 1 and 65535",
+        f"b.yaml:18:11: NetworkPolicy web: {excepted}",
+        f"b.yaml:20:13: NetworkPolicy web: spec.ingress[0].ports[0].port: 'http_': {spelling}",
     ]
 
 

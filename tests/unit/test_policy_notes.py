@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from sim.errors import BadInput
+from sim.manifests.read.policies import load_manifests
 from sim.topology.policy.address_ranges import OUTSIDE
-from sim.topology.policy.loading import load_manifests
 from sim.topology.policy.matrix import matrix_text
 from sim.topology.policy.scalars import unquoted
 from sim.topology.policy.table import Table, expected_table, table_document
@@ -176,5 +176,5 @@ def test_yaml_merge_keys_and_standard_tags_are_read_as_in_kubectl(tmp_path: Path
     pods = load_manifests(folder(tmp_path, {"a.yaml": text})).cluster.pods
     assert [dict(each.labels) for each in pods] == [{"a": "1", "b": "2"}, {"a": "1", "b": "x", "c": "3"}]
     folder(tmp_path, {"a.yaml": text.replace("<<: *first", "<<: first")})
-    with pytest.raises(BadInput, match=r"a.yaml:6:7: .*: items\[1\]: a merge key takes a mapping"):
+    with pytest.raises(BadInput, match=r"a.yaml:6:1: items\[1\]: a merge key takes a mapping"):
         load_manifests(tmp_path)

@@ -180,7 +180,7 @@ def test_invalid_manifest_missing_folder_and_folder_with_topology_exit_with_2(
     (tmp_path / "a.yaml").write_text("apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: a}\n")
     code, out, err = policy_table(str(tmp_path), "--json")
     assert (code, out) == (2, "")
-    assert "a.yaml:1:1: document 1 (NetworkPolicy a): spec.podSelector: required" in err
+    assert "a.yaml:2:1: NetworkPolicy a: spec.podSelector: required" in err
     assert "Traceback" not in err
     assert policy_table("gone")[0] == 2
     assert policy_table(str(tmp_path), "--topology", "x.yaml")[0] == 2

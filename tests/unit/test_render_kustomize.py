@@ -14,6 +14,7 @@ from click.testing import CliRunner, Result
 from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli.render import render
 from sim.errors import BadInput
+from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.kustomize.backups import schedule
 from sim.manifests.render.kustomize.layout import Layout
@@ -24,7 +25,7 @@ from sim.servers.vault.entries import vault_places
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
 from sim.topology.policy.kustomize import build_all
-from sim.topology.policy.loading import Manifests, load_manifests
+from sim.topology.policy.loading import Manifests
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.table import expected_table
 from sim.topology.policy.verdict import Oracle

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Literal
 
 from sim.backends.probing.model import Edge, Listener
-from sim.topology.policy.loading import load_manifests
+from sim.manifests.read.policies import load_manifests
 from sim.topology.policy.nftables import Established
 from sim.topology.policy.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
 

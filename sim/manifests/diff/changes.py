@@ -6,7 +6,6 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 from sim.manifests.diff.budgets import BudgetChange, budget_changes
@@ -14,12 +13,10 @@ from sim.manifests.diff.connections import ConnectionChanges, connection_changes
 from sim.manifests.diff.fields import FieldChange, changed_fields
 from sim.manifests.diff.permissions import Grant, permission_changes
 from sim.manifests.diff.updates import RefusedUpdate, refused_updates
-from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet
+from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.objects import ObjectId, Objects
 from sim.manifests.read.paths import read_paths
-from sim.topology.policy.files import ManifestErrors
-from sim.topology.policy.loading import DEPLOYED_AS_ONE, Manifests, manifests_of
-from sim.topology.problems import Mark
+from sim.manifests.read.policies import connected
 
 # Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
 _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")
@@ -57,7 +54,7 @@ def compare_manifests(old: Path, new: Path) -> ManifestChanges:
 
 def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
     """Raises BadInput with all errors of the first version that has any: what is unread would look removed."""
-    before, after = _connected(old), _connected(new)
+    before, after = connected(old), connected(new)
     objects = tuple(_object_changes(old.objects, new.objects))
     granted, revoked = permission_changes(old.objects, new.objects)
     return ManifestChanges(
@@ -70,19 +67,6 @@ def compare_sets(old: ManifestSet, new: ManifestSet) -> ManifestChanges:
         tuple(dict.fromkeys((*old.notes, *before.left_out, *new.notes, *after.left_out))),
         tuple(refused_updates(old.objects, new, None)),
     )
-
-
-def _connected(version: ManifestSet) -> Manifests:
-    errors = ManifestErrors(version.paths[0])
-    for each in version.unread:
-        errors.add(each.location.file, Mark(each.location.line, 1), each.message)
-        errors.next_step = DEPLOYED_AS_ONE if each.cause is Cause.DUPLICATE else errors.next_step or each.next_step
-    return manifests_of(((each.top, partial(_place, each)) for each in version.manifests.values()), errors)
-
-
-def _place(manifest: Manifest, path: FieldPath) -> tuple[Path, int]:
-    location = manifest.locate(*path)
-    return location.file, location.line
 
 
 def _object_changes(old: Objects, new: Objects) -> Iterator[ObjectChange]:

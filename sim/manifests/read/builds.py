@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
 
-from sim.manifests.read.documents import Parsed, ParsedText, parse_objects
+from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import Plain
@@ -26,7 +26,7 @@ _MISSING = re.compile(r"lstat (/[^:]+): no such file")
 _HASH = re.compile(r"-[a-z0-9]{10}\Z")
 
 
-def read_builds(builds: Mapping[Path, BuildInputs]) -> Iterator[ManifestSet]:
+def read_builds(builds: Mapping[Path, BuildInputs], prepare: Prepare = str) -> Iterator[ManifestSet]:
     """One set for each folder. One that refers to something missing or remote is not given to kustomize."""
     folders = [folder for folder, inputs in builds.items() if not inputs.problems]
     built = {each.folder: each for each in build_all(folders, origins=True)}
@@ -41,7 +41,7 @@ def read_builds(builds: Mapping[Path, BuildInputs]) -> Iterator[ManifestSet]:
         elif built[folder].error:
             yield ManifestSet([folder], (), [_failure(built[folder], inputs, files)])
         else:
-            yield _read(built[folder], inputs, files)
+            yield _read(built[folder], inputs, files, prepare)
 
 
 class _Files:
@@ -59,8 +59,8 @@ class _Files:
         return self._parsed[file]
 
 
-def _read(build: Build, inputs: BuildInputs, files: _Files) -> ManifestSet:
-    parsed = parse_objects(build.text)
+def _read(build: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
+    parsed = parse_objects(build.text, prepare)
     origins = [_pop_origin(each) for each in parsed.objects]
     tracer = _Tracer(inputs, files, frozenset(filter(None, origins)))
     manifests = [

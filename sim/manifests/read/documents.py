@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from sim.manifests.read.manifest_set import FieldPath
@@ -16,6 +16,8 @@ from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.policy.scalars import unquoted
 from sim.topology.problems import Problem, spell_path
 
+Prepare = Callable[[str], str]
+"""Takes what the caller does not need out of a document's text, and keeps its number of lines."""
 _LIKE_AN_OBJECT = frozenset({"apiVersion", "kind"})
 _DUPLICATE_KEY = re.compile(r"duplicate key: already given at line (\d+).*")
 _MAYBE_NO_TEXT = frozenset("+-.0123456789yYnN")
@@ -24,13 +26,17 @@ _TOO_MANY = "once aliases are expanded"
 
 @dataclass(frozen=True, slots=True)
 class Parsed:
-    """One object of a text. ``offset`` is the number of lines before its document, whose own text is ``text``."""
+    """One object of a text. ``offset`` is the number of lines before its document, whose own text is ``text``.
+
+    ``number`` counts the documents that are not empty, from one.
+    """
 
     id: ObjectId
     data: dict[str, Plain]
     top: Field
     offset: int
     text: str
+    number: int
 
     def line(self, path: FieldPath = ()) -> int:
         """The line of the field, or of its nearest parent that is written; for the object, that of its kind."""
@@ -58,16 +64,18 @@ class ParsedText:
     objects: list[Parsed] = field(default_factory=list)
     errors: list[ParseError] = field(default_factory=list)
     others: int = 0
+    documents: int = 0
 
 
-def parse_objects(text: str) -> ParsedText:
+def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
     """Never raises. The limit on values holds for the whole text, so that aliases cannot multiply the work."""
     found = ParsedText()
     offset, limit = 0, max(MAX_VALUES, len(text) // 2)
     left = limit
-    for part in document_texts(text):
+    for part in map(prepare, document_texts(text)):
         for marked in read_marked_documents(part, max_values=left, max_depth=MAX_DEPTH, extended=True):
             left -= len(marked.positions) // 2  # the limit counts keys, too, so this never takes too much
+            found.documents += marked.data is not None or bool(marked.problems)
             if all(_DUPLICATE_KEY.match(each.message) for each in marked.problems):
                 _take_objects(marked, part, offset, found)
             found.errors += (_error(each, offset, part, limit) for each in marked.problems)
@@ -86,7 +94,7 @@ def _take_objects(marked: MarkedDocument, text: str, offset: int, found: ParsedT
         if isinstance(item.data, dict) and (item.data.keys() & _LIKE_AN_OBJECT or {"metadata", "spec"} <= {*item.data}):
             known = _identify(item)
             if known is not None:
-                found.objects.append(Parsed(known, item.data, item, offset, text))
+                found.objects.append(Parsed(known, item.data, item, offset, text, found.documents))
         elif item.given:
             found.others += 1
 

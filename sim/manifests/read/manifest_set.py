@@ -11,6 +11,8 @@ from pathlib import Path
 from sim.manifests.read.objects import ObjectId, Objects
 from sim.topology.marked_yaml import Plain
 from sim.topology.policy.fields import Field
+from sim.topology.policy.files import DEPLOYED_AS_ONE, ManifestErrors
+from sim.topology.problems import Mark
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""
@@ -54,7 +56,7 @@ class Manifest:
     """One object. ``data`` is the JSON that kubectl would send; do not change it.
 
     ``part`` is the kustomization's or the chart's folder, or the folder of a plain file. ``top`` gives checked access
-    to the data.
+    to the data. ``number`` counts the documents of a plain file from one.
     """
 
     id: ObjectId
@@ -62,6 +64,7 @@ class Manifest:
     part: Path
     top: Field = field(repr=False)
     origin: Callable[[FieldPath], Location] = field(repr=False)
+    number: int = 1
 
     def locate(self, *path: str | int) -> Location:
         """Where the field is written: in a file, a patch or a template. For a missing one, where its parent is."""
@@ -73,7 +76,7 @@ class ManifestSet:
     """``read`` has every object in the order of the paths, also those that a later one of the same name replaces.
 
     ``notes`` say what was left out on purpose. ``written_namespaces`` are the namespaces that the source files of
-    kustomizations name, before kustomize renamed any.
+    kustomizations name, before kustomize renamed any. ``used`` are the files that they are built from.
     """
 
     paths: Sequence[Path]
@@ -82,6 +85,7 @@ class ManifestSet:
     notes: Sequence[str] = ()
     written_namespaces: frozenset[str] = frozenset()
     ignored: Sequence[Unread] = ()
+    used: frozenset[Path] = frozenset()
 
     @cached_property
     def manifests(self) -> Mapping[ObjectId, Manifest]:
@@ -111,6 +115,15 @@ class ManifestSet:
 
     def locate(self, known: ObjectId, *path: str | int) -> Location:
         return self.manifests[known].locate(*path)
+
+
+def errors_of(found: ManifestSet, unread: Sequence[Unread]) -> ManifestErrors:
+    """For a caller that cannot do without what was not read."""
+    errors = ManifestErrors(found.paths[0])
+    for each in unread:
+        errors.add(each.location.file, Mark(each.location.line, 1), each.message)
+        errors.next_step = DEPLOYED_AS_ONE if each.cause is Cause.DUPLICATE else errors.next_step or each.next_step
+    return errors
 
 
 def _in_cluster(known: ObjectId) -> ObjectId:

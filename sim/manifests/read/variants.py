@@ -9,8 +9,8 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.topology.policy.files import DEPLOYED_AS_ONE
 from sim.topology.policy.kustomizations import kustomization_in
-from sim.topology.policy.loading import DEPLOYED_AS_ONE
 
 
 def variants(found: ManifestSet) -> Sequence[ManifestSet]:

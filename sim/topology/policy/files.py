@@ -1,17 +1,14 @@
-"""Finds manifest files in a folder, reads them within size limits, and splits them into documents with line numbers."""
+"""Finds manifest files in a folder, reads them within size limits, and splits them into documents."""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
-from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.problems import Mark, Problem, spell_path
 
 SUFFIXES = (".yaml", ".yml", ".json")
@@ -21,17 +18,16 @@ MAX_FILE_BYTES = 64 * 2**20
 MAX_VALUES = 100_000
 MAX_DEPTH = 100
 MAX_FILES = 5_000
+DEPLOYED_AS_ONE = "name a folder (of a kustomize repository, an overlay) that is deployed as one"
 _LISTED_PROBLEMS = 100
 # The kinds that affect which connections are allowed.
 _KINDS = "NetworkPolicy|Namespace|Pod|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob|ReplicationController"
 _RELEVANT = re.compile(rf"""\bkind["']?\s*:\s*["']?(?:{_KINDS}|\w*List)\b""", re.IGNORECASE)
-_TEMPLATE = re.compile(r"^[- ]*\{\{", re.MULTILINE)
 _DOCUMENT_END = re.compile(r"^(?=---(?:\s|$))", re.MULTILINE)
 _KIND_LINE = re.compile(r"^kind:[^\n]*", re.MULTILINE)
 _PLAIN_KIND = re.compile(r"kind: +(?!Kustomization|Component)[A-Z][A-Za-z]+\s*")
 _HEAD_LINE = re.compile(r"(?:apiVersion|kind):|---")
 _NEXT_OBJECT = re.compile(r"^\}\s*?\n(?=\{)", re.MULTILINE)  # JSON documents may follow each other without a separator
-_NOWHERE = Mark(0, 0)
 
 
 @dataclass(slots=True)
@@ -41,19 +37,15 @@ class ManifestErrors:
     root: Path
     next_step: str = ""
     found: list[tuple[str, Mark, str]] = field(default_factory=list)
-    """File, position (line 0 in the output of a kustomization) and message."""
+    """File, position and message."""
 
     def add(self, file: Path, mark: Mark, message: str) -> None:
         self.found.append((self.shown(file), mark, message))
 
-    def add_build(self, kustomization: Path, message: str) -> None:
-        """Add an error in the output of a kustomization, which has no file and no line numbers."""
-        self.add(kustomization, _NOWHERE, message)
-
-    def add_document(self, file: Path, title: str, problems: list[Problem], *, built: bool = False) -> None:
+    def add_document(self, file: Path, title: str, problems: list[Problem]) -> None:
         for problem in problems:
             path = f"{spell_path(problem.path)}: " if problem.path else ""
-            self.add(file, _NOWHERE if built else problem.mark, f"{title}: {path}{problem.message}")
+            self.add(file, problem.mark, f"{title}: {path}{problem.message}")
 
     def shown(self, file: Path) -> str:
         return os.path.relpath(file, self.root if self.root.is_dir() else self.root.parent)
@@ -62,10 +54,7 @@ class ManifestErrors:
         """Raises BadInput with all errors, sorted by file and line; does nothing if there are none."""
         if not self.found:
             return
-        lines = [
-            f"  {file}: {message}" if mark == _NOWHERE else f"  {file}:{mark.line}:{mark.column}: {message}"
-            for file, mark, message in sorted(self.found)
-        ]
+        lines = [f"  {file}:{mark.line}:{mark.column}: {message}" for file, mark, message in sorted(self.found)]
         more = len(lines) - _LISTED_PROBLEMS
         count = "1 problem" if len(lines) == 1 else f"{len(lines)} problems"
         tail = [f"  and {more} not listed"] if more > 0 else []
@@ -73,16 +62,6 @@ class ManifestErrors:
             "\n".join([f"{self.root}: {count} in its manifests:", *lines[:_LISTED_PROBLEMS], *tail]),
             next_step=self.next_step,
         )
-
-
-@dataclass(frozen=True, slots=True)
-class FileDocument:
-    """``number`` counts a file's non-empty documents from 1. ``built``: the output of the kustomization ``file``."""
-
-    file: Path
-    number: int
-    marked: MarkedDocument
-    built: bool = False
 
 
 def found_files(root: Path, *, bounded: bool = True) -> list[Path]:
@@ -106,7 +85,7 @@ def found_files(root: Path, *, bounded: bool = True) -> list[Path]:
 
 
 def skimmed(text: str) -> str:
-    """A document that does not affect connections is reduced to its kind; line numbers stay the same.
+    """A document that does not affect connections is reduced to its kind and a name; line numbers stay the same.
 
     This saves parsing custom resource definitions, which are most of a large platform's manifests.
     """
@@ -114,37 +93,10 @@ def skimmed(text: str) -> str:
     plain = _PLAIN_KIND.fullmatch(kinds[0]) if len(kinds) == 1 else None
     if plain is None or _RELEVANT.search(kinds[0]):
         return text
-    return "\n".join(line if _HEAD_LINE.match(line) else "" for line in text.split("\n"))
-
-
-def read_documents(
-    file: Path,
-    errors: ManifestErrors,
-    passed_over: list[Path] | None = None,
-    *,
-    prepare: Callable[[str], str] = skimmed,
-) -> Iterator[FileDocument]:
-    """The documents of ``file``, each parsed from what ``prepare`` returns for its text.
-
-    ``passed_over``, if given, collects files that are invalid YAML but contain no kind that matters.
-    """
-    text = read_text(file, errors)
-    if text is None:
-        return
-    for document in _documents(file, text, prepare, built=False):
-        problems = document.marked.problems
-        if problems and passed_over is not None and not _RELEVANT.search(text):
-            passed_over.append(file)
-            return
-        if problems and _TEMPLATE.search(text):
-            hint = "a template: render it first, for example with 'helm template'"
-            problems[:] = [Problem(problems[0].mark, (), hint)]
-        yield document
-
-
-def read_built(kustomization: Path, text: str, *, prepare: Callable[[str], str] = skimmed) -> Iterator[FileDocument]:
-    """The objects in the output of a kustomization."""
-    return _documents(kustomization, text, prepare, built=True)
+    lines = [line if _HEAD_LINE.match(line) else "" for line in text.split("\n")]
+    if "" in lines:
+        lines[lines.index("")] = "metadata: {name: skimmed}"
+    return "\n".join(lines)
 
 
 def document_texts(text: str) -> list[str]:
@@ -155,19 +107,6 @@ def document_texts(text: str) -> list[str]:
 def holds_deciding_kind(file: Path) -> bool:
     text = read_text(file, ManifestErrors(file))
     return text is not None and _RELEVANT.search(text) is not None
-
-
-def _documents(file: Path, text: str, prepare: Callable[[str], str], *, built: bool) -> Iterator[FileDocument]:
-    prepared = "".join(map(prepare, document_texts(text)))
-    number = 0
-    merging = f"{KEY}:" in prepared
-    most = max(MAX_VALUES, len(prepared) // 2)
-    for marked in read_marked_documents(prepared, max_values=most, max_depth=MAX_DEPTH, extended=True):
-        if merging:
-            merge_keys(marked)
-        if marked.data is not None or marked.problems:
-            number += 1
-            yield FileDocument(file, number, marked, built)
 
 
 def read_text(file: Path, errors: ManifestErrors) -> str | None:

@@ -14,9 +14,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
-from sim.topology.policy.files import ManifestErrors, found_files, holds_deciding_kind, read_documents
+from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, found_files, holds_deciding_kind, read_text
 from sim.topology.policy.kustomize import build_yourself
+from sim.topology.policy.merging import KEY, merge_keys
 from sim.topology.problems import Problem, shown
 
 NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -167,10 +169,15 @@ class _Reader:
 def _read(file: Path) -> _Kustomization:
     """Read a kustomization's references. Syntax errors are ignored here, because kustomize reports them better."""
     found = _Kustomization(file)
-    for document in read_documents(file, ManifestErrors(file)):
-        if document.marked.problems:
+    text = read_text(file, ManifestErrors(file)) or ""
+    for marked in read_marked_documents(
+        text, max_values=max(MAX_VALUES, len(text)), max_depth=MAX_DEPTH, extended=True
+    ):
+        if f"{KEY}:" in text:
+            merge_keys(marked)
+        if marked.problems or marked.data is None:
             continue
-        root = Field(document.marked, (), document.marked.data)
+        root = Field(marked, (), marked.data)
         found.component = found.component or root.child("kind").data == "Component"
         for entry, resource in _loaded(root):
             _look_up(found, entry, resource=resource)
@@ -178,7 +185,7 @@ def _read(file: Path) -> _Kustomization:
             if root.child(key).data:
                 found.charts = True
                 root.child(key).refuse("Helm charts are not rendered here", at_key=True)
-        found.problems += document.marked.problems
+        found.problems += marked.problems
     return found
 
 

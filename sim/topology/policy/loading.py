@@ -1,8 +1,7 @@
-"""Loads a cluster from a folder of manifests: YAML with one or more documents, lists, JSON, and built kustomizations.
+"""Makes a cluster of parsed objects; :mod:`sim.manifests.read.policies` reads them.
 
-It reads namespaces, pods, workloads' pod templates and network policies, and only counts objects of other kinds. Pods
-without an address in the manifests get one. Nothing that could change the result is skipped: an unreadable file that
-may contain one of these kinds is an error.
+It takes namespaces, pods, workloads' pod templates and network policies, and only counts objects of other kinds. Pods
+without an address in the manifests get one.
 """
 
 from __future__ import annotations
@@ -13,26 +12,20 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from sim.errors import BadInput
 from sim.topology.policy.fields import Field
-from sim.topology.policy.files import FileDocument, ManifestErrors
+from sim.topology.policy.files import DEPLOYED_AS_ONE, ManifestErrors
 from sim.topology.policy.implied_pods import with_implied_pods
 from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, decides_elsewhere, meant
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.name_resolution import notes_on_names
 from sim.topology.policy.objects import Cluster, Namespace, NetworkPolicy, Pod
-from sim.topology.policy.tree import ManifestTree, read_tree
 from sim.topology.policy.workloads import MAX_REPLICAS, WORKLOADS, Workload, read_namespace_object, read_workload
 from sim.topology.problems import Mark, shown, spell_path
 from sim.topology.problems import Path as ProblemPath
 
 POD_NETWORK = "10.244.0.0/16"  # for pods without an address in the manifests
 NODE_ADDRESS = "192.168.0.10"  # the single node, also the address of pods with hostNetwork
-DEPLOYED_AS_ONE = "name a folder (of a kustomize repository, an overlay) that is deployed as one"
 _POLICY_VERSION = "networking.k8s.io/v1"
-# A mapping with one of these keys is treated as a manifest, even if invalid. apiVersion is no proof: Helm charts have
-# one, too.
-_LIKE_AN_OBJECT = frozenset({"kind", "spec"})
 _Named = NetworkPolicy | Namespace | Workload
 
 
@@ -56,49 +49,29 @@ class Manifests:
         return f"passed over: {kinds}" if kinds else ""
 
 
-def load_manifests(root: Path) -> Manifests:
-    """Load the manifests under ``root``. Raises BadInput with all errors of all files."""
-    tree = read_tree(root)
-    manifests = read_manifests(tree)
-    if not manifests.workloads and not manifests.cluster.policies:
-        read = "in what kustomize builds from it" if tree.builds else f"in {len(tree.files)} manifest files"
-        raise BadInput(
-            f"{tree.root}: no pods, workloads or network policies {read}.",
-            evidence="; ".join(manifests.left_out),
-            next_step="name a folder of Kubernetes manifests",
-        )
-    return manifests
+@dataclass(frozen=True, slots=True)
+class Written:
+    """An object. ``locate`` gives a field's file and line, ``source`` where the object is from, for people."""
+
+    top: Field
+    locate: Callable[[ProblemPath], tuple[Path, int]]
+    source: Callable[[], str]
 
 
-def read_manifests(tree: ManifestTree) -> Manifests:
-    """Read the manifests of ``tree``, which may hold nothing that matters here. Raises BadInput with all errors."""
-    reader = _Reader(tree.errors)
-    passed_over: list[Path] = []
-    for document in tree.documents(passed_over):
-        reader.read(document)
-    tree.errors.raise_any()
-    notes = [*tree.notes, *reader.not_judged()]
-    if passed_over:
-        names = ", ".join(sorted(tree.errors.shown(file) for file in passed_over))
-        notes.append(f"no YAML, and nothing that matters here: {names}")
-    return reader.result(notes)
-
-
-def manifests_of(
-    objects: Iterable[tuple[Field, Callable[[ProblemPath], tuple[Path, int]]]], errors: ManifestErrors
-) -> Manifests:
-    """Of objects that are parsed already, each with a function that gives a field's file and line. Raises BadInput."""
+def manifests_of(objects: Iterable[Written], errors: ManifestErrors, notes: Sequence[str] = ()) -> Manifests:
+    """Raises BadInput, also for the ``errors`` that there are already."""
     reader = _Reader(errors)
-    for top, locate in objects:
-        reader.read_object(FileDocument(errors.root, 1, top.document), top)
+    for each in objects:
+        top = each.top
+        reader.read(each)
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
-            file, line = locate(path)
+            file, line = each.locate(path)
             title = f"{top.child('kind').data} {top.child('metadata').child('name').data}"
             errors.add(file, Mark(line, problem.mark.column), f"{title}: {spell_path(path)}: {problem.message}")
         top.document.problems.clear()  # the members of a List share their document
     errors.raise_any()
-    return reader.result(list(reader.not_judged()))
+    return reader.result([*notes, *reader.not_judged()])
 
 
 @dataclass(slots=True)
@@ -111,27 +84,17 @@ class _Reader:
     policies: list[NetworkPolicy] = field(default_factory=list)
     ignored: Counter[str] = field(default_factory=Counter)
     elsewhere: Counter[str] = field(default_factory=Counter)
-    _first: dict[tuple[str, str, str], tuple[_Named, Path]] = field(default_factory=dict)
+    _first: dict[tuple[str, str, str], tuple[_Named, Written]] = field(default_factory=dict)
 
-    def read(self, document: FileDocument) -> None:
-        if not document.marked.problems:
-            self.read_object(document, Field(document.marked, (), document.marked.data))
-        self.errors.add_document(document.file, _title(document), document.marked.problems, built=document.built)
-
-    def read_object(self, document: FileDocument, item: Field) -> None:
-        if not isinstance(item.data, dict) or not _LIKE_AN_OBJECT & set(item.data):
-            self.ignored["no Kubernetes object"] += 1
-            return
+    def read(self, document: Written) -> None:
+        item = document.top
         kind, version = item.child("kind").text() or "", item.child("apiVersion").text() or ""
         group = version.rpartition("/")[0]
-        if kind.endswith("List") and isinstance(item.data.get("items"), list):
-            for member in item.child("items").items():
-                self.read_object(document, member)
-        elif kind == POLICY and group in POLICY_GROUPS:
+        if kind == POLICY and group in POLICY_GROUPS:
             self._expect_version(item, _POLICY_VERSION)
             policy = read_policy(item)
             if self._is_new(POLICY, policy, item, document):
-                self.policies.append(replace(policy, source=self._place(document)))
+                self.policies.append(replace(policy, source=document.source()))
         elif kind == NAMESPACE and not group:
             self._expect_version(item, "v1")
             self._take_namespace(document, item)
@@ -143,52 +106,40 @@ class _Reader:
         else:
             self._ignore(item, kind, version)
 
-    def _take_namespace(self, document: FileDocument, item: Field) -> None:
+    def _take_namespace(self, document: Written, item: Field) -> None:
         namespace = read_namespace_object(item)
         if namespace is not None and self._is_new(NAMESPACE, namespace, item, document):
             self.namespaces[namespace.name] = namespace
 
     def _ignore(self, item: Field, kind: str, version: str) -> None:
-        if not kind:
-            item.child("kind").refuse("required")
-        elif not version:
-            item.child("apiVersion").refuse("required")
-        else:
-            group = version.rpartition("/")[0]
-            known = meant(kind, group)
-            if known is not None:
-                item.child("kind").refuse(f"{shown(kind)} is no kind that Kubernetes has; did you mean '{known}'?")
-            if decides_elsewhere(kind, group):
-                self.elsewhere[f"{kind} ({version})"] += 1
-            self.ignored[kind if "." not in version or "k8s.io" in version else f"{kind} ({version})"] += 1
+        group = version.rpartition("/")[0]
+        if known := meant(kind, group):
+            item.child("kind").refuse(f"{shown(kind)} is no kind that Kubernetes has; did you mean '{known}'?")
+        if decides_elsewhere(kind, group):
+            self.elsewhere[f"{kind} ({version})"] += 1
+        self.ignored[kind if "." not in version or "k8s.io" in version else f"{kind} ({version})"] += 1
 
     def _expect_version(self, item: Field, expected: str) -> None:
         field_ = item.child("apiVersion")
-        if not field_.given:
-            field_.refuse(f"required: {expected}")
-        elif field_.data != expected:
+        if field_.data != expected:
             field_.refuse(f"{shown(str(field_.data))} is not served: expected {expected}")
 
-    def _is_new(self, kind: str, value: _Named, item: Field, document: FileDocument) -> bool:
+    def _is_new(self, kind: str, value: _Named, item: Field, document: Written) -> bool:
         """Whether this is the first object of its kind and name; a second one is an error unless it is equal.
 
         Equal objects occur when two overlays share a base and differ only in fields that do not matter here.
         """
         key = (kind, "" if isinstance(value, Namespace) else value.namespace, value.name)
         if key not in self._first:
-            self._first[key] = (value, document.file)
+            self._first[key] = (value, document)
             return True
-        first, file = self._first[key]
+        first, earlier = self._first[key]
         if value.name and first != value:
             full = "/".join(key[1:]).strip("/")
-            message = f"a second {kind} {full}, unlike the first in {self.errors.shown(file)}"
+            message = f"a second {kind} {full}, unlike the first in {earlier.source()}"
             item.child("metadata").child("name").refuse(message)
             self.errors.next_step = DEPLOYED_AS_ONE
         return False
-
-    def _place(self, document: FileDocument) -> str:
-        shown_file = self.errors.shown(document.file)
-        return shown_file if document.number == 1 or document.built else f"{shown_file}, document {document.number}"
 
     def not_judged(self) -> Iterable[str]:
         if self.elsewhere:
@@ -215,16 +166,6 @@ class _Reader:
         told += notes_on_names(cluster)
         ignored = dict(sorted(self.ignored.items()))
         return Manifests(cluster, tuple(self.workloads), ignored, tuple(told), tuple(left_out))
-
-
-def _title(document: FileDocument) -> str:
-    data = document.marked.data
-    metadata = data.get("metadata") if isinstance(data, dict) else None
-    words = [f"document {document.number}"]
-    if isinstance(data, dict) and isinstance(data.get("kind"), str):
-        name = metadata.get("name") if isinstance(metadata, dict) else None
-        words.append(f"({data['kind']}{f' {shown(name, quoted=False)}' if isinstance(name, str) else ''})")
-    return " ".join(words)
 
 
 def _selected_keys(policies: Iterable[NetworkPolicy]) -> set[str]:

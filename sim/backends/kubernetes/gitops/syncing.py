@@ -109,7 +109,7 @@ class Syncer:
         if not folder.is_relative_to(root) or not folder.is_dir():
             raise BadInput(f"The commit {commit} has no folder {settings.source.path}.")
         manifests = read_manifests(folder, root)
-        if not all(file.is_relative_to(root) for file in manifests.tree.used):
+        if not all(file.is_relative_to(root) for file in manifests.read.used):
             raise BadInput(f"{settings.source.path} refers to files outside of the repository.")
         if not all(each.get("apiVersion") and each["metadata"].get("name") for each in manifests.objects):
             raise BadInput(f"{settings.source.path} has an object without apiVersion or metadata.name.")

@@ -1,0 +1,69 @@
+"""The pods, namespaces and network policies of manifests, as a cluster whose connections can be worked out.
+
+Nothing that could change the result is skipped: an unreadable file that may hold one of these kinds is an error.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread, errors_of
+from sim.manifests.read.paths import read_paths
+from sim.topology.policy.files import ManifestErrors, holds_deciding_kind, read_text, skimmed
+from sim.topology.policy.kustomizations import kustomization_in
+from sim.topology.policy.loading import Manifests, Written, manifests_of
+
+_OF_NO_KIND = ("kind:", "apiVersion:")
+
+
+def load_manifests(root: Path) -> Manifests:
+    """Of everything under ``root``. Raises BadInput with all errors of all files."""
+    found = read_paths([root], prepare=skimmed)
+    harmless = list(filter(_decides_nothing, found.failures))
+    errors = errors_of(found, [each for each in found.failures if each not in harmless])
+    notes = list(found.notes)
+    if names := sorted({errors.shown(each.location.file) for each in harmless}):
+        notes.append(f"no YAML, and nothing that matters here: {', '.join(names)}")
+    # Of two objects of one name, the reader refuses only those that differ in what matters to it.
+    manifests = manifests_of(_written(found.read, errors), errors, notes)
+    if not manifests.workloads and not manifests.cluster.policies:
+        raise BadInput(
+            f"{found.paths[0]}: no pods, workloads or network policies in its manifests.",
+            evidence="; ".join(manifests.left_out),
+            next_step="name a folder of Kubernetes manifests",
+        )
+    return manifests
+
+
+def connected(found: ManifestSet) -> Manifests:
+    """Of a deployment that has to be valid as a whole. Raises BadInput."""
+    errors = errors_of(found, found.unread)
+    return manifests_of(_written(list(found.manifests.values()), errors), errors)
+
+
+def _decides_nothing(unread: Unread) -> bool:
+    file = unread.location.file
+    if unread.message.startswith(_OF_NO_KIND) or file == kustomization_in(file.parent):
+        return False
+    is_plain = unread.cause is Cause.INVALID or unread.message.startswith("a Helm template")
+    return is_plain and read_text(file, ManifestErrors(file)) is not None and not holds_deciding_kind(file)
+
+
+def _written(manifests: Sequence[Manifest], errors: ManifestErrors) -> Iterator[Written]:
+    for each in manifests:
+        yield Written(each.top, partial(_place, each), partial(_source, each, errors))
+
+
+def _place(manifest: Manifest, path: FieldPath) -> tuple[Path, int]:
+    location = manifest.locate(*path)
+    return location.file, location.line
+
+
+def _source(manifest: Manifest, errors: ManifestErrors) -> str:
+    """The kustomization that builds it, or its file and its place there."""
+    if (built := kustomization_in(manifest.part)) and errors.root.is_dir():
+        return errors.shown(built)
+    return errors.shown(manifest.locate().file) + f", document {manifest.number}" * (manifest.number > 1)
