@@ -212,12 +212,23 @@ def test_minio_has_the_documented_command_ports_and_credentials() -> None:
     assert not [d for d in planned.departures if d.server == "minio"]
 
 
+def test_earlier_seaweedfs_limits_users_by_policy_and_gets_only_flags_that_it_knows() -> None:
+    store = plan(object_store=("seaweedfs", "4.18")).server("minio")
+    settings = json.loads(file(store, "/etc/seaweedfs/s3.json"))
+    user = next(each for each in settings["identities"] if each["name"] == "sav-service")
+    (policy,) = (each["content"] for each in settings["policies"] if each["name"] in user["policyNames"])
+    assert user["actions"] == []
+    assert "arn:aws:s3:::sav/*" in policy
+    assert "PutBucketPolicy" not in policy
+    assert not [flag for flag in store.command if "lance" in flag or "autoCreateBucket" in flag]
+
+
 def test_seaweedfs_reports_its_deviations_and_limits_users_to_their_buckets() -> None:
-    planned = plan(object_store=("seaweedfs", "3.97"))
+    planned = plan(object_store=("seaweedfs", "4.48"))
     store = planned.server("minio")
     assert {p.name for p in store.ports} == {"s3", "metrics"}
     reported = [d.what for d in planned.departures if d.server == "minio"]
-    assert any("seaweedfs 3.97" in what for what in reported)
+    assert any("seaweedfs 4.48" in what for what in reported)
     assert any("console" in what for what in reported)
     identities = json.loads(file(store, "/etc/seaweedfs/s3.json"))["identities"]
     rights = {i["name"]: i["actions"] for i in identities}

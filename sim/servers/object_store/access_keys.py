@@ -68,7 +68,8 @@ class SeaweedKeys:
         ]
 
     def _reload(self, identities: list[dict[str, Any]]) -> None:
-        self._run(_RELOAD, CONTENT=json.dumps({"identities": identities}, indent=1) + "\n")
+        settings = json.loads(self._run(f"cat {S3_CONFIG}")) | {"identities": identities}
+        self._run(_RELOAD, CONTENT=json.dumps(settings, indent=1) + "\n")
 
     def _run(self, script: str, **environment: str) -> str:
         code, output = self._execute(self._name, ("sh", "-c", script), environment)

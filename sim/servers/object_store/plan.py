@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from sim.servers.object_store.policies import own_bucket
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
 from sim.topology.plan.draft import Draft, open_port_check, pod_name, secret_name
@@ -17,6 +18,7 @@ ACCESS_KEY_SECRET = secret_name("minio", "access-key")
 SECRET_KEY_SECRET = secret_name("minio", "secret-key")
 DATA_PATH = "/data"
 S3_CONFIG = "/etc/seaweedfs/s3.json"
+_SEAWEEDFS_4_48 = (4, 48)
 _STAND_IN_METRICS_PORT = 9324
 _HEAP_SHARE = 0.8
 _BUCKET_ACTIONS = ("Read", "Write", "List", "Tagging")
@@ -61,7 +63,7 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
         if minio
         else _seaweedfs_command(store.api_port, image.version_tuple),
         environment=minio_environment() if minio else _seaweedfs_environment(limits),
-        files=() if minio else (FileSpec(S3_CONFIG, _seaweedfs_identities(draft.topology)),),
+        files=() if minio else (FileSpec(S3_CONFIG, _seaweedfs_identities(draft.topology, image.version_tuple)),),
         ports=tuple(ports),
         requests=requests,
         limits=limits,
@@ -118,6 +120,8 @@ def _seaweedfs_environment(limits: Limits) -> Mapping[str, str]:
 
 def _seaweedfs_command(api_port: int, version: tuple[int, ...]) -> tuple[str, ...]:
     """Ports of internal components, which have no authentication, bind to the pod's loopback; telemetry is off."""
+    # 4.18 lacks the first two, and applies the policies of its identity file only without its own IAM service.
+    own = ("-s3.port.lance=0", "-s3.autoCreateBucket=false") if version >= _SEAWEEDFS_4_48 else ("-s3.iam=false",)
     return (
         "weed",
         "server",
@@ -135,24 +139,28 @@ def _seaweedfs_command(api_port: int, version: tuple[int, ...]) -> tuple[str, ..
         f"-s3.port={api_port}",
         "-s3.port.iceberg=0",
         f"-s3.config={S3_CONFIG}",
-        *(("-s3.port.lance=0", "-s3.autoCreateBucket=false") if version >= (4, 48) else ()),  # 4.18 has neither
+        *own,
         "-metricsIp=0.0.0.0",
         f"-metricsPort={_STAND_IN_METRICS_PORT}",
     )
 
 
-def _seaweedfs_identities(topology: Topology) -> str:
-    """One administrator and one user per service with a bucket; anonymous clients get what the bucket policy allows."""
-    identities = [
-        _identity("admin", f"${{{ACCESS_KEY_SECRET}}}", SECRET_KEY_SECRET, ("Admin", *_BUCKET_ACTIONS)),
-        *(
-            _identity(
-                user.name, user.name, user.secret_key_secret, [f"{action}:{user.bucket}" for action in _BUCKET_ACTIONS]
-            )
-            for user in bucket_users(topology)
-        ),
-    ]
-    return json.dumps({"identities": identities}, indent=1) + "\n"
+def _seaweedfs_identities(topology: Topology, version: tuple[int, ...]) -> str:
+    """One administrator and one user per service with a bucket; anonymous clients get what the bucket policy allows.
+
+    In 4.18 the action Write also allows changing the bucket's policy, so there each user has an IAM policy instead.
+    """
+    identities = [_identity("admin", f"${{{ACCESS_KEY_SECRET}}}", SECRET_KEY_SECRET, ("Admin", *_BUCKET_ACTIONS))]
+    policies = []
+    for user in bucket_users(topology):
+        identity = _identity(user.name, user.name, user.secret_key_secret, ())
+        if version >= _SEAWEEDFS_4_48:
+            identity["actions"] = [f"{action}:{user.bucket}" for action in _BUCKET_ACTIONS]
+        else:
+            identity["policyNames"] = [user.name]
+            policies.append({"name": user.name, "content": json.dumps(own_bucket(user.bucket))})
+        identities.append(identity)
+    return json.dumps({"identities": identities, **({"policies": policies} if policies else {})}, indent=1) + "\n"
 
 
 def _identity(name: str, access_key: str, secret_key_secret: str, actions: Sequence[str]) -> dict[str, Any]:
