@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from markupsafe import Markup
-
 from sim.report.checklist.evidence import State, Ticked
 from sim.report.checklist.text import LEGEND, SYMBOLS, TITLES
-from sim.report.html import TEMPLATES, page_environment
+from sim.report.page import write_page
 
 _KINDS = {State.SHOWN: "pass", State.BROKEN: "fail", State.OPEN: "unknown", State.BY_HAND: "unknown"}
 
@@ -18,16 +16,12 @@ def render_checklist_html(ticked: Sequence[Ticked], platform: str, printed_on: s
         (TITLES[phase], [each for each in ticked if each.box.phase is phase])
         for phase in dict.fromkeys(each.box.phase for each in ticked)
     ]
-    return (
-        page_environment()
-        .get_template("checklist.html.j2")
-        .render(
-            css=Markup((TEMPLATES / "report.css").read_text(encoding="utf-8")),  # noqa: S704 - our own file
-            platform=platform,
-            printed_on=printed_on,
-            phases=phases,
-            symbols=SYMBOLS,
-            kinds=_KINDS,
-            legend=LEGEND,
-        )
+    return write_page(
+        "checklist.html.j2",
+        platform=platform,
+        printed_on=printed_on,
+        phases=phases,
+        symbols=SYMBOLS,
+        kinds=_KINDS,
+        legend=LEGEND,
     )

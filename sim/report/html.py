@@ -8,13 +8,9 @@ from __future__ import annotations
 
 import base64
 import hashlib
-import re
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
-from functools import cache
-from pathlib import Path
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
 from sim.checks import leadership
@@ -28,9 +24,9 @@ from sim.report.charts import isolation, operations, platform_diagram, thumbnail
 from sim.report.charts.chart import Chart
 from sim.report.charts.scenario_charts import charts, with_expected_errors
 from sim.report.failed_requests import failure_views
-from sim.report.key_number import key_number
 from sim.report.overview import tiles
-from sim.report.printable import one_line, printable, tail
+from sim.report.page import TEMPLATES, anchor, write_page
+from sim.report.printable import tail
 from sim.report.resets import resets
 from sim.report.summary import (
     FIDELITY_MARKS,
@@ -39,24 +35,19 @@ from sim.report.summary import (
     by_group,
     by_subject,
     count,
-    effect_of_cause,
     exit_meaning,
     fidelity_word,
-    has_fidelity,
     in_memory,
     known_contradictions,
     left_out,
     not_passed,
     not_provable,
-    number_text,
     rerun_command,
     sentence,
-    word,
 )
 from sim.topology.model import Topology
 from sim.verdict import Fidelity, Status
 
-TEMPLATES = Path(__file__).parent / "templates"
 _SHOWN = frozenset(
     {*isolation.OPS, *operations.SERIES, ops.ARRIVAL, ops.FAULT, *leadership.OPS}
     | {ops.SEGMENT, ops.INTERVAL, ops.CORES, ops.SYNC, ops.LEVEL, ops.LIMITS, ops.REST, ops.MACHINE}
@@ -100,7 +91,7 @@ def render_html(
     sections = [
         ("unshown", bad_title, bool(bad)),
         ("logs", "Logs", bool(logs)),
-        *((f"group-{_anchor(name)}", name.capitalize(), True) for name in groups),
+        *((f"group-{anchor(name)}", name.capitalize(), True) for name in groups),
         ("known", "Known contradictions", bool(known)),
         ("apart", "Not provable here", bool(apart)),
         ("left-out", "Left out", bool(record.left_out)),
@@ -111,55 +102,51 @@ def render_html(
         ("differences", "Differences", bool(record.contradictions or departures)),
     ]
     script = (TEMPLATES / "filter.js").read_text(encoding="utf-8")
-    return (
-        page_environment()
-        .get_template("index.html.j2")
-        .render(
-            record=record,
-            css=Markup((TEMPLATES / "report.css").read_text(encoding="utf-8")),  # noqa: S704 - our own file
-            script=Markup(script),  # noqa: S704 - our own file
-            script_hash=_policy_hash(script),
-            verdict_kind=record.verdict.lower(),
-            sentence=sentence(record),
-            exit_meaning=exit_meaning(record).capitalize(),
-            tally=count(record),
-            started=_minute(record.started_at),
-            sections=[(anchor, title) for anchor, title, present in sections if present],
-            facts=run_details.facts(record),
-            bad=[result for result in bad if result not in not_run and not result.cause],
-            causes=by_cause(record),
-            subjects=by_subject(record),
-            subject_words=SUBJECT_WORDS,
-            not_run=not_run,
-            commands={result.name: rerun_command(record, result) for result in bad},
-            bad_title=bad_title,
-            groups=groups,
-            apart=apart,
-            left_out=left_out(record),
-            known=known,
-            failures=failures,
-            charts=_charts(record, seen, _promise(topology)),
-            **_first_screen(record, seen),
-            resets=between,
-            logs={name: tail(text, _LOG_LINES, _LOG_COLUMNS) for name, text in logs.items()},
-            log_links=log_links,
-            topology=topology,
-            picture=platform_diagram.platform_diagram(topology, record) if topology else None,
-            picture_summary=platform_diagram.summary(topology, record) if topology else "",
-            startups=run_details.startups(record),
-            servers_by_stack=run_details.servers_by_stack(record),
-            departures=departures,
-            edges=_EDGES,
-            symbols=_SYMBOLS,
-            words=_WORDS,
-            fidelity_words={fidelity: fidelity_word(record, fidelity) for fidelity in Fidelity},
-            fidelity_marks=dict.fromkeys(Fidelity, "◌") if in_memory(record) else FIDELITY_MARKS,
-            in_memory=in_memory(record),
-            evidence_lines=_EVIDENCE_LINES,
-            numbers_shown=_NUMBERS_SHOWN,
-            few=len(record.scenarios) <= _OPENED,
-            images_summary=run_details.images_summary(record),
-        )
+    return write_page(
+        "index.html.j2",
+        record=record,
+        script=Markup(script),  # noqa: S704 - our own file
+        script_hash=_policy_hash(script),
+        verdict_kind=record.verdict.lower(),
+        sentence=sentence(record),
+        exit_meaning=exit_meaning(record).capitalize(),
+        tally=count(record),
+        started=_minute(record.started_at),
+        sections=[(place, title) for place, title, present in sections if present],
+        facts=run_details.facts(record),
+        bad=[result for result in bad if result not in not_run and not result.cause],
+        causes=by_cause(record),
+        subjects=by_subject(record),
+        subject_words=SUBJECT_WORDS,
+        not_run=not_run,
+        commands={result.name: rerun_command(record, result) for result in bad},
+        bad_title=bad_title,
+        groups=groups,
+        apart=apart,
+        left_out=left_out(record),
+        known=known,
+        failures=failures,
+        charts=_charts(record, seen, _promise(topology)),
+        **_first_screen(record, seen),
+        resets=between,
+        logs={name: tail(text, _LOG_LINES, _LOG_COLUMNS) for name, text in logs.items()},
+        log_links=log_links,
+        topology=topology,
+        picture=platform_diagram.platform_diagram(topology, record) if topology else None,
+        picture_summary=platform_diagram.summary(topology, record) if topology else "",
+        startups=run_details.startups(record),
+        servers_by_stack=run_details.servers_by_stack(record),
+        departures=departures,
+        edges=_EDGES,
+        symbols=_SYMBOLS,
+        words=_WORDS,
+        fidelity_words={fidelity: fidelity_word(record, fidelity) for fidelity in Fidelity},
+        fidelity_marks=dict.fromkeys(Fidelity, "◌") if in_memory(record) else FIDELITY_MARKS,
+        in_memory=in_memory(record),
+        evidence_lines=_EVIDENCE_LINES,
+        numbers_shown=_NUMBERS_SHOWN,
+        few=len(record.scenarios) <= _OPENED,
+        images_summary=run_details.images_summary(record),
     )
 
 
@@ -217,33 +204,3 @@ def _first_screen(record: Record, seen: Mapping[str, list[Observation]]) -> dict
         "servers_running": sum(server.state in {"ready", "running"} for server in servers),
         "servers_total": len(servers),
     }
-
-
-@cache
-def page_environment() -> Environment:
-    """The template environment. Every inserted value is escaped and made printable."""
-    environment = Environment(
-        loader=FileSystemLoader(TEMPLATES),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        finalize=_fit,
-    )
-    environment.filters.update(
-        anchor=_anchor, line=one_line, key_number=key_number, number=number_text, short=_short_digest, word=word
-    )
-    environment.filters.update(effect=effect_of_cause, has_fidelity=has_fidelity)
-    return environment
-
-
-def _fit(value: object) -> object:
-    """Makes every inserted string printable, so that no template can forget it."""
-    return printable(value) if type(value) is str else value
-
-
-def _anchor(name: str) -> str:
-    return re.sub(r"[^a-zA-Z0-9]+", "-", name).strip("-").lower()
-
-
-def _short_digest(digest: str) -> str:
-    return digest.removeprefix("sha256:")[:12]

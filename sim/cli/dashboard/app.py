@@ -29,7 +29,7 @@ from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import PARTS, View, page
 from sim.errors import BadInput, SimError
-from sim.report.html import TEMPLATES, page_environment
+from sim.report.page import TEMPLATES, page_environment
 
 _OWN = Path(__file__).parent / "templates"
 _HOSTS = ("127.0.0.1", "localhost")
