@@ -32,6 +32,18 @@ def test_late_messages_of_an_overloaded_generator_are_unknown() -> None:
 
 
 @pytest.mark.parametrize(
+    ("latency_s", "outside_share", "status"),
+    [(2.0, 0.9, Status.UNKNOWN), (2.0, 0.1, Status.FAIL), (2.0, None, Status.FAIL), (0.005, 0.9, Status.PASS)],
+)
+def test_only_measured_outside_load_leaves_a_delay_undecided(latency_s, outside_share, status):
+    history = [
+        replace(o, detail={**o.detail, "outside_share": outside_share}) if o.op == "segment" else o
+        for o in steady(latency_s)
+    ]
+    assert judge_throughput(evidence(history)).status is status
+
+
+@pytest.mark.parametrize(
     ("history", "message"),
     [
         (steady(slow=dict.fromkeys(range(30), 1.5)), "99th percentile is above"),

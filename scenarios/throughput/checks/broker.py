@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from sim.checks import operations as ops
-from sim.checks.findings import Findings
+from sim.checks.findings import Findings, busy_machine, is_busy
 from sim.checks.statistics.percentiles import Bounded, bounded_percentile, fewest_samples
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -45,7 +45,7 @@ def judge_throughput(evidence: Evidence) -> Verdict:
     else:
         findings.measurement_invalid = _check_generator(measured.detail, findings)
         _check_rate(measured.detail, publishes, findings)
-        _check_latency(publishes, findings)
+        _check_latency(publishes, _number(measured.detail, "outside_share"), findings)
     if WARM_UP not in segments:
         findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
     _check_stored(seen, segments.values(), findings)
@@ -94,7 +94,7 @@ def _check_rate(measured: Mapping[str, object], publishes: Sequence[Observation]
         findings.inconclusive.append(f"{confirmed} confirmed of {due:.0f} due: less than {100 * ACHIEVED_SHARE:g} %")
 
 
-def _check_latency(publishes: Sequence[Observation], findings: Findings) -> None:
+def _check_latency(publishes: Sequence[Observation], outside_share: float, findings: Findings) -> None:
     taken_s = sorted(latencies_s(publishes))
     findings.numbers["samples"] = float(len(taken_s))
     if not taken_s:
@@ -107,10 +107,10 @@ def _check_latency(publishes: Sequence[Observation], findings: Findings) -> None
     findings.numbers["max_ms"] = _ms(taken_s[-1])
     late = bounded_percentile(sorted(lateness_s(publishes)), 0.99)
     findings.numbers["generator_late_p99_ms"] = _ms(late.value)
-    _check_bounds(slow, late.value, len(taken_s), findings)
+    _check_bounds(slow, late.value, len(taken_s), outside_share, findings)
 
 
-def _check_bounds(slow: Bounded, late_s: float, samples: int, findings: Findings) -> None:
+def _check_bounds(slow: Bounded, late_s: float, samples: int, outside_share: float, findings: Findings) -> None:
     bound = f"{LATENCY_BOUND_S * 1000:.0f} ms"
     if slow.lower is not None:
         findings.numbers["p99_lower_ms"] = _ms(slow.lower)
@@ -121,6 +121,8 @@ def _check_bounds(slow: Bounded, late_s: float, samples: int, findings: Findings
             f"the 99th percentile is above {bound}, but the generator was starved: it sent up to "
             f"{late_s * 1000:.0f} ms late (99th percentile); free the host's CPU and run again"
         )
+    elif slow.lower is not None and slow.lower > LATENCY_BOUND_S and is_busy(outside_share):
+        findings.inconclusive.append(f"the 99th percentile is above {bound}, but {busy_machine(outside_share)}")
     elif slow.lower is not None and slow.lower > LATENCY_BOUND_S:
         findings.failures.append(
             f"the 99th percentile is above {bound}: at least {slow.lower * 1000:.0f} ms with 95 % confidence"
