@@ -95,8 +95,8 @@ class ScenarioContext:
     def undoing(self, what: str, undo: Callable[[], object]) -> AbstractContextManager[None]:
         """Make a change inside this block; ``undo`` is called at its end, however the block ends.
 
-        On the user's cluster no limit and no Ctrl-C stops the undo. ``what`` says what it does ("the queue x is
-        deleted"), for the user to read if it fails or sim is killed.
+        On the user's cluster no limit and no Ctrl-C stops the undo, and it may be called again. ``what`` says what
+        it does ("the queue x is deleted"), for the user to read if it fails or sim is killed.
         """
         return self.safeguard.undoing(what, undo)
 

@@ -289,6 +289,22 @@ def test_a_scenarios_undo_runs_after_a_stop_or_else_is_printed_and_kept(server: 
     assert (cache.calls, leases.owed(), leases.said[:1]) == ([("it",)] * answers, [what] * (not answers), printed)
 
 
+def test_an_undo_is_repeated_when_its_connection_was_dropped(server: ApiServer) -> None:
+    leases, attempts = _Leases(server), []
+
+    def undo() -> None:
+        attempts.append(True)
+        if len(attempts) == 1:
+            raise Unreachable("The connection was reset.")
+
+    def work(gate: Gate, hold: lease.Hold) -> None:
+        with ContextSafeguard(gate, hold, {}).undoing("it is undone", undo):
+            pass
+
+    leases.run(_CONSENT, work)
+    assert (len(attempts), leases.lease, leases.said) == (2, None, [])
+
+
 def test_the_next_run_removes_test_data_but_changes_accounts_only_where_they_are_disposable(server: ApiServer) -> None:
     cache, secrets = RedisAccess(), {"redis": "opens-nothing"}
     digest = f"#{hashlib.sha256(b'opens-nothing').hexdigest()}"

@@ -97,6 +97,7 @@ class Relay:
                     self._idle.put(line)
                     return answer.decode().strip()
             line.close()
+            self._cluster.require_leave()  # the gate closes a connection without a word
             self.find_pod()
         raise RigError(f"sim's pod {name_of(self._pod)} does not answer.", next_step="run it again")
 

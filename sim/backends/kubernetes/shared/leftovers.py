@@ -77,7 +77,7 @@ def apply_leftover(leftover: Object, servers: Servers, secrets: Mapping[str, str
     """Raises SimError."""
     call = leftover.get("call", "")
     if call not in _REMOVALS and call not in _RESTORATIONS:
-        raise RigError("Only the run that was killed knew how.")
+        raise RigError("sim cannot repeat that undo.")
     kind, _, method = call.partition(".")
     digests = _digests(secrets)
     try:

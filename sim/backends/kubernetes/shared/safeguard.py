@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 
 from sim.backends.effects import Effect, Safeguard
 from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.lease import Hold
 from sim.backends.kubernetes.shared.leftovers import apply_leftover, as_leftover, effect_of
-from sim.errors import SimError
+from sim.errors import SimError, Unreachable
 from sim.servers.protocol import Servers
+
+_REPEATS = 2
 
 
 class ContextSafeguard(Safeguard):
@@ -27,7 +29,7 @@ class ContextSafeguard(Safeguard):
 
     @contextmanager
     def undoing(self, what: str, undo: Callable[[], object]) -> Iterator[None]:
-        """An undo that fails stays in the Lease, and is printed when the run ends."""
+        """An undo that fails stays in the Lease. When the run ends it is tried again, or else printed."""
         self._gate.require_leave()
         leftover = as_leftover(what, undo, self._secrets)
         try:
@@ -40,20 +42,30 @@ class ContextSafeguard(Safeguard):
         finally:
             with self._gate.cleaning_up():
                 try:
-                    undo()
+                    _patiently(undo)
                 except SimError as error:
                     leftover["why"] = error.what
                     raise
                 self._hold.settle(leftover)
 
     def heal(self, servers: Servers, say: Callable[[str], None]) -> None:
-        """Applies what earlier runs have left open on servers, newest first."""
-        for leftover in reversed([each for each in self._hold.owed() if "path" not in each]):
-            try:
-                with self._gate.declaring(effect_of(leftover)), self._gate.cleaning_up():
-                    apply_leftover(leftover, servers, self._secrets)
-            except SimError as error:
-                leftover["why"] = f"{error.what} {error.next_step and f'Try: {error.next_step}'}".strip()
-            else:
-                self._hold.settle(leftover)
-                say(f"healed: {leftover['what']}")
+        """Applies what this run or an earlier one has left open on servers, newest first."""
+        with self._gate.cleaning_up():
+            for leftover in reversed([each for each in self._hold.owed() if "path" not in each]):
+                try:
+                    with self._gate.declaring(effect_of(leftover)):
+                        apply_leftover(leftover, servers, self._secrets)
+                except SimError as error:
+                    leftover["why"] = f"{error.what} {error.next_step and f'Try: {error.next_step}'}".strip()
+                else:
+                    self._hold.settle(leftover)
+                    say(f"healed: {leftover['what']}")
+
+
+def _patiently(undo: Callable[[], object]) -> None:
+    """A busy server, or the relay, may drop a connection."""
+    for _ in range(_REPEATS):
+        with suppress(Unreachable):
+            undo()
+            return
+    undo()

@@ -159,4 +159,7 @@ def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedSt
             deadline_s=_ADMITTED_S,  # for the policies that admit the relay
         )
         stack.safeguard.heal(stack.servers, say)
-        yield stack
+        try:
+            yield stack
+        finally:
+            stack.safeguard.heal(stack.servers, say)
