@@ -23,7 +23,7 @@ from sim.report.verify.words import some
 TEMPLATES = Path(__file__).parent / "templates"
 
 
-def write_page(template: str, stylesheet: str = "report.css", **values: object) -> str:
+def write_page(template: str, stylesheet: str = "report.css", /, **values: object) -> str:
     css = Markup((TEMPLATES / stylesheet).read_text(encoding="utf-8"))  # noqa: S704 - our own file
     return page_environment().get_template(template).render(css=css, **values)
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import ssl
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import certifi
 import pytest
 
 from sim.backends.kubernetes import streams
@@ -77,6 +79,17 @@ def test_a_missing_plug_in_is_bad_input_and_nothing_is_sent_anonymously(server: 
     with pytest.raises(BadInput, match=r"(?s)no-such-login gave none.*Try: install it"):
         api.request("GET", "/version")
     assert not server.requests
+
+
+def test_certificates_are_loaded_once_and_verified_without_the_strict_flag(server: ApiServer) -> None:
+    server.api()
+    config = json.loads(server.kubeconfig.read_text())
+    config["clusters"][0]["cluster"] = {"server": "https://127.0.0.1:9", "certificate-authority": certifi.where()}
+    server.kubeconfig.write_text(json.dumps(config))
+    pool = KubernetesApi(Context("staging")).login().client.rest_client.pool_manager.connection_pool_kw
+    tls = pool["ssl_context"]
+    assert (tls.verify_mode, tls.verify_flags & ssl.VERIFY_X509_STRICT) == (ssl.CERT_REQUIRED, 0)
+    assert (bool(tls.get_ca_certs()), pool["ca_certs"], pool["cert_file"]) == (True, None, None)
 
 
 def test_a_rejected_login_is_bad_input(server: ApiServer) -> None:

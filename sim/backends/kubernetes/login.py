@@ -83,11 +83,29 @@ def log_in(context: Context) -> Login:
     configuration.connection_pool_maxsize = _CONNECTIONS
     official = client.ApiClient(configuration)
     if configuration.verify_ssl and configuration.ssl_ca_cert:
-        # Python 3.13 rejects the CAs of older clusters, which lack key identifiers. They are still verified.
-        tls = create_urllib3_context()
-        tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
-        official.rest_client.pool_manager.connection_pool_kw["ssl_context"] = tls
+        files = dict.fromkeys(("ca_certs", "cert_file", "key_file"))
+        official.rest_client.pool_manager.connection_pool_kw |= {"ssl_context": _tls(context, configuration), **files}
     return Login(official, _impersonation(user), renew_at_s)
+
+
+def _tls(context: Context, configuration: Any) -> ssl.SSLContext:
+    """Python 3.13 rejects the CAs of older clusters, which lack key identifiers. They are still verified.
+
+    The files are loaded here, once: urllib3 would for each connection, and OpenSSL crashes when threads do it together.
+    """
+    tls = create_urllib3_context()
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    try:
+        tls.load_verify_locations(configuration.ssl_ca_cert)
+        if configuration.cert_file:
+            tls.load_cert_chain(configuration.cert_file, configuration.key_file)
+    except OSError as error:
+        raise BadInput(
+            f"The certificates of the context {context.name!r} cannot be used.",
+            evidence=str(error)[:300],
+            next_step=f"kubectl --context {context.name} version",
+        ) from error
+    return tls
 
 
 def _run_plug_in(context: Context, user: Any, cluster: Any) -> float:
