@@ -140,6 +140,26 @@ def _junit(name: str) -> str:
 
 
 @nox.session
+def engine(session: nox.Session) -> None:
+    """The main job on Debian 13's Docker with the containerd image store: a throw-away engine, new images.
+
+    Needs root. ``-- ARGS`` replace ``--essential``.
+    """
+    _install(session)
+    beside_it = ("python", "-m", "tests.docker.throwaway_engine", "--debian=trixie", "--packages", "--")
+    job = 'sim doctor --provision && exec sim run "$@"'
+    session.run(*beside_it, "sh", "-c", job, "sh", *(session.posargs or ["--essential"]))
+
+
+@nox.session
+def guest(session: nox.Session) -> None:
+    """Boots Debian 13 under QEMU, and uses sim there as a non-root user. Needs root; ``-- ARGS`` go to pytest."""
+    _install(session)
+    session.run("sim", "doctor", "--provision")
+    session.run("pytest", *_FEWER_PLUGINS, _junit("guest"), "tests/guest", *session.posargs)
+
+
+@nox.session
 def lint(session: nox.Session) -> None:
     """Style and formatting."""
     _install(session)
