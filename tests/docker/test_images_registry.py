@@ -51,7 +51,7 @@ class Registry:
             f"{text[: text.index('components:')]}components:\n  thing:\n"
             f"    image: {image}\n    section: '5'\n    software: pause\n"
             f"    digest: {digest}\n    mirrors: [{', '.join(mirrors)}]\n    version: [/bin/busybox]\n"
-            f"    build: [{RECIPE}]\n"
+            f"    tested: [1.37.0]\n    build: [{RECIPE}]\n"
         )
 
     def ensure(self, lock: Lock) -> tuple[ResolvedImage, list[str]]:
