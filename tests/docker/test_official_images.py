@@ -161,8 +161,8 @@ def test_busybox_can_wait_for_a_port() -> None:
     ("reference", "path"),
     [
         ("mysql:8.0", "/var/lib/mysql"),
-        ("rabbitmq:3.12", "/var/lib/rabbitmq"),
-        ("redis:7", "/data"),
+        ("rabbitmq:3.12-management", "/var/lib/rabbitmq"),
+        ("redis:7-alpine", "/data"),
         ("minio/minio", "/data"),
     ],
 )
