@@ -5,17 +5,21 @@ from __future__ import annotations
 import json
 import os
 import re
+import signal
 import subprocess
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
 
 from sim.backends.kubernetes.health import HEALTHY, health_of
+from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, NAMESPACES, NODES, PODS, name_of
+from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, NAMESPACES, NODES, PODS, STATEFUL_SETS, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared import lease
 from sim.backends.kubernetes.shared.consent import LABEL
@@ -23,7 +27,10 @@ from sim.clock import SystemClock
 from sim.run.verify.drills.rollout import RESTARTED
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
+from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
+from tests.docker.shared_cluster import NAME
+from tests.docker.users_data import Server, UsersData
 
 _NAMESPACE = "staging"
 _MANIFESTS = Path(__file__).with_name("context_shop.yaml")
@@ -46,15 +53,35 @@ spec:
   validationActions: [Deny]
   matchResources: {{namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {_NAMESPACE}}}}}}}
 """
+_NO_EVICTIONS = f"""
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {{name: no-evictions}}
+spec:
+  matchConstraints:
+    resourceRules: [{{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction]}}]
+  validations: [{{expression: "false", message: not during the audit}}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {{name: no-evictions}}
+spec:
+  policyName: no-evictions
+  validationActions: [Deny]
+  matchResources: {{namespaceSelector: {{matchLabels: {{kubernetes.io/metadata.name: {_NAMESPACE}}}}}}}
+"""
+_BOOKS_PASSWORD = "opens-nothing-77b1"
 
 
 @dataclass
 class _Staging:
     running: RunningCluster
     folder: Path
+    namespace: str = _NAMESPACE
+    manifests: Path = _MANIFESTS
 
     def kubectl(self, *arguments: str, stdin: str = "") -> str:
-        done = self.running.kubectl("-n", _NAMESPACE, *arguments, stdin=stdin)
+        done = self.running.kubectl("-n", self.namespace, *arguments, stdin=stdin)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -62,7 +89,15 @@ class _Staging:
         """Without an engine, and without sim's saved state."""
         hidden = {"DOCKER_HOST": "unix:///no-engine.sock", "XDG_STATE_HOME": str(self.folder / "state")}
         environment = os.environ | hidden | {"KUBECONFIG": str(self.folder / "kubeconfig")}
-        command = [*SIM, "verify", str(_MANIFESTS), "--no-topology", "--report", str(self.folder / "reports"), *options]
+        command = [
+            *SIM,
+            "verify",
+            str(self.manifests),
+            "--no-topology",
+            "--report",
+            str(self.folder / "reports"),
+            *options,
+        ]
         return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
     def verify(self, *options: str) -> tuple[int, str]:
@@ -77,45 +112,67 @@ class _Staging:
         return [name_of(node) for node in self.running.api.items(NODES) if node["spec"].get("unschedulable")]
 
     def is_healthy(self) -> bool:
-        deployments = self.running.api.items(DEPLOYMENTS, _NAMESPACE)
-        return {health_of(each) for each in deployments} == {HEALTHY} and not self.sims_objects()
+        found = [each for kind in (DEPLOYMENTS, STATEFUL_SETS) for each in self.running.api.items(kind, self.namespace)]
+        return set(map(health_of, found)) == {HEALTHY} and not self.sims_objects()
+
+    def history(self) -> list[dict[str, Any]]:
+        return list(map(json.loads, (self.folder / "reports/latest/history.jsonl").read_text().splitlines()))
+
+    def set_up(self) -> None:
+        """As its owner would: the Role is the one that sim prints."""
+        if self.running.api.get(NAMESPACES, "", self.namespace) is None:
+            self.kubectl("apply", "-f", str(self.manifests))
+            with self.start("--print-role") as printing:
+                role = next(yaml.safe_load_all(printing.communicate()[0]))
+            self.kubectl("apply", "-f", "-", stdin=json.dumps(role))
+            self.kubectl("create", "serviceaccount", "driller")
+            self.kubectl("create", "rolebinding", "driller", "--role=sim", f"--serviceaccount={self.namespace}:driller")
+        self.kubectl("label", "--overwrite", "namespace", self.namespace, f"{LABEL}=allowed")
+        config = yaml.safe_load(self.running.cluster.kubeconfig.read_text())
+        token = self.kubectl("create", "token", "driller", "--duration=3h").strip()
+        config["users"] = [{"name": "driller", "user": {"token": token}}]
+        context = {"cluster": config["clusters"][0]["name"], "user": "driller"}
+        config["contexts"] = [{"name": "staging", "context": context}]
+        (self.folder / "kubeconfig").write_text(yaml.safe_dump(config | {"current-context": ""}))
+        assert poll(self.is_healthy, SystemClock(), deadline_s=5 * DEADLINE_S, poll_s=1.0), self.kubectl("get", "pods")
+
+    @contextmanager
+    def drainable(self, app: str) -> Iterator[str]:
+        """A labelled node with a pod of that workload. The account also has the ClusterRole that sim prints."""
+        with self.start("--print-role") as printing:
+            *_, role = yaml.safe_load_all(printing.communicate()[0])
+        name = name_of(role)
+        node = self.running.api.items(PODS, self.namespace, labelSelector=f"app={app}")[0]["spec"]["nodeName"]
+        self.kubectl("create", "-f", "-", stdin=json.dumps(role))
+        account = f"--serviceaccount={self.namespace}:driller"
+        self.kubectl("create", "clusterrolebinding", name, f"--clusterrole={name}", account)
+        self.kubectl("label", "node", node, f"{LABEL}=allowed")
+        try:
+            yield node
+        finally:
+            self.kubectl("label", "node", node, f"{LABEL}-")
+            self.kubectl("uncordon", node)
+            self.kubectl("delete", "clusterrolebinding,clusterrole", name)
 
 
 @pytest.fixture
 def staging(shared_cluster: RunningCluster, tmp_path: Path) -> _Staging:
-    """As its owner would set it up: the Role is the one that sim prints."""
     made = _Staging(shared_cluster, tmp_path)
-    if shared_cluster.api.get(NAMESPACES, "", _NAMESPACE) is None:
-        made.kubectl("apply", "-f", str(_MANIFESTS))
-        with made.start("--print-role") as printing:
-            role = next(yaml.safe_load_all(printing.communicate()[0]))
-        made.kubectl("apply", "-f", "-", stdin=json.dumps(role))
-        made.kubectl("create", "serviceaccount", "driller")
-        made.kubectl("create", "rolebinding", "driller", "--role=sim", f"--serviceaccount={_NAMESPACE}:driller")
-    made.kubectl("label", "--overwrite", "namespace", _NAMESPACE, f"{LABEL}=allowed")
-    config = yaml.safe_load(shared_cluster.cluster.kubeconfig.read_text())
-    config["users"] = [{"name": "driller", "user": {"token": made.kubectl("create", "token", "driller").strip()}}]
-    config["contexts"] = [{"name": "staging", "context": {"cluster": config["clusters"][0]["name"], "user": "driller"}}]
-    (tmp_path / "kubeconfig").write_text(yaml.safe_dump(config | {"current-context": ""}))
-    assert poll(made.is_healthy, SystemClock(), deadline_s=3 * DEADLINE_S, poll_s=1.0), made.kubectl("get", "pods")
+    made.set_up()
     return made
 
 
 @pytest.fixture
 def drainable(staging: _Staging) -> Iterator[str]:
-    """A labelled node with a pod of web. The account also has the ClusterRole that sim prints."""
-    with staging.start("--print-role") as printing:
-        *_, role = yaml.safe_load_all(printing.communicate()[0])
-    name = name_of(role)
-    node = staging.running.api.items(PODS, _NAMESPACE, labelSelector="app=web")[0]["spec"]["nodeName"]
-    staging.kubectl("create", "-f", "-", stdin=json.dumps(role))
-    account = f"--serviceaccount={_NAMESPACE}:driller"
-    staging.kubectl("create", "clusterrolebinding", name, f"--clusterrole={name}", account)
-    staging.kubectl("label", "node", node, f"{LABEL}=allowed")
-    yield node
-    staging.kubectl("label", "node", node, f"{LABEL}-")
-    staging.kubectl("uncordon", node)
-    staging.kubectl("delete", "clusterrolebinding,clusterrole", name)
+    with staging.drainable("web") as node:
+        yield node
+
+
+def _outcomes(printed: str) -> dict[tuple[str, str, str, str], dict[str, Any]]:
+    results = json.loads(printed)["results"]
+    return {
+        (each["status"], each["rule"], each["subject"].rpartition("/")[2], each["aspect"]): each for each in results
+    }
 
 
 def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _Staging) -> None:
@@ -124,10 +181,10 @@ def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _S
     assert code == 0, printed
     (cache,) = map(name_of, staging.running.api.items(PODS, _NAMESPACE, labelSelector="app=cache"))
     for words in (
-        f"{_NAMESPACE}/{cache}",
-        "keys sim_verify:*",
-        "Deployment web gets its earlier template back",
-        "Spared\n  billing",
+        f"hits Deployment staging/cache: {cache}\n",
+        "cache: keys in the prefix sim_verify:",
+        "spares Deployment staging/cache: the data directory of Redis, /data, is on the emptyDir volume data",
+        f"spares Deployment staging/billing: it has the label {LABEL}=never",
         "to drain a node, because the account may not list nodes",
     ):
         assert words in printed
@@ -143,19 +200,20 @@ def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _S
 
 def test_a_namespaced_account_gets_a_report_and_nothing_is_left(staging: _Staging) -> None:
     (billing,) = staging.running.api.items(PODS, _NAMESPACE, labelSelector="app=billing")
-    code, printed = staging.verify("--json", "--skip", "1", "--url", "http://web/", "--workers", "2")
+    disposable = ("--disposable", _NAMESPACE)
+    code, printed = staging.verify("--json", "--skip", "1", "--url", "http://web/", "--workers", "2", *disposable)
 
     assert code in {0, 1}, printed
-    results = json.loads(printed)["results"]
-    found = {(each["status"], each["rule"], each["subject"].rpartition("/")[2], each["aspect"]) for each in results}
-    assert found >= {
+    results, found = json.loads(printed)["results"], _outcomes(printed)
+    assert found.keys() >= {
         ("PASS", "policies-in-force", "", ""),
         ("PASS", "writes-lost", "cache", "pod killed"),
         ("FAIL", "writes-lost", "cache", "pod deleted"),
         ("PASS", "does-not-recover", "web", ""),
         ("PASS", "does-not-start", "web", ""),
         ("UNKNOWN", "survives-left-out", "", "to drain a node"),
-    }, found
+    }, list(found)
+    assert found["FAIL", "writes-lost", "cache", "pod deleted"]["numbers"]["lost"] > 0
     (load,) = (each for each in results if each["rule"] == "service-too-slow")  # its verdict is this machine's speed
     assert "from 2 pods through the Service" in json.dumps(load), load
     assert "uid" in printed
@@ -197,15 +255,14 @@ def test_the_labelled_node_is_drained_and_given_back(staging: _Staging, drainabl
     code, printed = staging.verify("--json", "--only", "survives")
 
     assert code in {0, 1}, printed
-    assert "survives-left-out" not in printed
+    assert "to drain a node" not in printed
     (history,) = (staging.folder / "reports").glob("2*/history.jsonl")
     assert set(re.findall(r"evicted from (\S+): [1-9]", history.read_text())) == {drainable}
     assert (staging.cordoned(), staging.is_healthy()) == ([], True)
 
 
 def test_after_kill_9_in_a_drain_the_node_is_uncordoned(staging: _Staging, drainable: str) -> None:
-    # The budget keeps the drain waiting.
-    staging.kubectl("create", "poddisruptionbudget", "none", "--selector=app in (web,cache)", "--min-available=3")
+    staging.kubectl("create", "-f", "-", stdin=_NO_EVICTIONS)  # it keeps the drain waiting
     try:
         with staging.start("--context", "staging", "--only", "survives") as process:
             poll(staging.cordoned, SystemClock(), deadline_s=3 * DEADLINE_S, poll_s=0.5)
@@ -214,7 +271,7 @@ def test_after_kill_9_in_a_drain_the_node_is_uncordoned(staging: _Staging, drain
         assert poll(staging.is_healthy, SystemClock(), deadline_s=DEADLINE_S, poll_s=1.0), staging.sims_objects()
         assert staging.cordoned() == []
     finally:
-        staging.kubectl("delete", "poddisruptionbudget", "none")
+        staging.kubectl("delete", "-f", "-", stdin=_NO_EVICTIONS)
 
 
 def test_an_undo_from_another_cluster_is_not_applied(staging: _Staging) -> None:
@@ -229,3 +286,117 @@ def test_an_undo_from_another_cluster_is_not_applied(staging: _Staging) -> None:
         staging.running.api.delete(LEASES, _NAMESPACE, lease.NAME)
     assert (code, "written in another cluster" in " ".join(printed.split())) == (3, True), printed
     assert staging.running.api.get(DEPLOYMENTS, _NAMESPACE, "web")["spec"]["replicas"] == 2
+
+
+@dataclass
+class _Books:
+    """``before``: the data as it was seeded, with the controllers' specs and the pods that no drill may replace."""
+
+    staging: _Staging
+    data: UsersData
+    before: dict[str, Any]
+
+    def state(self) -> dict[str, Any]:
+        spared = self.staging.running.api.items(PODS, "books", labelSelector="app notin (broker,files)")
+        pods = {name_of(each): each["metadata"]["uid"] for each in spared}
+        (payroll,) = (each for each in spared if name_of(each).startswith("payroll"))
+        return self.data.state() | {"pods": pods, "payroll's pod": payroll["spec"]}
+
+    def assert_unchanged(self) -> None:
+        staging = self.staging
+        assert (staging.cordoned(), staging.sims_objects()) == ([], [])
+        assert self.data.controllers() == self.before["controllers"]
+        assert poll(staging.is_healthy, SystemClock(), deadline_s=DEADLINE_S, poll_s=1.0), staging.kubectl("get", "all")
+        assert self.state() == self.before
+
+
+@pytest.fixture(scope="module")
+def books(cluster_state_home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[_Books]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(cluster_state_home))
+        running = open_cluster(NAME)
+    staging = _Staging(running, tmp_path_factory.mktemp("books"), "books", _MANIFESTS.with_name("context_books.yaml"))
+    data = UsersData(
+        running.kubectl_command("--cache-dir", str(staging.folder / "kubectl")),
+        "books",
+        mysql=Server("deploy/database", "root", _BOOKS_PASSWORD),
+        redis=Server("deploy/cache", "", ""),
+        rabbitmq=Server("sts/broker", "books", _BOOKS_PASSWORD),
+        store=Server("sts/files", "books", _BOOKS_PASSWORD),
+    )
+    try:
+        staging.set_up()
+        data.seed()
+        # The names that a ledger would have without its suffix.
+        data.sql("CREATE DATABASE sim_verify; CREATE TABLE sim_verify.sim_verify_control (id INT)")
+        made = _Books(staging, data, {})
+        made.before = made.state()
+        yield made
+    finally:
+        running.kubectl("delete", "namespace", "books", "--wait=false")
+
+
+def _planned(printed: str, verb: str) -> set[tuple[str, str]]:
+    """Drill and workload of each line of a dry run that begins with the verb."""
+    parts = re.findall(r"^Drill '([^']+)'.*\n((?:  .*\n)*)", printed, re.MULTILINE)
+    return {(drill, each) for drill, lines in parts for each in re.findall(rf"  {verb} (\S+ \S+):", lines)}
+
+
+def test_a_whole_run_does_what_its_dry_run_says_and_changes_nothing(books: _Books) -> None:
+    staging = books.staging
+    with staging.drainable("broker"):
+        _, plan = staging.verify("--dry-run")
+        code, printed = staging.verify("--json", "--skip", "1")
+
+    assert code == 1, printed
+    books.assert_unchanged()
+    history, found = staging.history(), _outcomes(printed)
+    injected = [each for each in history if each["detail"].get("phase") == "inject"]
+    assert {(each["scenario"], each["target"]) for each in injected} == _planned(plan, "hits"), plan
+    spared = {(each["detail"]["drill"], each["target"]) for each in history if each["op"] == "spared"}
+    assert spared == _planned(plan, "spares"), plan
+    assert {key[1:] for key in found if key[0] == "FAIL"} == {
+        ("bucket-open", "files", "invoices"),
+        ("writes-lost", "database", "node drained"),
+        ("writes-lost", "cache", "pod killed"),
+        ("drain-blocked", "mailer", "node drained"),
+        *(("single-point-of-failure", name, "") for name in ("database", "broker", "files")),
+    }, list(found)
+    assert found.keys() >= {
+        ("PASS", "writes-lost", "database", "pod killed"),
+        *(("PASS", "writes-lost", "broker", drill) for drill in ("pod killed", "node drained", "rollout")),
+        *(("PASS", "writes-lost", "files", drill) for drill in ("pod killed", "rollout")),
+    }, list(found)
+    predicted = found["FAIL", "writes-lost", "database", "node drained"]
+    assert predicted["message"].startswith("Predicted")
+    assert f"sim verify {staging.manifests} --no-topology --only survives" in " ".join(predicted["evidence"])
+    assert "4 of 7 workloads ran their own program; 3 of 4 stateful servers were drilled" in printed
+    assert_judged_alike(staging.folder / "reports/latest", code, _BOOKS_PASSWORD)
+
+
+def test_a_run_that_its_time_limit_cuts_short_changes_nothing(books: _Books) -> None:
+    """Its baselines and the broker's four starts take longer than that on any machine."""
+    staging = books.staging
+    code, printed = staging.verify("--only", "survives", "--time-limit", "1.25")
+
+    assert (code, "the time limit of 1.25 minutes is over" in " ".join(printed.split())) == (1, True), printed
+    assert any(each["op"] == "write" for each in staging.history()), "it was over before a ledger was written"
+    books.assert_unchanged()
+
+
+def test_a_run_that_is_interrupted_in_a_rollout_changes_nothing(books: _Books) -> None:
+    staging = books.staging
+
+    def is_rolling_out() -> bool:
+        return RESTARTED in json.dumps([each["spec"] for each in staging.running.api.items(STATEFUL_SETS, "books")])
+
+    with staging.start("--context", "staging", "--only", "survives") as process:
+        assert process.stderr is not None
+        assert any("rollout: " in line for line in process.stderr), "it ended before its rollout"
+        assert poll(is_rolling_out, SystemClock(), deadline_s=DEADLINE_S)
+        process.send_signal(signal.SIGINT)
+        printed = "".join(process.communicate())
+
+    assert (process.returncode, "Traceback" in printed) == (130, False), printed
+    assert_judged_alike(staging.folder / "reports/latest", 130, _BOOKS_PASSWORD)
+    books.assert_unchanged()
