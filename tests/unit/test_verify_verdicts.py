@@ -186,8 +186,9 @@ def test_only_a_group_that_the_server_has_is_built_in(kind: str, version: str, o
 
     monkeypatch.setattr("sim.backends.kubernetes.applying.Applier.create", refuse)
     found = made(kind, "it", version)
-    platform, no_context = Sample().run(found), Any
-    starting._Start(no_context, platform, {known(found): found}, built_in={"networking.k8s.io"})._apply([known(found)])  # type: ignore[arg-type]
+    no_context: Any = None
+    platform = Sample().run(found)
+    starting._Start(no_context, platform, {known(found): found}, built_in={"networking.k8s.io"})._apply([known(found)])
     assert said(judge_starts(tuple(platform.recorder.history), platform.inventory), "not-applied") == [outcome]
 
 

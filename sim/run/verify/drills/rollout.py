@@ -31,7 +31,7 @@ def _replaces_all_pods(survey: Survey, workload: Workload) -> bool:
 
 def _two_servers_on_one_volume(survey: Survey, workload: Workload) -> Reason | None:
     """ReadWriteOnce admits two pods of one node, and not every server locks its data directory."""
-    strategy = survey.view.controller(workload)["spec"].get("strategy") or {}
+    strategy = survey.view.controller(workload).get("spec", {}).get("strategy") or {}
     server = survey.server_of(workload)
     if strategy.get("type") == "RollingUpdate" and server and not server.has_no_persistent_volume:
         return Reason("a rolling update would start a second server on its volume", unless_disposable=True)

@@ -7,7 +7,7 @@ import re
 import string
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 
 from sim.backends.effects import Effect
@@ -57,7 +57,8 @@ class Ledgers:
             if try_ledger(self.platform, recorder, server, self.name(server, _CONTROL)):
                 self.usable[server.workload.id] = server
                 if self.consent is not None:  # entries of a run that was killed would count as never written
-                    self.remove(server)
+                    with suppress(SimError):  # the control has shown whether a ledger can be emptied
+                        self.remove(server)
             else:
                 self.platform.cluster.require_leave()
                 self.refusing.add(server.workload.id)
