@@ -312,9 +312,9 @@ class _Books:
 
 @pytest.fixture(scope="module")
 def books(cluster_state_home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[_Books]:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(cluster_state_home))
-        running = open_cluster(NAME)
+    patch = pytest.MonkeyPatch()
+    patch.setenv("XDG_STATE_HOME", str(cluster_state_home))
+    running = open_cluster(NAME)
     staging = _Staging(running, tmp_path_factory.mktemp("books"), "books", _MANIFESTS.with_name("context_books.yaml"))
     data = UsersData(
         running.kubectl_command("--cache-dir", str(staging.folder / "kubectl")),
@@ -334,6 +334,7 @@ def books(cluster_state_home: Path, tmp_path_factory: pytest.TempPathFactory) ->
         yield made
     finally:
         running.kubectl("delete", "namespace", "books", "--wait=false")
+        patch.undo()
 
 
 def _planned(printed: str, verb: str) -> set[tuple[str, str]]:
