@@ -10,13 +10,15 @@ from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
 
 _ABOUT_THE_SESSION = frozenset({"403", "530"})
 """The login, a permission, or a limit on connections."""
+_DIAL_S = 5.0
+"""A handshake takes several round trips, each through the API server's port-forward."""
 
 
 def _open(login: Login, name: str) -> LedgerStore:
     account = login.account
     amqp = AmqpLogin(text_of(account.user), text_of(account.password), text_of(account.database) or "/")
     return QueueLedgerStore(
-        f"{SCRATCH}_{name}", lambda wait_s: dial(login.server, login.route(), amqp, wait_s), login.clock
+        f"{SCRATCH}_{name}", lambda wait_s: dial(login.server, login.route(), amqp, max(wait_s, _DIAL_S)), login.clock
     )
 
 
