@@ -134,6 +134,13 @@ def test_only_a_repeated_crash_ends_the_wait() -> None:
     assert (once.reason, once.seen_at_s, again.seen_at_s) == ("CrashLoopBackOff", 0.0, 1767225600.0)
 
 
+@pytest.mark.parametrize(("restarts", "reason"), [(1, "NotReady"), (2, "CrashLoopBackOff")])
+def test_a_container_that_runs_again_after_one_kill_is_in_no_crash_loop(restarts: int, reason: str) -> None:
+    running = pod({"running": {}}, restarts)
+    running["status"]["containerStatuses"][0]["lastState"] = {"terminated": {"exitCode": 137}}
+    assert cause_of({}, [running], []).reason == reason
+
+
 def test_a_volume_is_a_cause_only_while_the_pod_still_waits_and_no_other_ends() -> None:
     events = [{"involvedObject": {"uid": "u"}, "reason": "FailedAttachVolume", "message": "Multi-Attach"}]
     ending = {"metadata": {"name": "web-0", "uid": "v", "deletionTimestamp": "now"}, "status": {}}

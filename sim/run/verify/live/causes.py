@@ -94,8 +94,12 @@ def _of_container(pod: str, container: Object, probe: str, *, has_failed: bool) 
     if waiting.get("reason") in _WAITING_FOR_GOOD:
         yield Cause(waiting["reason"], waiting.get("message", ""), math.inf, pod, name)
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
+    by_probe = bool(ended) and probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in ENDED_BY_PROBE
+    # One restart is no crash loop: a drill may have caused it, and what matters is why this run is not ready.
+    is_second_run = "running" in state and container["restartCount"] < _CRASHES
+    if ended and is_second_run and not by_probe and ended.get("reason") != "OOMKilled":
+        ended = None
     if ended and not (state.get("terminated") and ended["exitCode"] == 0 and not container["restartCount"]):
-        by_probe = probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in ENDED_BY_PROBE
         reason = "OOMKilled" if ended.get("reason") == "OOMKilled" else "Unhealthy" if by_probe else "CrashLoopBackOff"
         how = f"container {name} ended with exit code {ended['exitCode']}, restarts: {container['restartCount']}"
         message = "; ".join(filter(None, (how, ended.get("message"), probe if by_probe else "")))

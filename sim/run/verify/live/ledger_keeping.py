@@ -27,6 +27,8 @@ from sim.support.waiting import poll
 _AT_ONCE = 16
 _BACK_S = 180.0
 """How long a removal waits for a server that a drill has just taken down."""
+_SILENT_S = 60.0
+"""And for one that confirmed no write: it may only have been slow, and have stored one all the same."""
 _CONTROL = "control"
 
 
@@ -40,7 +42,7 @@ def own_suffix(consent: Consent | None, namespace: str) -> str:
 
 @dataclass(slots=True)
 class Ledgers:
-    """``usable``: the servers that took the control's write. ``refusing``: those that took none, so have nothing."""
+    """``usable``: the servers that took the control's write. ``refusing``: those that confirmed none."""
 
     platform: Deployed
     consent: Consent | None
@@ -92,13 +94,13 @@ class Ledgers:
             poll(
                 lambda: self.remove(server),
                 platform.recorder.clock,
-                deadline_s=0.0 if refused else _BACK_S,
+                deadline_s=_SILENT_S if refused else _BACK_S,
                 satisfied=lambda _: True,
-                retry=SimError,
+                retry=Unreachable if refused else SimError,
                 poll_s=1.0,
             )
         except SimError as error:
-            if not refused:
+            if not refused or isinstance(error, Unreachable):
                 suffix = own_suffix(self.consent, server.workload.namespace)
                 platform.note(
                     f"sim's test data may be left in {server.workload.id}: {error.what} Its names contain {suffix};"
