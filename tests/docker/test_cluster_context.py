@@ -349,8 +349,8 @@ def test_a_whole_run_does_what_its_dry_run_says_and_changes_nothing(books: _Book
         _, plan = staging.verify("--dry-run")
         code, printed = staging.verify("--json", "--skip", "1")
 
-    assert code == 1, printed
     books.assert_unchanged()
+    assert code == 1, printed
     history, found = staging.history(), _outcomes(printed)
     injected = [each for each in history if each["detail"].get("phase") == "inject"]
     assert {(each["scenario"], each["target"]) for each in injected} == _planned(plan, "hits"), plan
@@ -380,9 +380,9 @@ def test_a_run_that_its_time_limit_cuts_short_changes_nothing(books: _Books) -> 
     staging = books.staging
     code, printed = staging.verify("--only", "survives", "--time-limit", "1.25")
 
+    books.assert_unchanged()
     assert (code, "the time limit of 1.25 minutes is over" in " ".join(printed.split())) == (1, True), printed
     assert any(each["op"] == "write" for each in staging.history()), "it was over before a ledger was written"
-    books.assert_unchanged()
 
 
 def test_a_run_that_is_interrupted_in_a_rollout_changes_nothing(books: _Books) -> None:
@@ -398,6 +398,6 @@ def test_a_run_that_is_interrupted_in_a_rollout_changes_nothing(books: _Books) -
         process.send_signal(signal.SIGINT)
         printed = "".join(process.communicate())
 
+    books.assert_unchanged()
     assert (process.returncode, "Traceback" in printed) == (130, False), printed
     assert_judged_alike(staging.folder / "reports/latest", 130, _BOOKS_PASSWORD)
-    books.assert_unchanged()
