@@ -17,7 +17,7 @@ from sim.backends.kubernetes.resources import DEPLOYMENTS, NETWORK_POLICIES, POD
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
 from sim.servers.endpoint import Endpoint
-from sim.support.waiting import poll
+from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import LOOPBACK
 
 _ROLE = "relay"
@@ -133,8 +133,20 @@ def relay_in(cluster: DrilledCluster) -> Iterator[Relay]:
     spec = own_pods.python_spec(cluster.probe_image, program, str(_PORT))
     cluster.create(DEPLOYMENTS, own_pods.deployment(_ROLE, cluster.home, spec))
     relay = Relay(cluster)
+
+    def silence() -> str | None:
+        """Its pod is Ready before its program listens."""
+        cluster.require_leave()
+        try:
+            return relay.refusal(LOOPBACK, _PORT) or None
+        except RigError as error:
+            return error.what
+
     try:
         relay.find_pod()
+        wait_until(
+            silence, "sim's relay answers", SystemClock(), deadline_s=_READY_S, poll_s=0.5, next_step="run it again"
+        )
         yield relay
     finally:
         relay.close()
