@@ -14,6 +14,7 @@ from sim.backends.kubernetes.health import HEALTHY, PROGRESSING, health_of
 from sim.backends.kubernetes.resources import DEPLOYMENTS, EVENTS, NODES, PODS, STATEFUL_SETS
 from sim.checks.verify.live import operations as ops
 from sim.errors import Refused, RigError, Unreachable
+from sim.history import Outcome
 from sim.run.verify.drills import drain, rollout
 from sim.run.verify.drills.drill import Attempt, Target
 from sim.run.verify.live import buckets, ledger_keeping
@@ -21,6 +22,7 @@ from sim.run.verify.live.deployed import WITHHELD, Deployed
 from sim.run.verify.live.isolating import why_not_probed_from
 from sim.run.verify.live.needs import names_to_try
 from sim.run.verify.live.starting import _try_services
+from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.protocol import ObjectAnswer
 
 from .verify_cluster_sample import NODE, Sample, consent, pod_of, unschedulable
@@ -308,3 +310,9 @@ def test_ledgers_are_removed_after_a_stop_or_else_named(answers: bool, monkeypat
     suffix = ledger_keeping.own_suffix(consent(), "shop")
     names = [f"{each}{suffix}" for each in ("control", "podkilled", "nodedrained", "poddeleted", "rollout")]
     assert (cleared, [suffix in each for each in sample.notes]) == ((names, []) if answers else ([], [True]))
+
+
+@pytest.mark.parametrize(("status", "outcome"), [(499, Outcome.INDETERMINATE), (403, Outcome.FAILED)])
+def test_an_upload_that_a_shutdown_cancelled_may_have_been_stored(status: int, outcome: Outcome) -> None:
+    store = SimpleNamespace(put=lambda *_: ObjectAnswer(status))
+    assert ObjectLedgerStore(store, "bucket", "prefix/").write("1").outcome is outcome

@@ -42,8 +42,8 @@ class ObjectLedgerStore:
             return OperationResult(id, Outcome.INDETERMINATE, f"{error.what} {error.evidence}")
         if answer.accepted:
             return OperationResult(id, Outcome.OK)
-        # On a server error (5xx) the object may have been stored all the same.
-        outcome = Outcome.INDETERMINATE if answer.status >= 500 or not answer.status else Outcome.FAILED
+        # On a server error (5xx), and on the 499 of a MinIO that shuts down, it may have been stored all the same.
+        outcome = Outcome.INDETERMINATE if answer.status >= 499 or not answer.status else Outcome.FAILED
         return OperationResult(id, outcome, f"{answer.status} {answer.code}")
 
     def begin(self, id: str) -> bool:  # noqa: A002 - the entry's name
