@@ -84,6 +84,8 @@ _ROLLING = {"strategy": {"type": "RollingUpdate"}}
         (with_spec(stored("mysql:8.0", "/var/lib/mysql", _PVC, kind="Deployment"), **_ROLLING), _ALL[:2], ["UNKNOWN"]),
         (deployment("it", "mysql:8.0"), [], ["critical"]),
         (deployment("it", "postgres:16"), [], ["critical"]),
+        (stored("postgres:16", "/var/lib/postgresql", _PVC), [], ["critical"]),
+        (stored("postgres:16", "/var/lib/postgresql/data", _PVC), _ALL, []),
         (stored("mongo:7", "/data/db", _PVC), _ALL[1:], ["UNKNOWN"]),
         (stored("mongo:7", "/data/db", _EMPTY), [], ["UNKNOWN", "critical"]),
         (stored("rabbitmq:3.12", "/var/lib/rabbitmq", _PVC), _ALL, []),
