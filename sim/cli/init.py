@@ -20,11 +20,11 @@ from sim.manifests.first_topology.drafting import Drafted, draft_topology
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
 from sim.support import project
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
+from sim.topology.object_id import ObjectId
 
 _STANDARD_OUTPUT = Path("-")
 

@@ -10,12 +10,12 @@ from pathlib import Path
 import click
 
 from sim.checks.judging import exit_code
-from sim.checks.verify.result import Result
 from sim.cli.verify import print_report
 from sim.errors import EXIT_INTERRUPTED
 from sim.report.printable import one_line
 from sim.report.verify.document import render_json, stored_steps
 from sim.report.verify.write import JSON_FILE, PAGE_FILE
+from sim.result import Result
 from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
 

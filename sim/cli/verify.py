@@ -20,7 +20,6 @@ import click
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
 from sim.backends.preparing import read_topology_file
 from sim.checks.verify import acceptance
-from sim.checks.verify.result import Step
 from sim.cli import context_options, options
 from sim.cli.output_file import write_output
 from sim.cli.render import kustomize_files
@@ -35,6 +34,7 @@ from sim.report.printable import one_line
 from sim.report.verify import write
 from sim.report.verify.model import Report
 from sim.report.write import new_run_directory, point_latest
+from sim.result import Step
 from sim.run.verify.context import LiveOptions, Verification
 from sim.run.verify.sources import Sources, likely_environment, read_rendered
 from sim.run.verify.verification import verify

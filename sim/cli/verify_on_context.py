@@ -11,10 +11,10 @@ from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.consent import ask_consent
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.checks.verify.result import Step
 from sim.cli import context_options
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Step
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.live.preview import preview
 from sim.run.verify.on_context import activities_of, namespaces_of

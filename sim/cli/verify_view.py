@@ -9,11 +9,11 @@ from pathlib import Path
 
 import click
 
-from sim.checks.verify.result import Step
 from sim.report.printable import one_line, printable
 from sim.report.verify.groups import Alike, Group, grouped, short_name, split_findings, what_differs
 from sim.report.verify.model import Report
 from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
+from sim.result import Step
 from sim.verdict import Status
 
 _COLOURS = {

@@ -10,9 +10,10 @@ from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.budgets import Budget, budget_over, fewest_replicas
 from sim.manifests.read.kinds import is_custom
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels, mapping, selector
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 

@@ -15,10 +15,10 @@ from sim.cli.audit import audit
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audit import REFUSED, Audit, audit_manifests, audit_set
 from sim.manifests.audit.topology_budgets import budget_findings
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
 from sim.report.audit import audit_text
 from sim.topology.load import parse_topology, topology_text
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 from tests.unit.audit_mistakes import CORRECT, MISTAKES, manifest, service, workload

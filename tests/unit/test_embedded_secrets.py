@@ -9,8 +9,8 @@ import pytest
 
 from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.inventory import discover
-from sim.manifests.read.objects import ObjectId
 from sim.report.verify.redaction import Redactor
+from sim.topology.object_id import ObjectId
 
 _SECRET = "opens-nothing"
 

@@ -13,7 +13,7 @@ from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.starts import NOT_STARTED
 from sim.checks.verify.live.survives import NO_RETURN, SINGLE_POINT
 from sim.checks.verify.outcome import no_evidence
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
 
 _DB = "Deployment shop/db"

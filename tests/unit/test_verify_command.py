@@ -14,9 +14,9 @@ import pytest
 from click.testing import CliRunner, Result
 
 from sim.checks.verify.live.durability import WRITES_LOST
-from sim.checks.verify.result import Rule, Severity, Step
 from sim.cli.verify import verify_manifests
 from sim.errors import BadInput, RigError
+from sim.result import Rule, Severity, Step
 from sim.run.verify import steps
 from sim.run.verify.context import Verification
 from tests.unit.verify_sample import SHOP, changed, written

@@ -11,12 +11,12 @@ import pytest
 from sim.checks.verify.against import compare_results
 from sim.checks.verify.documented.differences import differences
 from sim.checks.verify.documented.rules import Sides
-from sim.checks.verify.result import Result, Severity
 from sim.cli.render import kustomize_files
 from sim.manifests.discover.inventory import discover
-from sim.manifests.read.objects import ObjectId
+from sim.result import Result, Severity
 from sim.run.verify.sources import read_rendered
 from sim.topology.load import load_topology
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.manifests import read_policy
 from sim.verdict import Status
 

@@ -15,11 +15,11 @@ from click.testing import CliRunner, Result
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import Evidence
 from sim.checks.verify.live.stored_inventory import Places, reduced
-from sim.checks.verify.result import Step
 from sim.cli.judge import judge
 from sim.cli.verify import verify_manifests
 from sim.errors import BadInput
 from sim.history import Outcome
+from sim.result import Step
 from sim.run.verify import steps
 from sim.run.verify.context import Verification
 

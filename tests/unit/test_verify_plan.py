@@ -13,7 +13,7 @@ from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.survives import judge_survives
-from sim.checks.verify.result import Result, Step
+from sim.result import Result, Step
 from sim.run.verify.drills.drill import Drill
 from sim.run.verify.drills.plan import Planned, plan
 from sim.run.verify.drills.survey import Pdb, Survey

@@ -16,10 +16,10 @@ from sim.checks.verify.live.needs import judge_needs
 from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.survives import judge_survives
 from sim.checks.verify.outcome import overall_status
-from sim.checks.verify.result import Result, Step
 from sim.errors import Refused
 from sim.history import Observation
 from sim.manifests.pods import Pods
+from sim.result import Result, Step
 from sim.run.verify.live import starting
 from sim.run.verify.live.adapting import Supply, adapt, node_bound_volume
 from sim.run.verify.live.needs import is_udp

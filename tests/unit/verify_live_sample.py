@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from sim.checks.verify.result import Result
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Place
-from sim.manifests.read.objects import ObjectId
+from sim.result import Result
+from sim.topology.object_id import ObjectId
 
 Object = dict[str, Any]
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.manifests.audit.answers import causes
 from sim.manifests.read.manifest_set import Location, ManifestSet, errors_of
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.paths import read_paths
+from sim.topology.object_id import ObjectId
 
 
 def identity(found: Object) -> ObjectId:

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from datetime import date
 from fnmatch import fnmatchcase
 
-from sim.checks.verify.result import Result
 from sim.errors import BadInput
+from sim.result import Result
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
 from sim.verdict import Status

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from urllib.parse import unquote
 
-from sim.checks.verify.result import Result, Rule, Severity, Step
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, HostReference, Place, Server, Value, Workload
+from sim.manifests.discover.model import HostReference, Place, Server, Workload
 from sim.manifests.read.values import entries, mapping
-from sim.servers.container import text_of
+from sim.result import Result, Rule, Severity, Step
+from sim.servers.container import Container, Value, text_of
 from sim.servers.kinds import STORES
 
 WRONG_PASSWORD = Rule(

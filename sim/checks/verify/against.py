@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from sim.checks.verify.live import buckets, durability, starts, survives
 from sim.checks.verify.live.left_out import left_out_rule
 from sim.checks.verify.outcome import no_evidence
-from sim.checks.verify.result import Origin, Result, Step, unfinished
+from sim.result import Origin, Result, Step, unfinished
 from sim.verdict import Status
 
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.

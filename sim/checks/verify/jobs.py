@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from sim.checks.verify.result import Result, Rule, Severity, Step
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Result, Rule, Severity, Step
 
 CANNOT_FAIL = Rule(
     "job-cannot-fail",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from sim.checks.verify.result import Result, Rule, Severity, Step
+from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Status, worst
 
 

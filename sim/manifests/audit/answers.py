@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, mapping
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.problems import spell_path
 
 

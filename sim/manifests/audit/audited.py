@@ -10,13 +10,14 @@ from sim.manifests.audit.isolation import Isolation
 from sim.manifests.audit.syntax import Syntax, check_syntax
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import discover
-from sim.manifests.discover.model import Container, Service, Workload
+from sim.manifests.discover.model import Service, Workload
 from sim.manifests.pods import Pods
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, labels, mapping, selector
+from sim.servers.container import Container
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import LabelSelector, Namespace
 
 Data = Mapping[str, Plain]

@@ -13,7 +13,7 @@ from functools import cache
 
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods, names_single_pods, of_workloads, pod_labels
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.matching import port_spans
 from sim.topology.policy.objects import (
     EVERYTHING,

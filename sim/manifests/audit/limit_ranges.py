@@ -8,8 +8,9 @@ from collections.abc import Iterator, Mapping
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.remark import Remark
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import Container, Workload
+from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import amount, mapping
+from sim.servers.container import Container
 from sim.topology.marked_yaml import Plain
 
 

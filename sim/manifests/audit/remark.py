@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

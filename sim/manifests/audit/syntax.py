@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.manifests.audit.remark import Remark
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import NetworkPolicy

@@ -14,9 +14,10 @@ from sim.manifests.diff.fields import FieldChange, changed_fields
 from sim.manifests.diff.permissions import Grant, permission_changes
 from sim.manifests.diff.updates import RefusedUpdate, refused_updates
 from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.policies import connected
+from sim.topology.object_id import ObjectId
 
 # Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
 _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")

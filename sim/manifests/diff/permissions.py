@@ -6,9 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 ANY = "*"
 ROLE = "(role)"

@@ -10,9 +10,10 @@ from sim.manifests.audit.answers import Asked, ServerAnswers, causes
 from sim.manifests.diff.fields import changed_fields
 from sim.manifests.discover.containers import at
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _SELECTOR = ("spec", "selector")
 _IMMUTABLE: Mapping[str, tuple[tuple[str, ...], ...]] = {

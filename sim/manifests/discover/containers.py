@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterator, Mapping
 from posixpath import join
 
-from sim.manifests.discover.model import Container, FieldPath, Mount, Value
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import amount, entries, mapping, texts
+from sim.servers.container import Container, FieldPath, Mount, Value
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _REFERENCE = re.compile(r"\$\$|\$\(([\w.-]+)\)")
 

@@ -5,17 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sim.manifests.read.objects import ObjectId
-from sim.result import NOWHERE as NOWHERE  # noqa: PLC0414
-from sim.result import Place as Place  # noqa: PLC0414
-from sim.servers.container import Container as Container  # noqa: PLC0414
-from sim.servers.container import FieldPath as FieldPath  # noqa: PLC0414
-from sim.servers.container import Mount as Mount  # noqa: PLC0414
-from sim.servers.container import Value as Value  # noqa: PLC0414
+from sim.servers.container import Container, FieldPath, Mount
 from sim.servers.kinds import STORES
-from sim.servers.login import Credentials as Credentials  # noqa: PLC0414
+from sim.servers.login import Credentials
 from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

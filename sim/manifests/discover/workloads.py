@@ -8,9 +8,10 @@ from collections.abc import Iterator, Sequence
 from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.budgets import fewest_replicas
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
 
 RABBITMQ_CLUSTER = "RabbitmqCluster"

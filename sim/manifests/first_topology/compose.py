@@ -11,11 +11,10 @@ from pathlib import Path
 from dotenv import dotenv_values
 
 from sim.errors import BadInput
-from sim.manifests.discover.model import Value
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.first_topology.part import Build, Part, Variable
 from sim.manifests.read.values import entries, mapping
-from sim.servers.container import Container
+from sim.servers.container import Container, Value
 from sim.topology.extending import merged
 from sim.topology.load import topology_text
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents

@@ -10,12 +10,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.manifests.discover.model import Value
 from sim.manifests.first_topology.commented_yaml import Entry, comment_lines, yaml_lines
 from sim.manifests.first_topology.links import Platform, Program, linked, url_name
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
-from sim.servers.container import parse_image
+from sim.servers.container import Value, parse_image
 from sim.servers.kinds import STORES
 from sim.servers.store import Section
 from sim.topology.consistency import MIN_LIMIT_BYTES

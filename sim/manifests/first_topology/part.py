@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.manifests.discover.model import Credentials
+from sim.servers.login import Credentials
 from sim.servers.store import Section
 
 

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, document_texts
 from sim.topology.policy.merging import KEY, merge_keys

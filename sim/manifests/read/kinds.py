@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 
 _CLUSTER_WIDE = frozenset(
     {

@@ -8,8 +8,9 @@ from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
 
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
 from sim.topology.policy.files import DEPLOYED_AS_ONE, ManifestErrors
 from sim.topology.problems import Mark

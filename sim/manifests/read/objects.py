@@ -3,6 +3,6 @@
 from __future__ import annotations
 
 from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId as ObjectId  # noqa: PLC0414
+from sim.topology.object_id import ObjectId
 
 Objects = dict[ObjectId, dict[str, Plain]]

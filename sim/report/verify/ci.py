@@ -8,12 +8,12 @@ from functools import partial
 from typing import Any
 
 from sim.checks.verify.outcome import counted_status
-from sim.checks.verify.result import Result, unfinished
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.printable import printable
 from sim.report.sarif import sarif_result, write_sarif
 from sim.report.verify.groups import alike, whose
 from sim.report.verify.model import Report
+from sim.result import Result, unfinished
 from sim.verdict import Status
 
 

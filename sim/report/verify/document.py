@@ -10,9 +10,9 @@ from typing import Any
 import msgspec
 
 from sim import __version__
-from sim.checks.verify.result import Result, Step, StepRun
 from sim.errors import BadInput
 from sim.report.verify.model import Report
+from sim.result import Result, Step, StepRun
 
 SCHEMA = 1
 FORMAT = "sim-verify"

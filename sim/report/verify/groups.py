@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.report.verify.model import counted
+from sim.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.topology.policy.workloads import WORKLOADS
 from sim.verdict import Fidelity, Status
 

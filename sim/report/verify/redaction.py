@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sim.checks.verify.result import Result
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Result
 from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redact_file, redact_value
 
 _EVERYDAY = "root admin guest user password secret token true false default test local production development staging"

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
 from sim.checks.verify.jobs import job_results
-from sim.checks.verify.result import Origin, Result, Step
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import audit_set
+from sim.result import Origin, Result, Step
 from sim.run.verify.context import Verification
 
 

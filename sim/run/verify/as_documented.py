@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 from sim.checks.verify.documented.differences import differences
 from sim.checks.verify.documented.rules import MISSING, Sides
-from sim.checks.verify.result import Result
 from sim.errors import RigError
 from sim.manifests.discover.inventory import discover
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.result import Result
 from sim.run.verify.context import Verification
 from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
 from sim.topology.policy.manifests import read_policy

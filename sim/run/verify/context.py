@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from sim.checks.verify.result import Replacement, Step
 from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.result import Replacement, Step
 from sim.topology.model import EnvironmentName, Topology
 
 if TYPE_CHECKING:

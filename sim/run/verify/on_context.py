@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
 from sim.backends.kubernetes.drilled import Activity, Work
-from sim.checks.verify.result import Step
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Step
 from sim.run.verify.drills.table import DRILLS
 
 _ACTIVITIES: Mapping[Step, Sequence[Work]] = {

@@ -17,11 +17,11 @@ from sim.checks.verify.against import compare_results
 from sim.checks.verify.live.coverage import coverage_of
 from sim.checks.verify.live.judging import LIVE_STEPS, Evidence, judge_step
 from sim.checks.verify.live.stored_inventory import Places, from_document, to_document
-from sim.checks.verify.result import Result, StepRun
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.report.verify.model import Against, Report
+from sim.result import Result, StepRun
 from sim.topology.load import parse_topology
 
 EVIDENCE_FILE = "evidence.json"

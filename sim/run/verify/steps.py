@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 
 from sim.checks.verify.live.judging import judge_step
-from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
 from sim.errors import SimError
+from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.run.verify.accepted import accepted
 from sim.run.verify.as_documented import as_documented
 from sim.run.verify.context import Verification

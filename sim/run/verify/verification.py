@@ -8,10 +8,10 @@ from datetime import datetime
 
 from sim.checks.verify.acceptance import Acceptance, notes_on
 from sim.checks.verify.live.judging import LIVE_STEPS
-from sim.checks.verify.result import Origin, Result, Step, StepRun, unfinished
 from sim.errors import BadInput, RigError
 from sim.report.verify.model import Report, server_rows
 from sim.report.verify.redaction import Redactor
+from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.run.verify.context import Verification
 from sim.run.verify.saved import OldSide, Saved, save
 from sim.run.verify.sources import Sources

@@ -11,8 +11,9 @@ from sim.backends.kubernetes.resources import Object
 from sim.manifests.audit.answers import Asked, ServerAnswers
 from sim.manifests.discover.containers import at
 from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, mapping
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
 
 _CLASSES = {"priorityClassName": "PriorityClass", "runtimeClassName": "RuntimeClass"}

@@ -13,7 +13,7 @@ from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 
 Item = TypeVar("Item")
 

@@ -12,8 +12,9 @@ from sim.backends.kubernetes.resources import Object
 from sim.manifests.audit.answers import Asked, ServerAnswers
 from sim.manifests.diff.updates import is_recreated
 from sim.manifests.discover.containers import at, requested_bytes
-from sim.manifests.read.objects import ObjectId, Objects
+from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
 
 _ADMISSION = frozenset({"Namespace", "LimitRange", "ResourceQuota"})

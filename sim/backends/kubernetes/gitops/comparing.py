@@ -16,7 +16,7 @@ from sim.backends.kubernetes.health import health_of
 from sim.backends.kubernetes.manifests import identity
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.errors import Refused
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 
 _BOOKKEEPING = ("managedFields", "resourceVersion", "generation")
 _ATTEMPTS = 5

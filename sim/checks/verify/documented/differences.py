@@ -16,7 +16,7 @@ from sim.checks.verify.documented.platform import (
 )
 from sim.checks.verify.documented.rules import Sides, compared
 from sim.checks.verify.documented.workloads import workload_differences
-from sim.checks.verify.result import Result
+from sim.result import Result
 from sim.servers.container import parse_image
 from sim.topology.names import deployment_names
 from sim.topology.policy.objects import NetworkPolicy

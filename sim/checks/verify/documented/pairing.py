@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, Server, Workload
-from sim.servers.container import parse_image
+from sim.manifests.discover.model import Server, Workload
+from sim.servers.container import Container, parse_image
 from sim.servers.store import Section
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "mysql", "mariadb", "cluster"})

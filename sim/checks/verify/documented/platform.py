@@ -9,14 +9,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from sim.checks.verify.documented import rules
 from sim.checks.verify.documented.pairing import Pair
 from sim.checks.verify.documented.rules import Sides, compared
-from sim.checks.verify.result import Result, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, mapping, selector
+from sim.result import Result, Severity
 from sim.servers.container import parse_image
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _Object = tuple[ObjectId, Mapping[str, Plain]]
 _ENFORCE = "pod-security.kubernetes.io/enforce"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Unpack
 
-from sim.checks.verify.result import Details, Result, Rule, Severity, Step
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Result, Rule, Severity, Step
 from sim.topology.model import Topology
 
 _CRITICAL, _ERROR, _WARNING = Severity

@@ -7,9 +7,9 @@ from http import HTTPStatus
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, listed, log_lines
-from sim.checks.verify.result import Details, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Result, Rule, Severity, Step
 from sim.topology.model import Topology
 
 OPEN_BUCKET = Rule(

@@ -8,9 +8,9 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
 from sim.checks.verify.live.survives import of_drills
 from sim.checks.verify.outcome import Coverage, no_evidence
-from sim.checks.verify.result import Origin, Result, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Origin, Result, Step
 
 _AFTER_IT_RAN = frozenset({"CrashLoopBackOff", "OOMKilled", "Unhealthy", "NotListening", "BackoffLimitExceeded"})
 

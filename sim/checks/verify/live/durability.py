@@ -8,11 +8,12 @@ from sim.checks.findings import Findings
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill
 from sim.checks.verify.live.subjects import Subjects
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import FieldPath, Server
+from sim.manifests.discover.model import Server
 from sim.manifests.read.values import entries
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.container import FieldPath
 from sim.verdict import Fidelity
 
 WRITES_LOST = Rule(

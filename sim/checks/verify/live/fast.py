@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, busy_note
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import mapping
+from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.topology.model import Topology
 from sim.verdict import Fidelity
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from sim.backends.probing.model import Reach
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, counted, is_shared, listed
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.store import Section
 from sim.topology.model import Topology
 

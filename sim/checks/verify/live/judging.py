@@ -15,9 +15,9 @@ from sim.checks.verify.live.needs import judge_needs
 from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.subjects import is_shared
 from sim.checks.verify.live.survives import judge_survives, of_drills
-from sim.checks.verify.result import Result, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Result, Step
 from sim.topology.model import Topology
 from sim.verdict import Status
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.verify.result import Origin, Result, Rule, Severity, Step
+from sim.result import Origin, Result, Rule, Severity, Step
 
 
 def left_out_rule(step: Step) -> Rule:

@@ -11,12 +11,12 @@ from sim.backends.probing.model import Reach
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.isolated import canary_doubt
 from sim.checks.verify.live.subjects import Subjects, container_named, counted, is_shared, listed
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Place
 from sim.manifests.read.values import entries
+from sim.result import Details, Origin, Result, Rule, Severity, Step
 
 UNREACHABLE = Rule(
     "host-unreachable",

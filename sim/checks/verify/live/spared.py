@@ -12,8 +12,8 @@ from sim.checks.verify.live.drill_facts import DrillFacts, Loss, Reason
 from sim.checks.verify.live.durability import WRITES_LOST
 from sim.checks.verify.live.left_out import left_out_rule
 from sim.checks.verify.live.subjects import Subjects, container_named
-from sim.checks.verify.result import Details, Origin, Result, Severity, Step
 from sim.history import Observation, only
+from sim.result import Details, Origin, Result, Severity, Step
 
 
 def reason_of(spared: Observation) -> Reason:

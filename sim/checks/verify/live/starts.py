@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, is_shared, log_lines
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import FieldPath, Workload
-from sim.servers.container import parse_image
+from sim.manifests.discover.model import Workload
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.container import FieldPath, parse_image
 from sim.verdict import Fidelity
 
 NOT_STARTED = Rule(

@@ -15,20 +15,12 @@ import msgspec
 from sim.checks.verify.live.needs import similar_service
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, Locator
-from sim.manifests.discover.model import (
-    NOWHERE,
-    Container,
-    Credentials,
-    FieldPath,
-    HostReference,
-    Place,
-    Server,
-    Service,
-    Workload,
-)
-from sim.manifests.read.objects import ObjectId
+from sim.manifests.discover.model import NOWHERE, HostReference, Place, Server, Service, Workload
 from sim.manifests.read.values import entries
+from sim.servers.container import Container, FieldPath
+from sim.servers.login import Credentials
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _OF_OBJECTS = (("spec", "target", "name"), ("spec", "secretName"))
 _OF_CONTAINERS = (("securityContext", "privileged"), ("resources", "limits"))

@@ -12,9 +12,9 @@ from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import WRITES_LOST, judge_ledger, not_drilled, predicted_loss
 from sim.checks.verify.live.spared import judge_spared, reason_of
 from sim.checks.verify.live.subjects import Subjects, busy_note, is_shared, log_lines
-from sim.checks.verify.result import Details, Origin, Result, Rule, Severity, Step
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity, Status
 
 SINGLE_POINT = Rule(

@@ -12,9 +12,9 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import mapping, selector, texts
 from sim.servers.container import parse_image
+from sim.topology.object_id import ObjectId
 
 _ONE_NODE = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 _TARGET = ("spec", "scaleTargetRef")

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.pods import names_single_pods
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import selector
+from sim.topology.object_id import ObjectId
 
 _SELECTOR = ("spec", "selector")
 _WITHOUT_SCALE = frozenset({"Job", "CronJob", "DaemonSet"})

@@ -10,9 +10,9 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.secrets import names_a_secret, passwords_in
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import mapping
 from sim.servers.kinds import STORES
+from sim.topology.object_id import ObjectId
 
 _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\{\{.*|\w+:/.*", re.IGNORECASE)
 _PLACEHOLDER = re.compile(

@@ -12,8 +12,8 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import mapping
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.name_resolution import dns_protocol
 from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, PodPort, Protocol
 

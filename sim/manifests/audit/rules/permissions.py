@@ -9,9 +9,9 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries, mapping, texts
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 _BUILT_IN_ROLES = frozenset({"cluster-admin", "admin", "edit", "view", "extension-apiserver-authentication-reader"})

@@ -8,9 +8,10 @@ from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import Container, Workload
+from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping, texts
+from sim.servers.container import Container
 from sim.topology.marked_yaml import Plain
 
 _ENFORCED = "pod-security.kubernetes.io/enforce"

@@ -11,7 +11,7 @@ from sim.manifests.audit.isolation import by_name_only
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
+from sim.topology.object_id import ObjectId
 from sim.topology.policy import objects as network
 from sim.topology.policy.label_index import LabelIndex
 from sim.topology.policy.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direction, LabelSelector, Peer, Protocol

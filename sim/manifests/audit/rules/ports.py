@@ -12,8 +12,8 @@ from sim.manifests.audit.rules.services import backends, monitored
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 
 _LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
 

@@ -13,8 +13,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import labels, mapping
+from sim.topology.object_id import ObjectId
 from sim.topology.problems import near
 
 _ALWAYS_THERE = frozenset({("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")})

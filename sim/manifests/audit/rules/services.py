@@ -9,9 +9,9 @@ from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import labels, mapping, selector, texts
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.label_index import LabelIndex
 
 _SELECTOR = ("spec", "selector")

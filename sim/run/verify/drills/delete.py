@@ -9,9 +9,9 @@ from sim.backends.kubernetes.permissions import Disruption, permissions
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, first_pods, hit_each
 from sim.run.verify.drills.survey import READ_PDBS, Survey
+from sim.topology.object_id import ObjectId
 
 
 def _aim(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:

@@ -16,13 +16,13 @@ from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.checks.verify.live.survives import DRAINED
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
 from sim.run.verify.drills.survey import READ_PDBS, Survey
 from sim.run.verify.live.causes import why_unschedulable
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.view import controller_of, is_ending
 from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
 
 _ASK_AGAIN_S = 1.0
 _BLOCKED_S = 10.0

@@ -13,9 +13,9 @@ from sim.backends.kubernetes.resources import Object, name_of, uid_of
 from sim.checks.verify.live.drill_facts import DrillFacts, Reason
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.deployed import Deployed
+from sim.topology.object_id import ObjectId
 
 _AT_ONCE = 16
 

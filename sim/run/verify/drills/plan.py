@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.checks.verify.live.drill_facts import Reason
 from sim.manifests.discover.model import Server, Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.drill import Drill, Target
 from sim.run.verify.drills.sparing import reason_to_spare
 from sim.run.verify.drills.survey import Survey
+from sim.topology.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

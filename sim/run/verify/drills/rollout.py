@@ -13,11 +13,11 @@ from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
 from sim.checks.verify.live.drill_facts import DrillFacts, Reason
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, hit_each
 from sim.run.verify.drills.survey import READ_PDBS, Survey
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.view import CONTROLLERS, controller_of, has_ended, is_ready
+from sim.topology.object_id import ObjectId
 
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 _FIELD = f"/spec/template/metadata/annotations/{RESTARTED.replace('/', '~1')}"

@@ -9,13 +9,14 @@ from sim.backends.effects import Effect
 from sim.backends.kubernetes.resources import Object
 from sim.checks.verify.live.drill_facts import Loss, Reason
 from sim.manifests.discover.containers import read_containers
-from sim.manifests.discover.model import Mount, Server, Workload
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.servers import servers_of
 from sim.run.verify.drills.drill import Drill
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.caution import why_spared
 from sim.run.verify.live.mesh import PROXIES
 from sim.run.verify.live.view import has_ended
+from sim.servers.container import Mount
 
 _TEMPORARY = ("emptyDir", "ephemeral")
 _OF_ONE_NODE_OR_POD = frozenset({"hostPath", "csi"})

@@ -11,15 +11,16 @@ from typing import Any
 from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.backends.kubernetes.resources import Object
 from sim.checks.verify.live.subjects import listed
-from sim.checks.verify.result import Replacement
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, Workload
+from sim.manifests.discover.model import Workload
 from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
-from sim.manifests.read.objects import ObjectId
 from sim.manifests.read.values import entries
+from sim.result import Replacement
+from sim.servers.container import Container
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
 from sim.topology.marked_yaml import Plain
+from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity
 
 _NOT_APPLIED = {

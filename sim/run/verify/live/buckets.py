@@ -15,12 +15,13 @@ from sim.checks.verify.live.subjects import listed
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Container, Server
+from sim.manifests.discover.model import Server
 from sim.run.verify.live.caution import why_spared
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledger_keeping import own_suffix
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.stores import login_to
+from sim.servers.container import Container
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.ledger import s3_server
 from sim.servers.store import Section

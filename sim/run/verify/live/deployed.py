@@ -18,13 +18,13 @@ from sim.checks.verify.live.starts import NETWORK_ERROR
 from sim.errors import Refused
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.causes import UNSCHEDULABLE, Cause, cause_of
 from sim.run.verify.live.finding import has_unread_secrets
 from sim.run.verify.live.mesh import mesh_of
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.replication import Replication
 from sim.run.verify.live.view import View
+from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 
 _POLL_S = 0.25

@@ -9,8 +9,8 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.live.view import View
+from sim.topology.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,13 +16,13 @@ from sim.checks.verify.live import operations as ops
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.drills.table import DRILLS
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.stores import backends_of
 from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
 
 _AT_ONCE = 16
 _BACK_S = 180.0

@@ -14,9 +14,9 @@ from sim.backends.kubernetes.probing.prober import full_name
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.preview import own_objects
 from sim.checks.verify.live.drill_facts import Reason
-from sim.checks.verify.result import Step
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
+from sim.result import Step
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.drills.drill import Target
 from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit

@@ -22,7 +22,6 @@ from sim.errors import Refused
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
-from sim.manifests.read.objects import ObjectId
 from sim.record import HISTORY_FILE
 from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
@@ -35,6 +34,7 @@ from sim.run.verify.live.operators import made_by_operators
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.view import View
 from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
 
 _AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
 _STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0

@@ -23,7 +23,6 @@ from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.objects import ObjectId
 from sim.run.verify.context import Verification
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
 from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
@@ -40,6 +39,7 @@ from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.sampling import answering_port, sampling
 from sim.run.verify.live.starting import deployed
 from sim.support.waiting import poll
+from sim.topology.object_id import ObjectId
 
 _WRITES_PER_S = 5.0
 _BEFORE, _AFTER = 15, 3
