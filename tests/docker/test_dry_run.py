@@ -16,7 +16,7 @@ from sim.backends.kubernetes.dry_run.server import bare_api_server
 from sim.cli.diff import diff
 from sim.manifests.audit.audit import REFUSED, Audit, audit_set
 from sim.manifests.read.paths import read_paths
-from tests.unit.audit_mistakes import manifest, service, workload
+from tests.unit.samples.audit_mistakes import manifest, service, workload
 
 _CLAIMS = "volumeClaimTemplates: [{metadata: {name: data}, spec: %s}], serviceName: db"
 _CLAIM = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: %s}}}"

@@ -25,7 +25,7 @@ from sim.backends.containers.engine import connect
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
-from tests.unit.own_programs import EXAMPLE
+from tests.unit.samples.own_programs import EXAMPLE
 
 _TIMEOUT_S = 1200
 _TEAPOT = {"sku": "tea-1", "name": "Teapot", "price_cents": 1900}

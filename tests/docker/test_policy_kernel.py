@@ -37,8 +37,8 @@ from sim.topology.policy.objects import (
 )
 from sim.topology.policy.verdict import oracle_of
 from tests.docker import policy_kernel_pod
-from tests.unit.policy_random import NODE, OUTSIDE, random_cluster
-from tests.unit.test_policy_properties import cluster_of
+from tests.unit.samples.policy_random import NODE, OUTSIDE, random_cluster
+from tests.unit.topology.policy.test_properties import cluster_of
 
 _SETS = 120
 _SEED = 20_240

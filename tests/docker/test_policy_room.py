@@ -15,8 +15,8 @@ from sim.backends.probing.model import NODE, Answer, Edge, Listener, Question, R
 from sim.topology.policy.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
 from sim.topology.policy.verdict import oracle_of
 from tests.docker.bare_room import bare_room
-from tests.unit.policy_random import random_cluster
-from tests.unit.test_policy_properties import cluster_of
+from tests.unit.samples.policy_random import random_cluster
+from tests.unit.topology.policy.test_properties import cluster_of
 
 _SETS = 40
 _SEED = 20_240_607

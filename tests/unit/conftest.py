@@ -11,7 +11,11 @@ _FOLDER = Path(__file__).parent
 
 
 def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
-    groups = {path: path.stem for path in {item.path for item in items} if _FOLDER in path.parents}
+    groups = {
+        path: str(path.relative_to(_FOLDER).with_suffix("")).replace("/", ".")
+        for path in {item.path for item in items}
+        if _FOLDER in path.parents
+    }
     for item in items:
         if item.path in groups:
             item.add_marker(pytest.mark.xdist_group(groups[item.path]))

@@ -12,7 +12,7 @@ from sim.errors import BadInput
 from sim.record import ImageRow, Record, parse_record, read_record
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
-from tests.unit.report_sample import sample_record, sample_topology
+from tests.unit.samples.report_sample import sample_record, sample_topology
 
 
 @pytest.fixture(scope="module")

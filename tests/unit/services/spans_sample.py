@@ -11,7 +11,7 @@ from typing import NamedTuple
 from sim.services.framework.http import listening
 from sim.services.trace_store.endpoints import collector, query
 from sim.services.trace_store.store import MOST_BYTES, TraceStore
-from tests.unit.reserved_ports import reserved_port
+from tests.unit.samples.reserved_ports import reserved_port
 
 
 class Site(NamedTuple):

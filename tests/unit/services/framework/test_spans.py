@@ -14,7 +14,7 @@ from sim.services.framework.sampling import limited, sampler_of
 from sim.services.framework.span_export import MOST_WAITING, SpanExport, exporting_spans
 from sim.services.framework.spans import Span, SpanKind, entering, is_recorded, operation, record, recording_to
 from sim.services.framework.tracing import background_trace, continue_trace, tracing
-from tests.unit.reserved_ports import reserved_port
+from tests.unit.samples.reserved_ports import reserved_port
 from tests.unit.services.spans_sample import trace_store
 
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"

@@ -11,7 +11,7 @@ import pytest
 
 from sim.services.framework.http import listening
 from sim.services.gateway.protocol import LARGEST_HEAD_BYTES, BoundedProtocol
-from tests.unit.reserved_ports import reserved_port
+from tests.unit.samples.reserved_ports import reserved_port
 
 
 class _ShortTimeoutProtocol(BoundedProtocol):

@@ -1,0 +1,114 @@
+"""Secrets are replaced in every file of a run's folder, also in encoded form."""
+
+from __future__ import annotations
+
+import base64
+import html
+import json
+from dataclasses import replace
+from pathlib import Path
+from urllib.parse import quote
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from sim.history import History, Observation, Outcome, read_history
+from sim.record import HISTORY_FILE, Record
+from sim.report.write import write_run
+from sim.support.redaction import MARK, redact, redact_file, redact_value
+from sim.topology.model import Topology
+from sim.verdict import Status
+from tests.unit.samples.report_sample import SECRET, sample_logs, sample_observations, sample_record, sample_topology
+
+ENCODINGS = {
+    "plain": SECRET,
+    "url": quote(SECRET, safe=""),
+    "json": json.dumps(SECRET)[1:-1],
+    "html": html.escape(SECRET),
+    "base64": base64.b64encode(SECRET.encode()).decode().rstrip("="),
+}
+
+
+@pytest.fixture(scope="module")
+def topology() -> Topology:
+    return sample_topology()
+
+
+@pytest.mark.parametrize("encoded", ENCODINGS.values(), ids=ENCODINGS)
+def test_secret_is_redacted_in_each_encoding(encoded: str) -> None:
+    assert redact(f"before {encoded} after", [SECRET]) == f"before {MARK} after"
+
+
+def test_longer_of_two_secrets_with_the_same_beginning_is_redacted_whole() -> None:
+    for secrets in (["hunter", "hunter2000"], ["hunter2000", "hunter"]):
+        assert redact("hunter2000 and hunter", secrets) == f"{MARK} and {MARK}"
+
+
+def test_regular_expression_characters_in_a_secret_are_literal() -> None:
+    assert redact("aXXb a.*b", ["a.*b"]) == f"aXXb {MARK}"
+
+
+def test_values_of_up_to_three_characters_are_not_redacted() -> None:
+    """An unset password would otherwise match everywhere in a log."""
+    assert redact("a log", ["", "a", "log"]) == "a log"
+
+
+@given(st.text(), st.lists(st.text(alphabet='abcdefghij0123456789+/&%"\\', min_size=6), max_size=4))
+def test_no_given_secret_remains_in_any_text(text: str, secrets: list[str]) -> None:
+    clean = redact(text.join(["", *secrets, ""]), secrets)
+    assert not [s for s in secrets if s in clean.replace(MARK, "\0")]
+
+
+def test_every_string_of_a_record_is_redacted_and_nothing_else_changes(topology: Topology) -> None:
+    record = sample_record(topology)
+    tainted = replace(
+        record,
+        scenarios=(replace(record.scenarios[0], reason=f"x {SECRET}", evidence=(SECRET,), numbers={SECRET: 1.0}),),
+        departures=(replace(record.departures[0], what=SECRET),),
+    )
+    clean = redact_value(tainted, [SECRET])
+    assert SECRET not in clean.to_json()
+    assert clean.scenarios[0].verdict is Status.PASS
+    assert redact_value(record, ["never-there"]) == record
+
+
+def test_secret_in_a_history_file_is_replaced_and_its_lines_stay_readable(tmp_path: Path) -> None:
+    path = tmp_path / "h.jsonl"
+    history = History(path)
+    for detail in ({"dsn": f"mysql://u:{SECRET}@h"}, {"fine": "\udcff"}):
+        history.append(Observation(1.0, "a/b", "rig", "login", "x", Outcome.OK, detail))
+    history.close()
+    assert redact_file(path, [SECRET])
+    assert [o.detail for o in read_history(path)] == [{"dsn": f"mysql://u:{MARK}@h"}, {"fine": "\udcff"}]
+    assert not redact_file(path, [SECRET])
+    assert [p.name for p in tmp_path.iterdir()] == ["h.jsonl"]
+
+
+def test_no_file_of_a_run_contains_a_secret_in_any_encoding(tmp_path: Path, topology: Topology) -> None:
+    """The secret is put into a log, the reasons, the evidence, an observation and the history."""
+    record: Record = sample_record(topology)
+    tainted = replace(
+        record,
+        scenarios=tuple(replace(r, reason=f"said {SECRET}", evidence=(f"got {SECRET}",)) for r in record.scenarios),
+    )
+    planted = Observation(
+        3.0,
+        "isolation/databases",
+        "c",
+        "login",
+        f"db-{SECRET}",
+        Outcome.OK,
+        {"user": SECRET, "owner": True, "code": "0"},
+    )
+    history = History(tmp_path / HISTORY_FILE)
+    history.append(planted)
+    history.close()
+    observations = [*sample_observations(topology), planted]
+    write_run(tmp_path, tainted, observations, sample_logs(), [SECRET], topology=topology)
+    files = [p for p in tmp_path.rglob("*") if p.is_file()]
+    assert {"record.json", "junit.xml", "index.html", "minio.log", HISTORY_FILE} <= {p.name for p in files}
+    for path in files:
+        text = path.read_text(encoding="utf-8")
+        assert not [kind for kind, encoded in ENCODINGS.items() if encoded in text], path.name
+    assert MARK in (tmp_path / "logs/minio.log").read_text(encoding="utf-8")

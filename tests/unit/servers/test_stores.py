@@ -1,0 +1,187 @@
+"""What the servers' records read from manifests, and what is said of a server that no ledger was written to."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from sim.checks.verify.accounts import account_results
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.durability import judge_ledger
+from sim.checks.verify.live.fast import judge_fast
+from sim.checks.verify.live.subjects import Subjects
+from sim.errors import Refused
+from sim.history import Outcome
+from sim.servers.kinds import STORES
+from sim.servers.store import ONLY_TLS
+from sim.verdict import Status
+from tests.unit.samples.stores_sample import audited, on_pvc, server_of
+from tests.unit.samples.verify_live_sample import deployment, env, inventory_of, made, outcomes, seen, subject
+
+
+def _ports(*numbers):
+    return [{"containerPort": number} for number in numbers]
+
+
+def _configured(image, path, text, **own):
+    """A server with one configuration file."""
+    folder, _, name = path.rpartition("/")
+    pod = {"volumes": [{"name": "settings", "configMap": {"name": "settings"}}]}
+    server = deployment("db", image, 1, pod, volumeMounts=[{"name": "settings", "mountPath": folder}], **own)
+    return server, made("ConfigMap", "settings", data={name: text})
+
+
+@pytest.mark.parametrize(
+    ("objects", "port", "obstacle", "is_guess"),
+    [
+        ([deployment("db", "redis:7", args=["--port", "0", "--tls-port", "6380"])], 6380, ONLY_TLS, False),
+        ([deployment("db", "redis:7", args=["--tls-port", "6380"])], 6379, "", False),
+        ([deployment("db", "rabbitmq:4", ports=_ports(5671, 15671))], 5671, ONLY_TLS, False),
+        (_configured("rabbitmq:4", "/etc/rabbitmq/rabbitmq.conf", "listeners.tcp = none"), 5671, ONLY_TLS, False),
+        ([deployment("db", "rabbitmq:4", ports=_ports(15672))], 5672, "", False),
+        ([deployment("db", "mysql:8.0", env=env(MYSQL_TCP_PORT="3307"))], 3307, "", False),
+        ([deployment("db", "redis:7", args=["/made/by/init.conf"], ports=_ports(7000))], 7000, "", True),
+        ([deployment("db", "redis:7", args=["/made/by/init.conf"], ports=_ports(6379))], 6379, "", False),
+    ],
+)
+def test_the_port_is_read_or_marked_as_a_guess(objects, port, obstacle, is_guess):
+    server = server_of(*objects)
+    assert (server.port, server.obstacle, server.port_is_guess) == (port, obstacle, is_guess)
+
+
+@pytest.mark.parametrize(
+    ("image", "right", "wrong"),
+    [
+        ("mysql:8.4", "/var/lib/mysql", "/var/lib"),
+        ("mariadb:11", "/var/lib/mysql/", "/bitnami/mysql"),
+        ("bitnami/mysql:8.0", "/bitnami/mysql", "/var/lib/mysql"),
+        ("bitnamilegacy/mariadb:11", "/bitnami/mariadb", "/var/lib/mysql"),
+        ("rabbitmq:4", "/var/lib/rabbitmq", "/var/log/rabbitmq"),
+        ("bitnami/rabbitmq:4", "/opt/bitnami/rabbitmq/.rabbitmq/mnesia", "/var/lib/rabbitmq"),
+        ("bitnami/minio", "/bitnami/minio/data", "/export"),
+        ("mongo:7", "/data/db", "/data"),
+        ("bitnami/mongodb:7", "/bitnami/mongodb", "/data/db"),
+        ("kafka:3.8", "/var/lib/kafka", "/backup"),
+        ("elasticsearch:8.15.0", "/usr/share/elasticsearch/data", "/backup"),
+    ],
+)
+def test_a_volume_counts_only_at_the_data_directory(image, right, wrong):
+    assert (audited(on_pvc(image, right)), audited(on_pvc(image, wrong))) == ([], ["data-not-persistent"])
+
+
+def test_somebody_elses_image_may_keep_its_data_on_the_volume_that_it_has():
+    assert audited(on_pvc("samples/cassandra:v14", "/cassandra_data")) == []
+    assert audited(deployment("db", "samples/cassandra:v14")) == ["data-not-persistent"]
+
+
+@pytest.mark.parametrize(("arguments", "found"), [(["-js"], ["data-not-persistent"]), ([], [])])
+def test_nats_keeps_data_only_with_jetstream(arguments, found):
+    assert audited(deployment("bus", "nats:2", args=arguments)) == found
+
+
+@pytest.mark.parametrize(
+    ("version", "kind", "spec", "software", "lost"),
+    [
+        ("k8s.mariadb.com/v1alpha1", "MariaDB", {"storage": {"ephemeral": True}}, "mariadb", True),
+        ("k8s.mariadb.com/v1alpha1", "MariaDB", {"storage": {"ephemeral": False, "size": "1Gi"}}, "mariadb", False),
+        ("postgresql.cnpg.io/v1", "Cluster", {"instances": 3}, "postgresql", False),
+        ("kafka.strimzi.io/v1beta2", "KafkaNodePool", {"storage": {"type": "ephemeral"}}, "kafka", True),
+        ("kafka.strimzi.io/v1beta2", "KafkaNodePool", {"storage": {"type": "jbod"}}, "kafka", False),
+        (
+            "psmdb.percona.com/v1",
+            "PerconaServerMongoDB",
+            {"replsets": [{"volumeSpec": {"emptyDir": {}}}]},
+            "mongodb",
+            True,
+        ),
+        ("psmdb.percona.com/v1", "PerconaServerMongoDB", "no mapping", "mongodb", False),
+    ],
+)
+def test_an_operators_resource_is_a_server(version, kind, spec, software, lost):
+    resource = made(kind, "db", version, spec=spec)
+    assert (server_of(resource).software, audited(resource)) == (software, ["data-not-persistent"] * lost)
+
+
+@pytest.mark.parametrize(
+    ("found", "software"),
+    [
+        (deployment("db", "acme/orders:1", ports=_ports(3306, 8080), env=env(MARIADB_ROOT_PASSWORD="x")), "mariadb"),
+        (on_pvc("acme/orders:1", "/var/lib/mysql", env=env(MYSQL_ROOT_PASSWORD="x")), "mysql"),
+        (deployment("web", "acme/orders:1", env=env(MYSQL_ROOT_PASSWORD="x")), None),
+        (deployment("kafka-consumer", "acme/kafka-consumer:1", ports=_ports(9092)), None),
+        (deployment("db", "acme/users-db:1", ports=_ports(27017)), "mongodb"),
+        (deployment("db", "acme/our-elasticsearch:1", ports=_ports(9200, 9300)), "elasticsearch"),
+        (on_pvc("acme/ledger:1", "/var/lib/postgresql/data", ports=_ports(5432)), "postgresql"),
+        (on_pvc("acme/php:1", "/data", ports=_ports(9000)), None),
+        (made("Cluster", "db", "cluster.x-k8s.io/v1beta1"), None),
+        (deployment("watch", "redis:7", command=["sh", "-c", "cp /a /b\nexec redis-sentinel /b"]), None),
+        (deployment("watch", "redis:7", args=["/etc/own.conf"], ports=_ports(26379)), None),
+        (deployment("db", "redis:7", command=["sh", "-c", "redis-cli -h redis-sentinel ping; redis-server"]), "redis"),
+    ],
+)
+def test_derived_images_are_servers_and_their_companions_are_not(found, software):
+    assert [each.software for each in inventory_of(found).stateful] == [software] * bool(software)
+
+
+def test_a_known_image_wins_over_a_sidecar_with_its_variables():
+    database = on_pvc("acme/snapshots:1", "/var/lib/mysql", env=env(MYSQL_ROOT_PASSWORD="x"))
+    database["spec"]["template"]["spec"]["containers"].append({"name": "server", "image": "mysql:8.0"})
+    assert server_of(database).container.name == "server"
+
+
+@pytest.mark.parametrize(("text", "found"), [("maxmemory 64mb", [("warning", "db")]), ("aclfile /users.acl", [])])
+def test_a_configuration_without_a_password_leaves_redis_open(text, found):
+    objects = _configured("redis:7", "/etc/redis/redis.conf", text, args=["/etc/redis/redis.conf"])
+    assert outcomes(account_results(inventory_of(*objects)), "server-password-weak") == found
+
+
+@pytest.mark.parametrize(("value", "loses"), [("0", True), ("1", False), ("2", False)])
+def test_mysql_that_acknowledges_before_it_writes_loses_in_a_crash(value, loses):
+    server = server_of(deployment("db", "mariadb:11", args=[f"--innodb-flush-log-at-trx-commit={value}"]))
+    assert bool(server.durability.lost_in_crash) is loses
+
+
+@pytest.mark.parametrize(
+    ("software", "about_the_session", "about_the_data"),
+    [("mysql", "1040 1045 3159", "1712 1812"), ("postgresql", "53300 28P01", "XX001"), ("rabbitmq", "403", "541")],
+)
+def test_a_limit_or_a_refused_login_shows_no_damage(software, about_the_session, about_the_data):
+    shows_damage = STORES[software].ledger.access.shows_damage
+    assert not any(shows_damage(Refused("", code)) for code in about_the_session.split())
+    assert all(shows_damage(Refused("", code)) for code in about_the_data.split())
+
+
+def _unwritten(server, *, real=True):
+    before = seen(ops.SUBJECT, server, fidelity="documented", real_server=real)
+    skipped = replace(seen(ops.LEDGER, server, message="sim has no client"), outcome=Outcome.INDETERMINATE)
+    (result,) = judge_ledger(before, [skipped] * real, [], Subjects(inventory_of(server)))
+    return result
+
+
+@pytest.mark.parametrize("real", [True, False])
+def test_a_database_without_a_volume_is_critical_even_undrilled(real):
+    result = _unwritten(deployment("db", "mongo:7"), real=real)
+    assert (result.status, result.severity) == (Status.FAIL, "critical")
+    assert result.message.startswith("Predicted, not drilled: MongoDB loses")
+
+
+@pytest.mark.parametrize(
+    "server", [on_pvc("mongo:7", "/data/db"), deployment("db", "elasticsearch:8", 3), deployment("db", "redis:7")]
+)
+def test_another_undrilled_server_is_not_checked(server):
+    result = _unwritten(server)
+    assert (result.status, result.beyond_fidelity) == (Status.UNKNOWN, True)
+    assert result.message == "Its writes were not checked: sim has no client."
+
+
+def test_a_rate_is_listed_only_for_the_server_that_was_measured():
+    one, twin = deployment("one", "mysql:8.0"), deployment("twin", "mysql:8.0")
+    figures = {"connections": 4, "duration_s": 3, "acknowledged": 300, "failed": 0, "p99_s": 0.01, "restarts": 0}
+    history = [
+        seen(ops.RATE, one, fidelity="documented", message="", **figures),
+        seen(ops.RATE, twin, same_as=subject(one)),
+    ]
+    (result,) = judge_fast(history, inventory_of(one, twin), None)
+    assert (result.status, result.subject) == (Status.PASS, subject(one))
+    assert "not measured, with the same image, settings and limits: twin" in result.evidence

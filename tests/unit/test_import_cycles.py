@@ -1,0 +1,26 @@
+"""No file imports itself by way of others: not for its types either, nor inside a function."""
+
+from __future__ import annotations
+
+from graphlib import CycleError, TopologicalSorter
+
+import grimp
+
+
+def _cycle(imports):
+    try:
+        TopologicalSorter(imports).prepare()
+    except CycleError as error:
+        return error.args[1]
+    return []
+
+
+def test_no_file_is_part_of_an_import_cycle():
+    graph = grimp.build_graph("sim", "scenarios", cache_dir=None)
+    imports = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
+    assert len(imports) > 1000
+    assert _cycle(imports) == []
+
+
+def test_a_cycle_is_found():
+    assert set(_cycle({"a": {"b"}, "b": {"c"}, "c": {"a"}, "d": {"a"}})) == {"a", "b", "c"}
