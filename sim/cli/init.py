@@ -14,13 +14,13 @@ from sim.cli.output_file import write_output
 from sim.cli.spinner import say, spinner
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import discover
-from sim.manifests.discover.model import Place
 from sim.manifests.first_topology.compose import compose_file, read_compose
 from sim.manifests.first_topology.drafting import Drafted, draft_topology
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.paths import read_paths
+from sim.result import Place
 from sim.support import project
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from urllib.parse import unquote
 
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import HostReference, Place, Server, Workload
+from sim.manifests.discover.model import HostReference, Server, Workload
 from sim.manifests.read.values import entries, mapping
-from sim.result import Result, Rule, Severity, Step
+from sim.result import Place, Result, Rule, Severity, Step
 from sim.servers.container import Container, Value, text_of
 from sim.servers.kinds import STORES
 

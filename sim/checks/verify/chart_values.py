@@ -7,11 +7,10 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from sim.manifests.discover.model import Place
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, ManifestSet
 from sim.manifests.read.values import entries, mapping
-from sim.result import Result, Rule, Severity, Step
+from sim.result import Place, Result, Rule, Severity, Step
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
 

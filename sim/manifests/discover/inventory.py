@@ -8,12 +8,13 @@ from dataclasses import dataclass, field
 
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import host_references
-from sim.manifests.discover.model import NOWHERE, HostReference, Place, Server, Service, Workload
+from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.discover.operated import operated_servers
 from sim.manifests.discover.secrets import secret_values
 from sim.manifests.discover.servers import servers_of
 from sim.manifests.discover.workloads import read_services, read_workloads
 from sim.manifests.read.objects import Objects
+from sim.result import NOWHERE, Place
 from sim.servers.container import FieldPath
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId

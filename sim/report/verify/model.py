@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from sim.checks.verify.against import Changes
 from sim.checks.verify.outcome import Coverage, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Place
-from sim.result import Replacement, Result, Severity, Step, StepRun
+from sim.result import Place, Replacement, Result, Severity, Step, StepRun
 from sim.verdict import Status
 
 

@@ -18,11 +18,11 @@ import psutil
 
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory, discover
-from sim.manifests.discover.model import NOWHERE, Place
 from sim.manifests.discover.secrets import secrets_in_text
 from sim.manifests.read.charts import CHART_FILE, ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
+from sim.result import NOWHERE, Place
 from sim.servers.container import FieldPath
 from sim.support.programs import program_path
 from sim.topology.model import EnvironmentName, Topology

@@ -7,8 +7,7 @@ from typing import Any
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory, discover
-from sim.manifests.discover.model import Place
-from sim.result import Result
+from sim.result import Place, Result
 from sim.topology.object_id import ObjectId
 
 Object = dict[str, Any]

@@ -11,9 +11,8 @@ from sim.checks.verify.documented.platform import listed
 from sim.checks.verify.documented.rules import Sides, compared
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Place
 from sim.manifests.read.values import labels
-from sim.result import Result, Severity
+from sim.result import Place, Result, Severity
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import Cluster, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
 from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of

@@ -9,9 +9,9 @@ from sim.checks.verify.documented import rules
 from sim.checks.verify.documented.pairing import Pair, Part
 from sim.checks.verify.documented.rules import Sides, compared
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.model import Place, Server
+from sim.manifests.discover.model import Server
 from sim.manifests.read.values import amount, entries
-from sim.result import Result, Severity
+from sim.result import Place, Result, Severity
 from sim.servers.container import Container, FieldPath, Value, parse_image
 from sim.servers.store import Section
 from sim.topology.quantities import format_cpu, format_memory

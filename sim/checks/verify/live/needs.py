@@ -14,9 +14,9 @@ from sim.checks.verify.live.subjects import Subjects, container_named, counted, 
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import HostReference, Place
+from sim.manifests.discover.model import HostReference
 from sim.manifests.read.values import entries
-from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.result import Details, Origin, Place, Result, Rule, Severity, Step
 
 UNREACHABLE = Rule(
     "host-unreachable",

@@ -15,8 +15,9 @@ import msgspec
 from sim.checks.verify.live.needs import similar_service
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, Locator
-from sim.manifests.discover.model import NOWHERE, HostReference, Place, Server, Service, Workload
+from sim.manifests.discover.model import HostReference, Server, Service, Workload
 from sim.manifests.read.values import entries
+from sim.result import NOWHERE, Place
 from sim.servers.container import Container, FieldPath
 from sim.servers.login import Credentials
 from sim.topology.marked_yaml import Plain

@@ -9,7 +9,8 @@ from sim.checks.findings import is_busy
 from sim.checks.verify.live import operations as ops
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import NOWHERE, Place, Workload
+from sim.manifests.discover.model import Workload
+from sim.result import NOWHERE, Place
 from sim.servers.container import Container
 from sim.topology.policy.kinds import decides_elsewhere
 
