@@ -2,9 +2,18 @@
 
 from __future__ import annotations
 
+import json
+import subprocess
+import sys
 from graphlib import CycleError, TopologicalSorter
+from pathlib import Path
 
-import grimp
+# In a new process: in this one, the name "scenarios" may already stand for sim.scenarios.
+_IMPORTS = """
+import grimp, json
+graph = grimp.build_graph("sim", "scenarios", cache_dir=None)
+print(json.dumps({module: list(graph.find_modules_directly_imported_by(module)) for module in graph.modules}))
+"""
 
 
 def _cycle(imports):
@@ -16,8 +25,7 @@ def _cycle(imports):
 
 
 def test_no_file_is_part_of_an_import_cycle():
-    graph = grimp.build_graph("sim", "scenarios", cache_dir=None)
-    imports = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
+    imports = json.loads(subprocess.check_output([sys.executable, "-c", _IMPORTS], cwd=Path(__file__).parents[2]))
     assert len(imports) > 1000
     assert _cycle(imports) == []
 
