@@ -34,6 +34,7 @@ from tests.docker.users_data import Server, UsersData
 
 _SHOP, _MESSAGING = "e-commerce-dev", "e-commerce-messaging"
 _DATABASE, _TOO_WIDE = "auth-service-mysql", "orders-service"
+_DISPOSABLE = ("--disposable", _SHOP, "--disposable", _MESSAGING)
 _HELD = ("--scenarios", str(Path(__file__).with_name("context_scenarios")))
 """They come last and wait, so that even a fast machine does not finish before the run is stopped."""
 _TIMEOUT_S = 1200
@@ -196,6 +197,20 @@ def test_ctrl_c_ends_a_run_and_nothing_is_harmed(team: _Team) -> None:
 
     assert (process.returncode, "NOT UNDONE" in printed) == (130, False), printed
     assert team.record().interrupted
+    team.assert_unharmed()
+
+
+def test_removing_the_label_ends_the_mutants_after_their_undo(team: _Team) -> None:
+    code, printed = team.run("held/mutant", *_HELD)
+    assert (code, "--disposable" in printed) == (2, True), printed
+
+    with team.start("held/mutant", *_HELD, *_DISPOSABLE) as process:
+        team.wait_until_it_owes("the wait", process)
+        team.kube("label", "namespace", _SHOP, f"{LABEL}-")
+        printed = process.communicate(timeout=_TIMEOUT_S)[0]
+    team.kube("label", "namespace", _SHOP, f"{LABEL}=allowed")
+
+    assert (process.returncode, "lost its label" in printed) == (3, True), printed
     team.assert_unharmed()
 
 

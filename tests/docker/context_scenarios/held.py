@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
+from sim.scenarios.isolation import mutations
+from sim.scenarios.isolation.mutant import play
+
 from sim.history import Outcome
 from sim.scenario import Effect, Scenario, ScenarioContext
 from sim.support.waiting import poll
@@ -30,9 +33,26 @@ def _with_an_account(context: ScenarioContext) -> None:
         _wait_for_the_stop(context)
 
 
+def _with_mutants(context: ScenarioContext) -> None:
+    """Two of each kind and those of one broker user are applied and undone. Redis without a password is held."""
+    counted: dict[str, int] = {}
+    users = context.servers.cache_access().users
+    for make in mutations.MAKERS:
+        for mutant in make(context):
+            counted[mutant.operator] = counted.get(mutant.operator, 0) + 1
+            if mutant.name == "cache: default nopass":
+                with context.undoing(f"this no longer holds: {mutant.name}", mutant.undo):
+                    mutant.loosen()
+                    with context.undoing("the object of the wait is gone", lambda: None):
+                        poll(lambda: not users(), context.clock, deadline_s=_LONGER_THAN_ANY_TEST_S, poll_s=0.5)
+            elif counted[mutant.operator] <= 2 or mutant.name.startswith("broker: orders-service"):
+                play(context, {}, [replace(mutant, probes={})])
+
+
 _ACCOUNT_HELD = Scenario(
     "held/account", "It waits.", "1", ("redis", "rabbitmq"), _with_an_account, lambda _: passed("x")
 )
 SCENARIOS = [
     replace(_ACCOUNT_HELD, effect=Effect.ADDS_TEST_DATA),
+    replace(_ACCOUNT_HELD, name="held/mutant", needs=mutations.MUTATIONS.needs, run=_with_mutants),
 ]
