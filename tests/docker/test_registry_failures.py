@@ -30,7 +30,7 @@ _PASSWORD, _WRONG = secrets.token_hex(8), secrets.token_hex(8)
 
 
 def _basic(password: str) -> str:
-    return base64.b64encode(f"anna:{password}".encode()).decode()
+    return base64.b64encode(f"puller:{password}".encode()).decode()
 
 
 def _digest(content: bytes) -> str:

@@ -18,7 +18,7 @@ _DOCUMENTED = {"mysql": "8.0.", "rabbitmq": "3.12.", "redis": "7.4.", "object-st
 @needs_a_second_engine
 def test_the_main_job_passes_on_pulled_images(tmp_path: Path) -> None:
     password = secrets.token_hex(12)
-    login = base64.b64encode(f"anna:{password}".encode()).decode()
+    login = base64.b64encode(f"puller:{password}".encode()).decode()
     (tmp_path / "config.json").write_text(json.dumps({"auths": {"docker.io": {"auth": login}}}))
     lock, options = load_lock(), {"cwd": tmp_path, "env": {"DOCKER_CONFIG": str(tmp_path)}}
     with engine_with_look_alikes() as (engine, _):
