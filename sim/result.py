@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TypedDict, Unpack
 
@@ -154,6 +154,11 @@ class StepRun:
     step: Step
     results: tuple[Result, ...]
     duration_s: float = 0.0
+
+
+def measured(predicted: Rule) -> Rule:
+    """A rule of step 1 as a drill answers it. Its result takes the place of the one with the same key."""
+    return replace(predicted, step=Step.SURVIVES)
 
 
 def unfinished(step: Step) -> Rule:

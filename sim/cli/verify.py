@@ -72,6 +72,7 @@ _WIDEST = 110
     "--only", multiple=True, metavar="STEPS", help="Run only these steps, by name or number: 1,2 or survives."
 )
 @click.option("--skip", multiple=True, metavar="STEPS", help="Leave these steps out.")
+@click.option("--drills", multiple=True, metavar="NAMES", help="Step 5 runs only these drills: rollout,power-loss.")
 @click.option(
     "--against",
     multiple=True,
@@ -155,6 +156,7 @@ def verify_manifests(**given: Any) -> int:
         given["keep"],
         options.named_images(given["images"]),
         given["workers"] or 0,
+        drills=_chosen_drills(given, steps),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
     with _progress() as progress:
@@ -181,6 +183,7 @@ def verify_manifests(**given: Any) -> int:
             context.topology_text = document.text if document else ""
             context.local_command = sources.command() + " --no-topology" * (topology is None)
             context.notes += [f"on {live.shared.consent}"] if live.shared else []
+            context.notes += [f"step 5 ran only these drills: {', '.join(live.drills)}"] * bool(live.drills)
             if topology is not None:
                 context.documented = _documented(
                     given["topology_path"], topology, environment, soon=Step.DOCUMENTED in steps
@@ -237,6 +240,28 @@ def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool
     if not left:
         raise BadInput("No step is left to run.", next_step="other --only or --skip; step 2 needs a topology")
     return tuple(step for step in Step if step in left)
+
+
+def _chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, ...]:
+    names = tuple(dict.fromkeys(options.split_names(*given["drills"])))
+    if not given["drills"]:
+        return ()
+    from sim.run.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+
+    known = {each.option: each for each in DRILLS}
+    if Step.SURVIVES not in steps:
+        raise BadInput(
+            "--drills is for step 5, which is left out.", next_step="add it to --only, or leave --drills out"
+        )
+    for name in names or ("",):
+        if name not in known:
+            raise BadInput(f"There is no drill {name!r}{suggest(name, known)}.", next_step=", ".join(known))
+        if (given["context_name"] or given["print_role"]) and known[name].permissions is None:
+            raise BadInput(
+                f"The drill {name} runs only on a cluster of sim's own: it could harm yours.",
+                next_step=f"leave out --context, or choose among {', '.join(n for n in known if known[n].permissions)}",
+            )
+    return names
 
 
 def _refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:

@@ -22,7 +22,7 @@ from sim.run.verify.on_context import activities_of, namespaces_of
 
 def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
     """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
-    activities = activities_of(steps)
+    activities = activities_of(steps, live.drills)
     if not activities:
         raise BadInput("Steps 1 and 2 use no cluster of yours.", next_step="add a later step, or leave out --context")
     if given["print_role"]:

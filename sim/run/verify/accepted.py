@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
 from sim.checks.verify.jobs import job_results
+from sim.checks.verify.predicted.table import PREDICTIONS
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import audit_set
@@ -35,6 +36,7 @@ def accepted(context: Verification) -> Iterator[Result]:
     context.notes += found.notes
     yield from account_results(context.inventory)
     yield from job_results(context.inventory)
+    yield from (result for predict in PREDICTIONS for result in predict(context.inventory))
     yield from chart_value_results(context.manifests, context.values, context.base)
 
 

@@ -26,7 +26,7 @@ class LiveOptions:
     """The options of the steps that run on a cluster. ``images`` maps a workload or an image to the image to run.
 
     ``shared``: what may be done in the user's own cluster; None for one that sim starts. ``workers``: how many pods
-    send the HTTP load; with 0 this process does.
+    send the HTTP load; with 0 this process does. ``drills``: those that ``--drills`` names; empty for all.
     """
 
     seed: int = 0
@@ -36,6 +36,7 @@ class LiveOptions:
     images: Mapping[str, str] = field(default_factory=dict)
     workers: int = 0
     shared: Remit | None = None
+    drills: tuple[str, ...] = ()
 
 
 @dataclass

@@ -8,20 +8,21 @@ from collections.abc import Iterator, Mapping, Sequence
 from sim.backends.kubernetes.drilled import Activity, Work
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
-from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.drills.table import permissions_of
 
 _ACTIVITIES: Mapping[Step, Sequence[Work]] = {
     Step.STARTS: (),
     Step.ISOLATED: (Activity.PROBE, Activity.LEDGERS),
-    Step.SURVIVES: (Activity.LEDGERS, *(each.permissions for each in DRILLS)),
+    Step.SURVIVES: (Activity.LEDGERS,),
     Step.FAST: (Activity.LOAD,),
 }
 
 
-def activities_of(steps: Sequence[Step]) -> tuple[Work, ...]:
+def activities_of(steps: Sequence[Step], drills: Sequence[str] = ()) -> tuple[Work, ...]:
     """Empty if no step uses a cluster."""
     live = [step for step in steps if step in _ACTIVITIES]
-    return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *_ACTIVITIES[step])))
+    needs = {**_ACTIVITIES, Step.SURVIVES: (*_ACTIVITIES[Step.SURVIVES], *permissions_of(drills))}
+    return tuple(dict.fromkeys(each for step in live for each in (Activity.OBSERVE, *needs[step])))
 
 
 def namespaces_of(inventory: Inventory) -> Iterator[str]:

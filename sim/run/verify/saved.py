@@ -17,6 +17,7 @@ from sim.checks.verify.against import compare_results
 from sim.checks.verify.live.coverage import coverage_of
 from sim.checks.verify.live.judging import LIVE_STEPS, Evidence, judge_step
 from sim.checks.verify.live.stored_inventory import Places, from_document, to_document
+from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
@@ -57,7 +58,9 @@ class Saved:
 
     def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
         """With accepted findings, the comparison and the coverage."""
-        runs = [replace(run, results=with_acceptances(run.results, self.acceptances, self.today)) for run in runs]
+        runs = [
+            replace(run, results=with_acceptances(run.results, self.acceptances, self.today)) for run in settled(runs)
+        ]
         against, results = None, [each for run in runs for each in run.results]
         if old := self.old:
             against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))

@@ -8,6 +8,7 @@ from datetime import datetime
 
 from sim.checks.verify.acceptance import Acceptance, notes_on
 from sim.checks.verify.live.judging import LIVE_STEPS
+from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput, RigError
 from sim.report.verify.model import Report, server_rows
 from sim.report.verify.redaction import Redactor
@@ -51,10 +52,12 @@ def verify(
     runs = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
     today, old_side = datetime.now().astimezone().date(), None
     notes = [*context.manifests.notes, *context.notes]
-    all_steps = len(context.steps) == len(Step) and not interrupted
+    all_steps = len(context.steps) == len(Step) and not interrupted and not context.options.drills
     notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps)
     if baseline and not interrupted:
-        old_side = OldSide(baseline.name, tuple(redactor.results(_results(before))), not context.manifests.failures)
+        old_side = OldSide(
+            baseline.name, tuple(redactor.results(_results(settled(before)))), not context.manifests.failures
+        )
         notes += (
             f"{baseline.name} was not read whole: {each.message}" for each in (old.manifests.failures if old else ())
         )

@@ -91,6 +91,8 @@ def test_a_broken_file_is_a_finding_and_the_rest_is_verified() -> None:
     ("more", "said"),
     [
         (("--only", "survive"), "did you mean 'survives'"),
+        (("--drills", "rollout"), "step 5, which is left out"),
+        (("--only", "5", "--drills", "rolout"), "did you mean 'rollout'"),
         (("--skip", "1"), "No step is left"),
         (("--env", "production"), "contradicts"),
         (("--against", "no-such-thing"), "neither a path nor a Git revision"),

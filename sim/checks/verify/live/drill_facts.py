@@ -10,13 +10,17 @@ class DrillFacts:
     """``when`` ends the sentence "Rows were lost when …". ``not_back`` says that the workload did not recover.
 
     ``replaces_pod``: the pod is shut down and a new one is created. Otherwise its container crashes and restarts.
-    ``all_at_once_fix`` is for a workload that loses all its pods at the same time.
+    ``all_at_once_fix`` is for a workload that loses all its pods at the same time. With ``stops_all_pods`` that is
+    the fault itself, and its downtime is no finding. Without ``judges_recovery``, a check of the drill's own says why
+    a workload did not come back.
     """
 
     when: str
     replaces_pod: bool = True
     not_back: str = ""
     all_at_once_fix: str = ""
+    stops_all_pods: bool = False
+    judges_recovery: bool = True
 
 
 @dataclass(frozen=True, slots=True)

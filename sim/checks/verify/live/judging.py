@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
@@ -23,6 +23,8 @@ from sim.verdict import Status
 
 LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
+DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Result]]] = (judge_survives,)
+"""The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +68,8 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
             yield from judge_needs(seen, inventory)
     elif step is Step.SURVIVES:
         before = [each for each in started if each.op in {ops.CLUSTER, ops.START}]
-        yield from judge_survives([*before, *of_drills(evidence.observations)], inventory)
+        drilled = [*before, *of_drills(evidence.observations)]
+        yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
     elif not is_shared(seen) or only(seen, ops.HTTP_LOAD):
         yield from judge_fast(seen, inventory, topology)
 

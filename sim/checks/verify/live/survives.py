@@ -97,7 +97,7 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
                 each for each in of_ledger if each.aspect or each.rule is not WRITES_LOST or subject not in predicted
             )
         yield from _recoveries(before, drills, subjects)
-        done = [each for each in drills if each.took_place]
+        done = [each for each in drills if each.took_place and not each.facts.stops_all_pods]
         if before.detail["wanted"] > 1:
             yield from (_with_several_pods(before, each, subjects) for each in done)
         elif done:
@@ -165,9 +165,11 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
             if "more than one" in refusal:
                 details["mend"] = "Let only one PodDisruptionBudget select its pods."
             yield DRAIN_BLOCKED.failed(subject, message, refusal, **details)
+        elif drill.injected.detail.get("left_out"):
+            yield NO_RETURN.unknown(subject, f"Not drilled ({drill.name}): {refusal}.", **details | _NOT_CHECKED)
         elif not drill.took_place:
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
-        elif drill.healed.outcome is not Outcome.OK:
+        elif drill.healed.outcome is not Outcome.OK and drill.facts.judges_recovery:
             what = drill.facts.not_back or f"It is not back ({drill.name})"
             yield _not_back(drill.healed, what, details, subjects)
 

@@ -32,6 +32,7 @@ def _delete(attempt: Attempt) -> Hits:
 
 DRILL = Drill(
     name="pod deleted",
+    option="delete",
     permissions=Disruption("delete a pod", (*permissions("", "pods", "delete"), *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
     facts=DrillFacts("its pod was deleted"),

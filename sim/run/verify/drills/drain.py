@@ -146,6 +146,7 @@ class _Eviction:
 
 DRILL = Drill(
     name=DRAINED,
+    option="drain",
     permissions=Disruption(
         "drain a node",
         (

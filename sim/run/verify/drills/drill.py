@@ -15,6 +15,7 @@ from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.recording import Recorder
 from sim.topology.object_id import ObjectId
 
 _AT_ONCE = 16
@@ -37,10 +38,11 @@ class Target:
 class Attempt:
     """One drill on some of its targets. ``check`` raises once the error limit is exceeded, so every wait calls it.
 
-    ``undos`` are those that the injection leaves to ``Drill.restore``.
+    ``undos`` are those that the injection leaves to ``Drill.restore``. ``recorder`` records under the drill's name.
     """
 
     platform: Deployed
+    recorder: Recorder
     targets: Sequence[Target]
     check: Callable[[], None]
     undos: dict[ObjectId, Undo] = field(default_factory=dict)
@@ -54,7 +56,8 @@ class Attempt:
 class Hit:
     """``is_over``: whether the pods that were hit have been replaced or restarted. ``refusal``: why none was hit.
 
-    ``stranded``: why a successor could not be scheduled for as long as the fault lasted.
+    ``stranded``: why a successor could not be scheduled for as long as the fault lasted. ``left_out``: the refusal
+    says that this host or server cannot have the fault, so it is not checked rather than UNKNOWN.
     """
 
     began_s: float
@@ -63,6 +66,7 @@ class Hit:
     refusal: str = ""
     by_budget: bool = False
     stranded: str = ""
+    left_out: bool = False
 
 
 Hits = Mapping[ObjectId, Hit]
@@ -80,8 +84,9 @@ def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collect
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drill:
-    """``name`` is the aspect of its results. ``does`` and ``undo`` are its wording in a dry run.
+    """``name`` is the aspect of its results, and ``option`` its name for ``--drills``.
 
+    Without ``permissions`` it runs only on sim's own cluster. ``does`` and ``undo`` are its wording in a dry run.
     ``suits``: whether it applies to a workload. ``spares``: a reason of its own to leave one out; those of all drills
     are in :mod:`.sparing`. ``aim`` chooses among the rest, and is told whose every pod an earlier drill replaces.
     ``restore`` runs on every way out of an attempt, and is told which workloads have recovered.
@@ -89,17 +94,19 @@ class Drill:
     """
 
     name: str
-    permissions: Disruption
+    option: str
+    permissions: Disruption | None = None
     effect: Effect = Effect.CHANGES_USER_DATA
     facts: DrillFacts
     does: str
-    undo: str
+    undo: str = ""
     suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
     spares: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
     aim: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
     inject: Callable[[Attempt], Hits]
     restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
     in_two_turns: bool = False
+    writes_per_s: float = 5.0
 
 
 def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:

@@ -42,6 +42,7 @@ def _kill(attempt: Attempt) -> Hits:
 
 DRILL = Drill(
     name="pod killed",
+    option="kill",
     permissions=Disruption("kill a container", (*IN_PODS, *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
     facts=DrillFacts("its process was killed", replaces_pod=False),

@@ -22,7 +22,9 @@ class Planned:
 
 
 def allowed_drills(drills: Sequence[Drill], consent: Consent | None) -> list[Drill]:
-    return [each for each in drills if consent is None or each.permissions not in consent.left_out]
+    if consent is None:
+        return list(drills)
+    return [each for each in drills if each.permissions and each.permissions not in consent.left_out]
 
 
 def plan(drills: Sequence[Drill], survey: Survey, workloads: Sequence[Workload]) -> list[Planned]:

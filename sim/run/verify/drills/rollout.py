@@ -110,6 +110,7 @@ def _watch_rollback(platform: Deployed, workloads: Sequence[Workload], restarts:
 
 DRILL = Drill(
     name="rollout",
+    option="rollout",
     permissions=Disruption(
         "restart a rollout", (*_PATCH, *permissions("", "pods", "delete"), *READ_PDBS), undoing=_PATCH
     ),

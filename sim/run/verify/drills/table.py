@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
+from sim.backends.kubernetes.permissions import Disruption
 from sim.run.verify.drills import delete, drain, kill, rollout
+from sim.run.verify.drills.drill import Drill
 
 DRILLS = (
     kill.DRILL,
@@ -10,3 +14,13 @@ DRILLS = (
     delete.DRILL,
     rollout.DRILL,
 )
+
+
+def chosen_drills(options: Collection[str]) -> list[Drill]:
+    """Those that ``--drills`` names; all without it."""
+    return [each for each in DRILLS if not options or each.option in options]
+
+
+def permissions_of(options: Collection[str]) -> list[Disruption]:
+    """What the chosen drills need in a cluster of the user's."""
+    return [each.permissions for each in chosen_drills(options) if each.permissions]

@@ -16,7 +16,7 @@ from sim.checks.verify.live import operations as ops
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
-from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.drills.table import chosen_drills
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
 from sim.run.verify.live.recording import Recorder
@@ -82,7 +82,7 @@ class Ledgers:
         if not pods:
             raise Unreachable(f"{server.workload.name} has no ready pod.")
         for pod in pods:
-            for drill in (_CONTROL, *(each.name for each in DRILLS)):
+            for drill in (_CONTROL, *(each.name for each in chosen_drills(()) if each.permissions)):
                 with closing(open_ledger(self.platform, server, self.name(server, drill), pod)) as store:
                     store.clear()
 

@@ -22,7 +22,7 @@ from sim.run.verify.drills.drill import Target
 from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
 from sim.run.verify.drills.sparing import effect_on
 from sim.run.verify.drills.survey import Survey, read_pdbs
-from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.drills.table import chosen_drills
 from sim.run.verify.live import caution
 from sim.run.verify.live.buckets import object_stores, own_name
 from sim.run.verify.live.finding import find_workloads, secrets_of
@@ -37,12 +37,18 @@ def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: 
     try:
         view = View(Cache(api, stopping, tuple(remit.consent.namespaces)))
         view.wait_until_synced()
-        return [*own_objects(api, remit), *_lines(api, view, inventory, remit, steps), *_load(remit, options)]
+        return [
+            *own_objects(api, remit),
+            *_lines(api, view, inventory, remit, steps, chosen=options.drills),
+            *_load(remit, options),
+        ]
     finally:
         stopping.set()
 
 
-def _lines(api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, steps: Sequence[Step]) -> Iterator[str]:
+def _lines(
+    api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, steps: Sequence[Step], *, chosen: Sequence[str]
+) -> Iterator[str]:
     notes: list[str] = []
     found = find_workloads(inventory, view, remit.consent.namespaces, notes.append)
     inventory = found.inventory
@@ -58,7 +64,7 @@ def _lines(api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, s
     if Step.ISOLATED in steps:
         yield from _probes(view, remit, present, servers)
     if Step.SURVIVES in steps:
-        drills = allowed_drills(DRILLS, remit.consent)
+        drills = allowed_drills(chosen_drills(chosen), remit.consent)
         pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
         survey = Survey(view, inventory, servers, pdbs, remit.consent)
         yield from plan_lines(plan(drills, survey, present), survey, remit)

@@ -28,7 +28,7 @@ from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
 from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
 from sim.run.verify.drills.sparing import effect_on, reason_to_spare
 from sim.run.verify.drills.survey import Survey, read_pdbs
-from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.drills.table import chosen_drills, permissions_of
 from sim.run.verify.live import caution
 from sim.run.verify.live.adapting import node_bound_volume
 from sim.run.verify.live.causes import Cause
@@ -41,7 +41,6 @@ from sim.run.verify.live.starting import deployed
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
-_WRITES_PER_S = 5.0
 _BEFORE, _AFTER = 15, 3
 """How many answers each workload gives before a disruption, and after it has recovered."""
 _BASELINE_S = 60.0
@@ -52,13 +51,13 @@ _PDB_FOLLOWS_S = 15.0
 def survives(context: Verification) -> None:
     platform, remit = context.once(deployed), context.options.shared
     consent, recorder = remit.consent if remit else None, platform.recorder.of(ops.SURVIVES)
-    needed: Sequence[Work] = (Activity.LEDGERS, *(each.permissions for each in DRILLS))
+    needed: Sequence[Work] = (Activity.LEDGERS, *permissions_of(context.options.drills))
     for work in needed:
         if why := platform.cluster.left_out.get(work):
             recorder.leave_out(f"to {work}", why)
     if remit:
         caution.require_health(platform)
-    drills, running = allowed_drills(DRILLS, consent), platform.running()
+    drills, running = allowed_drills(chosen_drills(context.options.drills), consent), platform.running()
     survey = _survey(platform, consent, running if drills else ())
     planned = plan(drills, survey, running)
     _record_plan(platform, planned)
@@ -150,9 +149,9 @@ class _Run:
         self.running = [each for each in self.running if each.id not in causes]
 
     def _drill(self, drill: Drill, targets: Sequence[Target]) -> None:
-        platform = self.platform
+        platform, recorder = self.platform, self.platform.recorder.of(drill.name)
         if not platform.cluster.shared:
-            self._attempt(drill, Attempt(platform, targets, lambda: None))
+            self._attempt(drill, Attempt(platform, recorder, targets, lambda: None))
             return
         for batch in caution.in_batches(
             targets, len(platform.workloads), lambda one: self.survey.pdbs_of(one.workload)
@@ -161,7 +160,7 @@ class _Run:
             allowed = self._still_allowed(drill, batch)
             bystanders = [each for each in platform.workloads if all(each.id != one.workload.id for one in allowed)]
             with caution.watching_bystanders(platform, bystanders, self.most_error_percent) as check:
-                self._attempt(drill, Attempt(platform, allowed, check))
+                self._attempt(drill, Attempt(platform, recorder, allowed, check))
 
     def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
         """Labels, volumes and PDBs may have changed since the plan was made."""
@@ -178,7 +177,7 @@ class _Run:
         platform, workloads, recovered = self.platform, attempt.workloads, set[ObjectId]()
         if not workloads:
             return
-        recorder = platform.recorder.of(drill.name)
+        recorder = attempt.recorder
         platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
         try:
             recovery, causes = self._disturb(drill, attempt, recorder)
@@ -197,7 +196,7 @@ class _Run:
     def _disturb(self, drill: Drill, attempt: Attempt, recorder: Recorder) -> tuple[_Recovery, dict[ObjectId, Cause]]:
         platform, workloads = self.platform, attempt.workloads
         with ExitStack() as load:
-            answers = {each.id: self._load(load, recorder, each) for each in workloads}
+            answers = {each.id: self._load(load, drill, recorder, each) for each in workloads}
             load.callback(_stop_all, answers)
 
             def has_baseline() -> bool:
@@ -216,14 +215,14 @@ class _Run:
                 raise RigError(f"Stopped: sim's own measurements have failed. {blind}")
         return recovery, causes
 
-    def _load(self, load: ExitStack, recorder: Recorder, workload: Workload) -> list[Progress]:
+    def _load(self, load: ExitStack, drill: Drill, recorder: Recorder, workload: Workload) -> list[Progress]:
         """A ledger's own connection shows whether its server answers; bare connections would only fill its log."""
         platform, server = self.platform, self.ledgers.usable.get(workload.id)
         port = None if server else answering_port(platform, workload)
         running = [load.enter_context(sampling(platform, recorder, workload, port))]
         if server is not None:
             name = self.ledgers.name(server, recorder.part)
-            entries = Entries(ledger_ops.WRITE, str(workload.id), name, _WRITES_PER_S)
+            entries = Entries(ledger_ops.WRITE, str(workload.id), name, drill.writes_per_s)
             running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
         return running
 
@@ -264,6 +263,7 @@ class _Recovery:
             evidence=hit.refusal or hit.evidence,
             by_budget=hit.by_budget,
             stranded=hit.stranded,
+            left_out=hit.left_out,
             facts=asdict(drill.facts),
         )
         if _stays_gone(self.platform, workload):

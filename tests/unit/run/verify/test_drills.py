@@ -32,7 +32,7 @@ _BY_PDB = "Cannot evict pod as it would violate the pod's disruption budget."
 
 
 def attempt(platform: Deployed, check: Any = lambda: None) -> Attempt:
-    return Attempt(platform, [Target(each, (), NODE) for each in platform.workloads], check)
+    return Attempt(platform, platform.recorder, [Target(each, (), NODE) for each in platform.workloads], check)
 
 
 def with_node(sample: Sample) -> Sample:

@@ -15,9 +15,9 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.survives import judge_survives
 from sim.result import Result, Step
 from sim.run.verify.drills.drill import Drill
-from sim.run.verify.drills.plan import Planned, plan
+from sim.run.verify.drills.plan import Planned, allowed_drills, plan
 from sim.run.verify.drills.survey import Pdb, Survey
-from sim.run.verify.drills.table import DRILLS
+from sim.run.verify.drills.table import chosen_drills
 from sim.run.verify.live.preview import plan_lines
 from sim.run.verify.on_context import activities_of
 from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent
@@ -27,6 +27,9 @@ KILL, DRAIN, DELETE, ROLLOUT = (each.name for each in DRILLS)
 _PVC: Object = {"persistentVolumeClaim": {"claimName": "data"}}
 _EMPTY: Object = {"emptyDir": {}}
 _AOF = ["redis-server", "--appendonly", "yes"]
+
+DRILLS = [each for each in chosen_drills(()) if each.permissions]
+"""Those that may run in a cluster of the user's."""
 
 
 def stored(image: str, path: str, volume: Object, *, kind: str = "StatefulSet", **own: Any) -> Object:
@@ -149,8 +152,16 @@ def test_the_label_spares_a_workload_even_in_a_disposable_namespace() -> None:
 
 
 def test_a_drill_that_declares_no_effect_needs_a_disposable_namespace() -> None:
-    usual = DRILLS[2]
-    new = Drill(name="new", permissions=usual.permissions, facts=usual.facts, does="", undo="", inject=usual.inject)
+    (usual,) = chosen_drills(["delete"])
+    new = Drill(
+        name="new",
+        option="new",
+        permissions=usual.permissions,
+        facts=usual.facts,
+        does="",
+        undo="",
+        inject=usual.inject,
+    )
     assert new.effect is Effect.CHANGES_USER_DATA
     for disposable in (False, True):
         _, survey = planned(deployment("it"), disposable=disposable)
@@ -177,3 +188,9 @@ def test_the_dry_run_says_what_is_at_stake(*, disposable: bool, line: str) -> No
     printed = "\n".join(plan_lines(plans, survey, remit))
     assert line in printed
     assert "  hits StatefulSet shop/it: it-0\n" in printed
+
+
+def test_a_drill_without_permissions_runs_only_on_sims_own_cluster() -> None:
+    own = replace(DRILLS[0], permissions=None)
+    _, survey = planned(deployment("it"), disposable=True)
+    assert (allowed_drills([own], survey.consent), allowed_drills([own], None)) == ([], [own])
