@@ -23,13 +23,12 @@ from sim.run.verify.on_context import activities_of
 from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent
 from tests.unit.samples.verify_live_sample import Object, deployment, made, seen
 
+DRILLS = [each for each in chosen_drills(()) if each.permissions]
+"""Those that may run in a cluster of the user's."""
 KILL, DRAIN, DELETE, ROLLOUT = (each.name for each in DRILLS)
 _PVC: Object = {"persistentVolumeClaim": {"claimName": "data"}}
 _EMPTY: Object = {"emptyDir": {}}
 _AOF = ["redis-server", "--appendonly", "yes"]
-
-DRILLS = [each for each in chosen_drills(()) if each.permissions]
-"""Those that may run in a cluster of the user's."""
 
 
 def stored(image: str, path: str, volume: Object, *, kind: str = "StatefulSet", **own: Any) -> Object:
