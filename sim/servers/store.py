@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from importlib import import_module
 from pathlib import Path
@@ -15,6 +15,7 @@ from pathlib import Path
 from sim.servers.container import Container, Value, text_of
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
+from sim.servers.operand import Operand
 from sim.topology.resolved_image import ResolvedImage
 
 ONLY_TLS = "it accepts only TLS connections"
@@ -150,6 +151,9 @@ class Store:
     is_companion: Callable[[Container], bool] = lambda _: False
     """Whether the server's own program runs in another role there."""
     operators: tuple[Operator, ...] = ()
+    operand: Operand | None = None
+    schemes: Mapping[str, int] = field(default_factory=dict)
+    """Of the URLs that lead to it, each with its usual port."""
 
     listener: Callable[[Container], Listener | None] = lambda _: None
     """None where nothing is configured."""

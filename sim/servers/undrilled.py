@@ -49,6 +49,7 @@ UNDRILLED = (
         title="MongoDB",
         images=("mongo", "mongodb", "mongodb-community-server", "percona-server-mongodb"),
         port=27017,
+        schemes={"mongodb": 27017},
         port_suffices=True,
         programs=r"mongod\b",
         tools=("mongo", "mongos", "mongosh", "mongodump", "mongorestore"),

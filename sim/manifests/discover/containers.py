@@ -12,15 +12,9 @@ from sim.manifests.read.values import amount, entries, mapping, texts
 from sim.servers.container import Container, FieldPath, Mount, Value
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at as at  # noqa: PLC0414 - exported
 
 _REFERENCE = re.compile(r"\$\$|\$\(([\w.-]+)\)")
-
-
-def at(value: Plain | Mapping[str, Plain], *keys: str) -> Plain:
-    """The value below nested mappings, or None."""
-    for key in keys:
-        value = value.get(key) if isinstance(value, Mapping) else None
-    return dict(value) if isinstance(value, Mapping) and not isinstance(value, dict) else value
 
 
 def requested_bytes(claim: Plain) -> int | None:

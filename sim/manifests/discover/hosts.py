@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from sim.manifests.discover.model import HostReference, Service, Workload
 from sim.manifests.read.values import entries, mapping, texts
+from sim.servers.kinds import STORES
 
 _NAME = r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?"
 _URL = re.compile(rf"\b([a-z][a-z0-9+]{{1,15}})://(?:[^/@\s]*@)?({_NAME})(?::(\d{{1,5}}))?(?=[/?,;\s]|$)")
@@ -17,7 +18,9 @@ _OWN_ADDRESS = re.compile(r"ROOT_HOST|ALLOWED|TRUSTED|BIND|LISTEN|ORIGIN|PUBLIC|
 # Named like hosts, and none: a broker's or a proxy's virtual host, and the choice of a program.
 _OTHER_MEANING = re.compile(r"VIRTUAL_?HOSTS?$|(?:^|_)(?:OCTANE|[AW]SGI|RACK|PHP)_SERVER$", re.IGNORECASE)
 _NO_HOST = re.compile(r"localhost|true|false|null|none|[\d.]+")
-_SCHEME_PORTS = {"http": 80, "https": 443, "amqp": 5672, "amqps": 5671, "redis": 6379, "mysql": 3306}
+_SCHEME_PORTS = {"http": 80, "https": 443} | {
+    name: port for each in STORES.values() for name, port in each.schemes.items()
+}
 _MOST_ALIASES = 8
 
 Services = Mapping[tuple[str, str], Service]

@@ -1,4 +1,4 @@
-"""The workloads and Services of manifests, with those that RabbitMQ's operator makes."""
+"""The workloads and Services of manifests, with those that an operator makes from its operand."""
 
 from __future__ import annotations
 
@@ -10,19 +10,17 @@ from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping
+from sim.servers.kinds import OPERANDS
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
-
-RABBITMQ_CLUSTER = "RabbitmqCluster"
-_RABBITMQ_PORTS = {5672: "amqp", 15672: "management", 15692: "prometheus"}
 
 
 def read_workloads(objects: Objects) -> Iterator[Workload]:
     sources, scaled = Sources(objects), fewest_replicas(objects)
     for known, data in objects.items():
-        if known.kind == RABBITMQ_CLUSTER:
-            template, claims = _rabbitmq_template(known.name, data.get("spec"))
+        if operand := OPERANDS.get(known.kind):
+            template, claims = operand.templates(known.name, data.get("spec"))
         elif known.kind in WORKLOADS and known.group in {"", "apps", "batch", "extensions"}:
             template, claims = at(data, *WORKLOADS[known.kind].template), at(data, "spec", "volumeClaimTemplates")
         else:
@@ -39,10 +37,10 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
     for workload in workloads:
         for key, value in workload.labels.items():
             labelled[workload.namespace, key, value].append(workload)
-        if workload.id.kind == RABBITMQ_CLUSTER:
-            own = tuple(ServicePort(number, number, name) for number, name in _RABBITMQ_PORTS.items())
-            for name, headless in ((workload.name, False), (f"{workload.name}-nodes", True)):
-                made = ObjectId(workload.id.namespace, "Service", name)
+        if operand := OPERANDS.get(workload.id.kind):
+            own = tuple(ServicePort(number, number, name) for number, name in operand.ports.items())
+            for suffix, headless in operand.service_suffixes.items():
+                made = ObjectId(workload.id.namespace, "Service", workload.name + suffix)
                 yield Service(made, "ClusterIP", own, (workload,), headless=headless)
     for known, data in objects.items():
         if known.kind != "Service" or known.group:
@@ -66,31 +64,3 @@ def _ports(written: Plain) -> Iterator[ServicePort]:
         if isinstance(number, int):
             name, protocol = str(port.get("name") or ""), str(port.get("protocol") or "TCP")
             yield ServicePort(number, target if target and isinstance(target, int | str) else number, name, protocol)
-
-
-def _rabbitmq_template(name: str, spec: Plain) -> tuple[Plain, Plain]:
-    """The pod template and the claim templates of the operator's StatefulSet, as far as discovery reads them."""
-    override = at(spec, "override", "statefulSet", "spec", "template")
-    own = next((each for each in entries(at(override, "spec", "containers")) if at(each, "name") == "rabbitmq"), None)
-    account: list[Plain] = [
-        {"name": variable, "valueFrom": {"secretKeyRef": {"name": f"{name}-default-user", "key": key}}}
-        for variable, key in (("RABBITMQ_DEFAULT_USER", "username"), ("RABBITMQ_DEFAULT_PASS", "password"))
-    ]
-    container: Plain = {
-        "name": "rabbitmq",
-        "image": at(spec, "image") or "rabbitmq",
-        "ports": [{"containerPort": number, "name": port} for number, port in _RABBITMQ_PORTS.items()],
-        "env": [*account, *entries(at(own, "env"))],
-        "resources": at(spec, "resources"),
-        "volumeMounts": [{"name": "persistence", "mountPath": "/var/lib/rabbitmq"}, *entries(at(own, "volumeMounts"))],
-    }
-    pod_labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/component": "rabbitmq"}
-    pod_labels |= {"app.kubernetes.io/part-of": "rabbitmq", **labels(at(override, "metadata", "labels"))}
-    volumes: list[Plain] = [{"name": "persistence", "emptyDir": {}}, *entries(at(override, "spec", "volumes"))]
-    pod: Plain = {"containers": [container], "volumes": volumes, "affinity": at(spec, "affinity")}
-    storage = at(spec, "persistence", "storage")
-    claim: Plain = {
-        "metadata": {"name": "persistence"},
-        "spec": {"resources": {"requests": {"storage": storage or "10Gi"}}},
-    }
-    return {"metadata": {"labels": dict(pod_labels)}, "spec": pod}, [] if str(storage) in {"0", "0Gi"} else [claim]

@@ -1,28 +1,13 @@
-"""Typed access to plain YAML values; a value of the wrong type counts as empty."""
+"""Selectors and quantities in plain YAML values; a value of the wrong type counts as empty."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from sim.topology.marked_yaml import Plain
+from sim.topology.plain import entries, labels, mapping, texts
 from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 from sim.topology.quantities import parse_cpu_cores, parse_memory_bytes
 
-
-def mapping(value: Plain) -> Mapping[str, Plain]:
-    return value if isinstance(value, dict) else {}
-
-
-def entries(value: Plain) -> list[Plain]:
-    return value if isinstance(value, list) else []
-
-
-def texts(value: Plain) -> list[str]:
-    return [str(entry) for entry in entries(value)]
-
-
-def labels(value: Plain) -> dict[str, str]:
-    return {key: str(text) for key, text in mapping(value).items()}
+__all__ = ["amount", "entries", "labels", "mapping", "selector", "texts"]
 
 
 def selector(value: Plain) -> LabelSelector:

@@ -83,6 +83,7 @@ STORE = Store(
     section=Section.DATABASE,
     images=("mysql", "mysql-server", "percona", "percona-server"),
     port=3306,
+    schemes={"mysql": 3306},
     port_suffices=True,
     other_ports=(33060, 33061, 4444, 4567, 4568),
     marks=("MYSQL_ROOT_PASSWORD", "MYSQL_RANDOM_ROOT_PASSWORD", "MYSQL_ALLOW_EMPTY_PASSWORD"),

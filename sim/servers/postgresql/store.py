@@ -96,6 +96,7 @@ STORE = Store(
     title="PostgreSQL",
     images=("postgres", "postgresql", "postgresql-repmgr", "postgis", "timescaledb", "pgvector"),
     port=5432,
+    schemes={"postgres": 5432, "postgresql": 5432},
     marks=("POSTGRES_PASSWORD", "POSTGRESQL_PASSWORD", "POSTGRES_HOST_AUTH_METHOD"),
     programs=r"(?:^|[;&\n]\s*|\bexec\s+|bin/)postgres(?:\s|$)",
     tools=("psql", "pg_dump", "pg_dumpall", "pg_restore", "pg_isready", "pg_basebackup", "pg_receivewal"),

@@ -6,6 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from sim.servers.operand import Operand
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries, labels, mapping
+
 LEGACY_PROBE = "rabbitmq.com/legacy-startup-probe"
 """Without this annotation the operator, from 2.22 on, probes an HTTP path that older servers lack."""
 HTTP_PROBE_SINCE = (4, 2, 4)
@@ -13,6 +17,7 @@ TOTAL_MEMORY = "total_memory_available_override_value"
 ABSOLUTE_DISK_LIMIT = "disk_free_limit.absolute"
 """The operator sets it to 2 GB, and it wins over a relative limit."""
 
+_PORTS = {5672: "amqp", 15672: "management", 15692: "prometheus"}
 _MOST_HEADROOM_BYTES = 2 * 2**30
 _TAG = re.compile(r"rabbitmq:(\d+(?:\.\d+)*)[^:/]*$")
 
@@ -24,14 +29,55 @@ def node_memory_bytes(limit_bytes: int) -> int:
 
 def fails_startup_probe(cluster: Mapping[str, Any]) -> bool:
     """Whether a RabbitmqCluster's image is too old for the operator's probe, and nothing replaces that probe."""
-    spec = _mapping(cluster.get("spec"))
+    spec = mapping(cluster.get("spec"))
     tag = _TAG.search(str(spec.get("image")).partition("@")[0])
     version = tuple(map(int, tag[1].split("."))) if tag else HTTP_PROBE_SINCE
-    annotations = _mapping(_mapping(cluster.get("metadata")).get("annotations"))
+    annotations = mapping(at(cluster, "metadata", "annotations"))
     replaced = LEGACY_PROBE in annotations or "'startupProbe'" in str(spec.get("override"))
     # A tag such as 4.2 names the last release of its series.
     return version < HTTP_PROBE_SINCE[: len(version)] and not replaced
 
 
-def _mapping(value: object) -> Mapping[str, Any]:
-    return value if isinstance(value, Mapping) else {}
+def _with_legacy_probe(cluster: dict[str, Any]) -> str:
+    if not fails_startup_probe(cluster):
+        return ""
+    cluster["metadata"]["annotations"] = {**mapping(at(cluster, "metadata", "annotations")), LEGACY_PROBE: "true"}
+    return f"{LEGACY_PROBE} added: without it no node would become ready"
+
+
+def _templates(name: str, spec: Plain) -> tuple[Plain, Plain]:
+    override = at(spec, "override", "statefulSet", "spec", "template")
+    own = next((each for each in entries(at(override, "spec", "containers")) if at(each, "name") == "rabbitmq"), None)
+    account: list[Plain] = [
+        {"name": variable, "valueFrom": {"secretKeyRef": {"name": f"{name}-default-user", "key": key}}}
+        for variable, key in (("RABBITMQ_DEFAULT_USER", "username"), ("RABBITMQ_DEFAULT_PASS", "password"))
+    ]
+    container: Plain = {
+        "name": "rabbitmq",
+        "image": at(spec, "image") or "rabbitmq",
+        "ports": [{"containerPort": number, "name": port} for number, port in _PORTS.items()],
+        "env": [*account, *entries(at(own, "env"))],
+        "resources": at(spec, "resources"),
+        "volumeMounts": [{"name": "persistence", "mountPath": "/var/lib/rabbitmq"}, *entries(at(own, "volumeMounts"))],
+    }
+    pod_labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/component": "rabbitmq"}
+    pod_labels |= {"app.kubernetes.io/part-of": "rabbitmq", **labels(at(override, "metadata", "labels"))}
+    volumes: list[Plain] = [{"name": "persistence", "emptyDir": {}}, *entries(at(override, "spec", "volumes"))]
+    pod: Plain = {"containers": [container], "volumes": volumes, "affinity": at(spec, "affinity")}
+    storage = at(spec, "persistence", "storage")
+    claim: Plain = {
+        "metadata": {"name": "persistence"},
+        "spec": {"resources": {"requests": {"storage": storage or "10Gi"}}},
+    }
+    return {"metadata": {"labels": dict(pod_labels)}, "spec": pod}, [] if str(storage) in {"0", "0Gi"} else [claim]
+
+
+OPERAND = Operand(
+    kind="RabbitmqCluster",
+    ports=_PORTS,
+    stateful_set_suffix="-server",
+    service_suffixes={"": False, "-nodes": True},
+    storage_field="persistence",
+    templates=_templates,
+    adapt=_with_legacy_probe,
+)

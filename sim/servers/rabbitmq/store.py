@@ -11,6 +11,7 @@ from pathlib import Path
 from sim.servers.container import Container, Value, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -95,6 +96,8 @@ STORE = Store(
     marks=("RABBITMQ_DEFAULT_PASS", "RABBITMQ_ERLANG_COOKIE"),
     programs=r"rabbitmq-server",
     tools=("rabbitmqadmin", "rabbitmqctl"),
+    operand=OPERAND,
+    schemes={"amqp": _PORT, "amqps": _TLS_PORT},
     listener=_listener,
     credentials=_credentials,
     data_directory=_data_directory,

@@ -103,6 +103,7 @@ STORE = Store(
     section=Section.CACHE,
     images=("redis", "redis-stack", "redis-stack-server", "valkey", "keydb"),
     port=_PORT,
+    schemes={"redis": _PORT},
     port_suffices=True,
     other_ports=(16379, _SENTINEL_PORT, 8001),
     programs=r"(?:redis|valkey|keydb)-server",

@@ -10,9 +10,12 @@ from dataclasses import dataclass
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.container import Container, parse_image
+from sim.servers.kinds import STORES
 from sim.servers.store import Section
 
-_GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "mysql", "mariadb", "cluster"})
+_GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {
+    each.name for each in STORES.values() if each.section is Section.DATABASE
+}
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "service", "name", "app.kubernetes.io/component")
 _LEAST_LIKENESS = 0.5
 _FEWEST_FOR_COMMON_WORDS = 4

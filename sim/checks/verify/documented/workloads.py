@@ -13,6 +13,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.read.values import amount, entries
 from sim.result import Place, Result, Severity
 from sim.servers.container import Container, FieldPath, Value, parse_image
+from sim.servers.kinds import OPERANDS
 from sim.servers.store import Section
 from sim.topology.quantities import format_cpu, format_memory
 
@@ -31,7 +32,7 @@ def workload_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
         same = documented.port == found.port or (found.server is None and documented.port in found.container.ports)
         ports = str(documented.port), str(documented.port if same else found.port)
         yield compared(rules.PORTS, subject, "port", ports, place=_in_container(found, sides, "ports", 0))
-    if subject.kind != "RabbitmqCluster":  # its operator sets these
+    if subject.kind not in OPERANDS:  # its operator sets these
         yield from _probes(pair, sides)
         yield from _confinement(pair, sides)
     if documented.server and found.server:
@@ -46,7 +47,7 @@ def _place(part: Part, sides: Sides, *path: str | int) -> Place:
 
 
 def _in_container(part: Part, sides: Sides, *path: str | int) -> Place:
-    operated = part.workload.id.kind == "RabbitmqCluster"  # which has image and resources directly in its spec
+    operated = part.workload.id.kind in OPERANDS  # which has image and resources directly in its spec
     return _place(part, sides, *(part.workload.path if operated else part.container.path), *path)
 
 
@@ -136,7 +137,8 @@ def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Res
     volumes = enumerate(entries(found.workload.spec.get("volumes")))
     index = next((index for index, each in volumes if given and at(each, "name") == given.volume), None)
     path: FieldPath = found.container.path if index is None else (*found.workload.path, "volumes", index)
-    place = _place(part, sides, *(("spec", "persistence") if found.workload.id.kind == "RabbitmqCluster" else path))
+    operand = OPERANDS.get(found.workload.id.kind)
+    place = _place(part, sides, *(("spec", operand.storage_field) if operand else path))
     row = partial(compared, rules.STORAGE, found.workload.id, "storage", place=place)
     kind = given.kind if given else "no volume"
     if not (wanted and wanted.persistent):

@@ -14,11 +14,10 @@ from sim.checks.verify.live.subjects import listed
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
 from sim.manifests.read.values import entries
 from sim.result import Replacement
 from sim.servers.container import Container
-from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
+from sim.servers.kinds import OPERANDS
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity
@@ -98,9 +97,8 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
         for claim in claims:
             _on_default_class(adapted, known, _below(claim, "spec"))
-        if known.kind == RABBITMQ_CLUSTER and fails_startup_probe(found):
-            found["metadata"]["annotations"] = {**_below(found, "metadata", "annotations"), LEGACY_PROBE: "true"}
-            adapted.note(known, f"{LEGACY_PROBE} added: without it no node would become ready")
+        if known.kind in OPERANDS and (change := OPERANDS[known.kind].adapt(found)):
+            adapted.note(known, change)
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
@@ -130,7 +128,7 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
     _drop_absent_classes(adapted, inventory, workload, pod)
     adapted.provided[workload.id] = {}
     for container in workload.containers:
-        spec = pod if workload.id.kind == RABBITMQ_CLUSTER else _below(found, *container.path)
+        spec = pod if workload.id.kind in OPERANDS else _below(found, *container.path)
         image = wanted_image(workload, container, supply.chosen)
         provided = adapted.provided[workload.id][container.name] = supply.images.get(image)
         if not image:

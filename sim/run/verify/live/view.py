@@ -24,7 +24,7 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.errors import RigError
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.manifests.discover.workloads import RABBITMQ_CLUSTER
+from sim.servers.kinds import OPERANDS
 
 CONTROLLERS = {each.kind: each for each in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}
 _SYNCED_S = 60.0
@@ -42,8 +42,8 @@ class Backend:
 
 def controller_of(workload: Workload) -> tuple[str, str]:
     """Kind and name of what owns its pods."""
-    if workload.id.kind == RABBITMQ_CLUSTER:
-        return "StatefulSet", f"{workload.name}-server"
+    if operand := OPERANDS.get(workload.id.kind):
+        return "StatefulSet", workload.name + operand.stateful_set_suffix
     return workload.id.kind, workload.name
 
 
