@@ -12,6 +12,7 @@ import click
 
 from sim.cli import options
 from sim.cli.api_server import api_server, manifest_options
+from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.manifests.audit.audit import Audit, audit_manifests, audit_variants, with_findings
@@ -20,7 +21,6 @@ from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
 from sim.report.audit import WRITERS, audit_text
-from sim.report.printable import printable
 from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
@@ -71,7 +71,10 @@ def audit(
     for form, path in (("sarif", sarif), ("junit", junit)):
         if path is not None:
             write_output(path, WRITERS[form](found))
-    click.echo(WRITERS["json"](found) if as_json else printable(audit_text(found, whole=whole)), nl=as_json)
+    if as_json:
+        click.echo(WRITERS["json"](found))
+    else:
+        echo_text(audit_text(found, whole=whole, columns=text_columns()))
     failed = found.findings if strict else found.count(Severity.ERROR)
     return EXIT_PLATFORM_FAILED if failed else EXIT_PASS
 

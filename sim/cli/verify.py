@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import secrets
-import shutil
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -21,11 +18,11 @@ from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
 from sim.backends.preparing import read_topology_file
 from sim.checks.verify import acceptance
 from sim.cli import context_options, options
+from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
 from sim.cli.render import kustomize_files
 from sim.cli.spinner import is_animated, say, spinner
 from sim.cli.verify_baseline import baseline_of
-from sim.cli.verify_view import View
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
@@ -33,6 +30,7 @@ from sim.manifests.render.kustomize.layout import Layout
 from sim.report.printable import one_line
 from sim.report.verify import write
 from sim.report.verify.model import Report
+from sim.report.verify.terminal import View
 from sim.report.write import new_run_directory, point_latest
 from sim.result import Step
 from sim.run.verify.context import LiveOptions, Verification
@@ -49,7 +47,6 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
-_WIDEST = 110
 
 
 @click.command("verify")
@@ -329,9 +326,4 @@ def _progress() -> Iterator[Callable[[str], None]]:
 
 
 def print_report(report: Report, page: Path, *, everything: bool) -> None:
-    columns = max(60, min(_WIDEST, shutil.get_terminal_size().columns))
-    text = View(columns, everything=everything).text(report, page)
-    encoding = sys.stdout.encoding or "utf-8"
-    if not encoding.lower().startswith("utf"):
-        text = text.translate(str.maketrans({"✓": "+", "✗": "x", "≈": "~", "·": "-", "…": "..."}))
-    click.echo(text.encode(encoding, "replace").decode(encoding), color=False if os.environ.get("NO_COLOR") else None)
+    echo_text(View(text_columns(), everything=everything).text(report, page))

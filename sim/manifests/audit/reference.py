@@ -20,7 +20,7 @@ def render_audit_rules() -> str:
     for heading, rules in GROUPS.items():
         parts.append(f"## {heading}\n")
         parts += (
-            f"### {rule.name}\n\n**{rule.title}** ({rule.severity}). {rule.reason}\n\nMend: {rule.mend}\n"
+            f"### {rule.name}\n\n**{rule.title}** ({rule.severity}). {rule.reason}\n\nFix: {rule.mend}\n"
             for rule in rules
         )
     return "\n".join(parts)

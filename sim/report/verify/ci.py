@@ -50,7 +50,7 @@ def _sentence(result: Result) -> str:
 
 def _in_full(result: Result) -> str:
     lines = [f"{result.place}: {_sentence(result)}" if result.place.file else _sentence(result), *result.evidence]
-    lines += [f"Mend: {result.mend}"] * bool(result.mend) + [f"Accepted: {result.accepted}"] * bool(result.accepted)
+    lines += [f"Fix: {result.mend}"] * bool(result.mend) + [f"Accepted: {result.accepted}"] * bool(result.accepted)
     return printable("\n  ".join([*lines, f"About: {whose(result)}"]))
 
 
@@ -62,7 +62,7 @@ def render_sarif(report: Report) -> str:
 
 
 def _sarif_result(result: Result, report: Report) -> dict[str, Any]:
-    text = "\n".join([_sentence(result), *result.evidence, *[f"Mend: {result.mend}"] * bool(result.mend)])
+    text = "\n".join([_sentence(result), *result.evidence, *[f"Fix: {result.mend}"] * bool(result.mend)])
     identity = "\n".join((*result.key, "" if result.aspect else result.message))
     return {
         **sarif_result(result, text, otherwise_in=report.paths[0]),

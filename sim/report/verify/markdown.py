@@ -70,10 +70,10 @@ def _group(group: Group) -> str:
     for row in rows[:_ROWS]:
         lines.append(f"- {_told(row, row.first.message)}")
         lines += (f"  - {_code(line)}" for line in row.first.evidence[:_EVIDENCE_LINES])
-        lines += [f"  - Mend: {_text(row.first.mend)}"] * bool(row.first.mend and not group.mend)
+        lines += [f"  - Fix: {_text(row.first.mend)}"] * bool(row.first.mend and not group.mend)
     if more := sum(len(row.results) for row in rows[_ROWS:]):
         lines.append(f"- and {more} more")
-    return "\n".join([*lines, *["", f"Mend: {_text(group.mend)}"] * bool(group.mend)])
+    return "\n".join([*lines, *["", f"Fix: {_text(group.mend)}"] * bool(group.mend)])
 
 
 def _brief(group: Group) -> str:

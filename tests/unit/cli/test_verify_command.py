@@ -69,7 +69,7 @@ def test_a_finding_has_its_line_and_its_mend_in_every_format() -> None:
     assert max(map(len, ran.stdout.splitlines())) <= 80
     for text in (ran.stdout, *((_LATEST / name).read_text() for name in ("index.html", "junit.xml", "summary.md"))):
         assert f"k8s/shop.yaml:{line}" in text
-        assert "Mend" in text
+        assert "Fix" in text
     first = json.loads(Path("out.sarif").read_text())["runs"][0]["results"][0]
     assert (first["level"], first["locations"][0]["physicalLocation"]["region"]) == ("error", {"startLine": line})
 

@@ -15,7 +15,6 @@ from sim import __version__
 from sim.checks.comparison.model import Call, Comparison, Question, VerdictChange
 from sim.checks.comparison.runs import Build
 from sim.checks.verify.against import compare_results
-from sim.cli.verify_view import View
 from sim.manifests.audit import model as audit
 from sim.record import LeftOut, Record
 from sim.report.audit import WRITERS
@@ -24,6 +23,7 @@ from sim.report.run_junit import render_junit
 from sim.report.verify import ci
 from sim.report.verify.markdown import render_markdown
 from sim.report.verify.model import Against, Report
+from sim.report.verify.terminal import View
 from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from tests.unit.samples.report_sample import sample_record, sample_topology

@@ -20,7 +20,7 @@ NOT_STARTED = Rule(
     Step.STARTS,
     Severity.ERROR,
     "A workload does not start",
-    "Mend what its event or its log names.",
+    "Fix what its event or its log names.",
     "Workloads start",
 )
 CRASHED_FIRST = Rule(
@@ -28,7 +28,7 @@ CRASHED_FIRST = Rule(
     Step.STARTS,
     Severity.WARNING,
     "A server starts only at the second try",
-    "Mend what its log names. After a failed init script, the rest of the set-up is never done.",
+    "Fix what its log names. After a failed init script, the rest of the set-up is never done.",
 )
 RESTARTED = Rule(
     "server-restarted",
@@ -38,7 +38,7 @@ RESTARTED = Rule(
     "If that still matters, fix what its log names; after OOMKilled, raise its memory limit.",
 )
 NOT_APPLIED = Rule(
-    "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Mend what the API server names."
+    "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Fix what the API server names."
 )
 DEAD_PORT = Rule(
     "service-port-dead",
@@ -62,7 +62,7 @@ _CAUSES: dict[str, tuple[str, FieldPath, str]] = {
     "FailedMount": ("cannot mount a volume", ("volumes",), "Add the Secret or ConfigMap that the volume names."),
     "FailedAttachVolume": ("waits for a volume", ("volumes",), "Give each pod a claim of its own, in a StatefulSet."),
     "Unschedulable": ("fits on no node", (), "Add the claim that it names, or relax its affinity or requests."),
-    "FailedCreate": ("gets no pod", (), "Mend what the API server names."),
+    "FailedCreate": ("gets no pod", (), "Fix what the API server names."),
     "BackoffLimitExceeded": ("fails", (), ""),
 }
 """Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""

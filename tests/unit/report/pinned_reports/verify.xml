@@ -24,7 +24,7 @@
     <testcase classname="verify.survives" name="lost" time="0">
       <failure message="Writes are lost: Deployment shop/db: 4 of 4 rows were lost.">k8s/db.yaml:8: Deployment shop/db: 4 of 4 rows were lost.
   on an emptyDir
-  Mend: Mount a PVC.
+  Fix: Mount a PVC.
   About: your manifests</failure>
     </testcase>
     <testcase classname="verify.survives" name="alone" time="0">
