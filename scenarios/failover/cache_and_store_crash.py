@@ -74,7 +74,6 @@ SCENARIOS: tuple[Scenario, ...] = (
                 "cache entries", control="without its append-only file, kill -9 of the cache", within_s=EVERYSEC_LOSS_S
             )
         ),
-        essential=False,
         source="Redis, src/aof.c, flushAppendOnlyFile; Redis documentation, Persistence",
         parameters={"rate_per_s": _CACHE.rate_per_s, "bound_s": EVERYSEC_LOSS_S, "outage_s": OUTAGE_S},
     ),
@@ -89,7 +88,6 @@ SCENARIOS: tuple[Scenario, ...] = (
             DurabilityPromise("objects", control="the rig deleted acknowledged objects on purpose", unfinished=True)
         ),
         product_claim=True,
-        essential=False,
         source="Amazon S3 User Guide, strong read-after-write consistency, multipart upload; minio/warp",
         parameters={"rate_per_s": _OBJECTS.rate_per_s, "outage_s": OUTAGE_S},
     ),

@@ -83,7 +83,6 @@ SCENARIOS: tuple[Scenario, ...] = (
                 unfinished=True,
             )
         ),
-        essential=False,
         source="MySQL 8.0 manual, innodb_flush_log_at_trx_commit; Jepsen on indeterminate outcomes",
         parameters={"rate_per_s": _LOAD.rate_per_s, "writers": float(_LOAD.writers), "outage_s": OUTAGE_S},
     ),

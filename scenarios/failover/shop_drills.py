@@ -144,7 +144,9 @@ def _pod_of(app: Callable[[ScenarioContext], str]) -> Victim:
     return victim
 
 
-def _scenario(name: str, claim: str, section: str, victim: Victim, *, reach: BlastLimits, source: str) -> Scenario:
+def _scenario(
+    name: str, claim: str, section: str, victim: Victim, *, reach: BlastLimits, source: str, essential: bool = False
+) -> Scenario:
     return Scenario(
         name=f"failover/shop-{name}",
         claim=claim,
@@ -153,7 +155,7 @@ def _scenario(name: str, claim: str, section: str, victim: Victim, *, reach: Bla
         needs_reset_after=True,
         run=lambda context: _run(context, victim),
         judge=judge_blast_radius(reach),
-        essential=False,
+        essential=essential,
         source=source,
         parameters={
             "rate_per_s": _RATE_PER_S,
@@ -194,6 +196,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         _broker_node,
         reach=BlastLimits(_BROKER_S),
         source="pika/pika#1339 on reconnecting to another host; RabbitMQ documentation, Clustering, Client Connections",
+        essential=True,
     ),
     _scenario(
         "cache",

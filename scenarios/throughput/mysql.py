@@ -112,7 +112,6 @@ MYSQL = Scenario(
     needs=("mysql",),
     run=run,
     judge=judge_mysql,
-    essential=False,
     source="sysbench, oltp_read_write; document, section 9 (alert above 1 s)",
     parameters={
         "rate_per_s": RATE_PER_S,

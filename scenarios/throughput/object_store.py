@@ -76,7 +76,6 @@ OBJECT_STORE = Scenario(
     needs=("object-store",),
     run=run,
     judge=judge_object_store,
-    essential=False,
     source="minio/warp, mixed; document, section 9 (alert above 1 s)",
     parameters={
         "rate_per_s": RATE_PER_S,

@@ -60,7 +60,6 @@ REDIS = Scenario(
     needs=("redis",),
     run=run,
     judge=judge_redis,
-    essential=False,
     source="redis-benchmark -P; document, section 9 (alert above 1 s)",
     parameters={
         "rate_per_s": RATE_PER_S,
