@@ -153,6 +153,7 @@ def verify_manifests(**given: Any) -> int:
         given["keep"],
         options.named_images(given["images"]),
         given["workers"] or 0,
+        objectives=find_project().objectives,
         drills=_chosen_drills(given, steps),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])

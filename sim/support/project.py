@@ -13,6 +13,7 @@ from typing import Any
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.objectives import OBJECTIVES_EXAMPLE, Objective, are_objectives
 
 FILE, PYPROJECT = "sim.toml", "pyproject.toml"
 STACK_VARIABLE = "SIM_STACK"
@@ -22,6 +23,7 @@ _MENTIONS_SIM = re.compile(r"^\s*\[\s*tool\s*\.\s*sim\b", re.MULTILINE)
 _EXAMPLES = {
     "topology": '"topology.yaml"',
     "stack": '"shop"',
+    "objectives": OBJECTIVES_EXAMPLE,
     "services": '["gateway", "products"]',
     "ports": "{gateway = 8080}",
     "verify": '["k8s/overlays/production"]',
@@ -38,6 +40,7 @@ class Project:
     services: tuple[str, ...] = ()
     ports: Mapping[str, int] = field(default_factory=dict)
     verify: tuple[Path, ...] = ()
+    objectives: Mapping[str, Objective] = field(default_factory=dict)
 
 
 def find_project(start: Path | None = None) -> Project:
@@ -93,6 +96,7 @@ def _project(file: Path, settings: Any) -> Project:
         file=file,
         topology=beside(settings["topology"]) if "topology" in settings else None,
         stack=settings.get("stack", ""),
+        objectives={name: Objective(**each) for name, each in settings.get("objectives", {}).items()},
         services=tuple(settings.get("services", ())),
         ports=settings.get("ports", {}),
         verify=tuple(map(beside, settings.get("verify", ()))),
@@ -100,6 +104,8 @@ def _project(file: Path, settings: Any) -> Project:
 
 
 def _is_valid(key: str, value: object) -> bool:
+    if key == "objectives":
+        return are_objectives(value)
     if key == "ports":
         return isinstance(value, dict) and all(type(port) is int for port in value.values())
     if key in {"services", "verify"}:

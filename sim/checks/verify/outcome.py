@@ -31,11 +31,16 @@ def no_evidence(step: Step) -> Rule:
     return Rule(f"{step}-without-evidence", step, Severity.ERROR, "The step has no evidence")
 
 
+def is_measurement(result: Result) -> bool:
+    """Figures of step 6 that have no objective to be held to. Nothing is missing, so they change no exit code."""
+    return result.rule.step is Step.FAST and result.beyond_fidelity and bool(result.numbers)
+
+
 def counted_status(result: Result, *, strict: bool) -> Status | None:
     """What a result means for the verdict, if anything. A warning or an accepted failure is evidence of a check."""
     if result.status is Status.FAIL:
         return Status.PASS if result.accepted or (result.severity is Severity.WARNING and not strict) else Status.FAIL
-    return None if result.beyond_fidelity and not strict else result.status
+    return None if (result.beyond_fidelity and not strict) or is_measurement(result) else result.status
 
 
 def step_status(results: Iterable[Result], *, strict: bool) -> Status | None:
@@ -45,4 +50,6 @@ def step_status(results: Iterable[Result], *, strict: bool) -> Status | None:
 
 
 def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool) -> Status:
-    return worst(filter(None, (step_status(results, strict=strict) for results in steps)))
+    listed = [list(results) for results in steps]
+    measured = [Status.PASS for results in listed if any(map(is_measurement, results))]
+    return worst([*measured, *filter(None, (step_status(results, strict=strict) for results in listed))])

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.against import Changes
-from sim.checks.verify.outcome import Coverage, overall_status, step_status
+from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Place, Replacement, Result, Severity, Step, StepRun
 from sim.verdict import Status
@@ -88,7 +88,7 @@ class Report:
     @property
     def status(self) -> Status:
         if self.against:
-            evidence = any(each.status is not Status.UNKNOWN for each in self.results)
+            evidence = any(each.status is not Status.UNKNOWN or is_measurement(each) for each in self.results)
             return self.against.changes.status if evidence else Status.UNKNOWN
         return overall_status((run.results for run in self.steps), strict=self.strict)
 

@@ -12,6 +12,7 @@ from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.result import Replacement, Step
+from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
 
 if TYPE_CHECKING:
@@ -36,6 +37,7 @@ class LiveOptions:
     images: Mapping[str, str] = field(default_factory=dict)
     workers: int = 0
     shared: Remit | None = None
+    objectives: Mapping[str, Objective] = field(default_factory=dict)
     drills: tuple[str, ...] = ()
 
 

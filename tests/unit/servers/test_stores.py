@@ -182,6 +182,6 @@ def test_a_rate_is_listed_only_for_the_server_that_was_measured():
         seen(ops.RATE, one, fidelity="documented", message="", **figures),
         seen(ops.RATE, twin, same_as=subject(one)),
     ]
-    (result,) = judge_fast(history, inventory_of(one, twin), None)
-    assert (result.status, result.subject) == (Status.PASS, subject(one))
+    (result,) = judge_fast(history, inventory_of(one, twin))
+    assert result.subject == subject(one)
     assert "not measured, with the same image, settings and limits: twin" in result.evidence

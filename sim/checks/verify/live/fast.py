@@ -1,8 +1,11 @@
-"""Step 6: the rates of the servers, and of the Service under HTTP load, against the topology's objectives."""
+"""Step 6: the rates of the servers, and of the Service under HTTP load, against their objectives, where they have any."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.checks.verify.live import operations as ops
@@ -13,7 +16,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.read.values import mapping
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.topology.model import Topology
+from sim.support.objectives import Objective
 from sim.verdict import Fidelity
 
 SLOW_SERVER = Rule(
@@ -29,49 +32,56 @@ SLOW_SERVICE = Rule(
     Step.FAST,
     Severity.ERROR,
     "A Service misses its objectives under load",
-    "Mend what the failed requests say, raise its limits, or add replicas.",
+    "Fix what the failed requests say, raise its limits, or add replicas.",
     "The Service meets its objectives under load",
 )
-_ERROR_SHARE = 0.01
-"""Without a topology."""
-_FEWEST_ANSWERS = 20
+_WORKS_AT_ALL = Objective(GOOD_WITHIN_S * 1000)
+"""Without an objective, what misses this fails. What meets it has not passed: it is a measurement."""
+_FEWEST_ANSWERS = 100
+_SATURATED = 0.7
+_NO_OBJECTIVE = "For a verdict, set an objective in sim.toml: objectives = {%s = {p99_ms = 100, rate_per_s = 50}}."
+_NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
 
 
-def judge_fast(
-    observations: Sequence[Observation], inventory: Inventory, topology: Topology | None
-) -> Iterator[Result]:
+def judge_fast(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects, rates, loads = Subjects(inventory), only(observations, ops.RATE), only(observations, ops.HTTP_LOAD)
-    objectives = topology.gateway.objectives if topology else None
-    limits = (objectives.p99_s, objectives.error_share) if objectives else (GOOD_WITHIN_S, _ERROR_SHARE)
     for rate in (each for each in rates if "same_as" not in each.detail):
         alike = [each.target for each in rates if each.detail.get("same_as") == rate.target]
-        yield _server(rate, alike, limits, subjects)
+        yield _server(rate, alike, subjects)
     for load in loads:
-        yield _service(load, limits, subjects)
+        yield _service(load, subjects)
     if not rates and not loads:
         message = "Nothing was measured: no server that sim can write to ran, and no --url was given."
-        yield SLOW_SERVER.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
+        yield SLOW_SERVER.unknown("", message, **_NOT_CHECKED)
 
 
-def _server(seen: Observation, alike: Sequence[str], limits: tuple[float, float], subjects: Subjects) -> Result:
+def _server(seen: Observation, alike: Sequence[str], subjects: Subjects) -> Result:
     """``alike`` have the same image, settings and limits. They were not measured, so they get no result."""
-    subject, server = seen.target, subjects.servers[seen.target]
+    subject, server, burst = seen.target, subjects.servers[seen.target], seen.detail
     details: Details = {"place": subjects.place(subject, *server.container.path, "resources")}
     if seen.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
-        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
-        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {seen.detail['message']}.", **details)
+        return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {burst['message']}.", **details | _NOT_CHECKED)
     if seen.outcome is not Outcome.OK:
-        return SLOW_SERVER.unknown(subject, "It took no writes.", seen.detail["message"], **details)
-    details["fidelity"] = Fidelity(seen.detail["fidelity"])
-    evidence = [f"{seen.detail['connections']} connections for {seen.detail['duration_s']:.0f} s; {_limits(server)}"]
+        return SLOW_SERVER.unknown(subject, "It took no writes.", burst["message"], **details)
+    details |= {"fidelity": Fidelity(burst["fidelity"]), "numbers": _numbers(burst)}
+    what, how = server.store.ledger.operations, f"{burst['connections']} connections for {burst['duration_s']:.0f} s"
+    evidence = [_limits(server)]
     if alike:
         evidence.append(f"not measured, with the same image, settings and limits: {subjects.names(alike)}")
-    if seen.detail["restarts"]:
+    if burst["restarts"]:
         details["severity"] = Severity.ERROR
-        return SLOW_SERVER.failed(subject, "It was restarted under the load.", *evidence, **details)
-    return _judged(
-        SLOW_SERVER, subject, seen, server.store.ledger.operations, limits, evidence=evidence, details=details
-    )
+        return SLOW_SERVER.failed(subject, "It was restarted under the load.", how, *evidence, **details)
+    if steady := burst.get("steady"):
+        evidence[:0] = (steady["how"], f"in a burst of {how}: {_figures(burst, what)}")
+        details["numbers"] = _numbers(steady) | {"burst_per_s": _numbers(burst)["rate_per_s"]}
+        return _judged(SLOW_SERVER, subject, steady, what, evidence=evidence, details=details)
+    # The response times of a burst are those of the queue that it has built.
+    floor = replace(_WORKS_AT_ALL, p99_ms=math.inf)
+    if not burst["acknowledged"] or _misses(burst, floor):
+        return _failed(SLOW_SERVER, subject, burst, what, evidence=[how, *evidence], details=details)
+    details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
+    message = f"No objective; in a burst: {_figures(burst, what)}."
+    return SLOW_SERVER.unknown(subject, message, how, *evidence, **details | _NOT_CHECKED)
 
 
 def _limits(server: Server) -> str:
@@ -79,40 +89,65 @@ def _limits(server: Server) -> str:
     return f"limits: {', '.join(f'{name} {value}' for name, value in limits.items()) or 'none'}"
 
 
-def _service(seen: Observation, limits: tuple[float, float], subjects: Subjects) -> Result:
-    details: Details = {"place": subjects.place(seen.target)}
-    if seen.detail.get("stand_in"):
+def _service(seen: Observation, subjects: Subjects) -> Result:
+    subject, load = seen.target, seen.detail
+    details: Details = {"place": subjects.place(subject)}
+    if load.get("stand_in"):
         details["mend"] = "docker pull or docker build its image."
-        return SLOW_SERVICE.unknown(seen.target, "No load was sent: a stand-in runs behind it.", **details)
+        return SLOW_SERVICE.unknown(subject, "No load was sent: a stand-in runs behind it.", **details)
     if seen.outcome is not Outcome.OK:
-        return SLOW_SERVICE.unknown(seen.target, "The load test did not run.", seen.detail["message"], **details)
-    details["origin"] = Origin.IMAGES
-    return _judged(SLOW_SERVICE, seen.target, seen, "answers", limits, evidence=[seen.detail["how"]], details=details)
+        return SLOW_SERVICE.unknown(subject, "The load test did not run.", load["message"], **details)
+    details |= {"origin": Origin.IMAGES, "numbers": _numbers(load)}
+    if load.get("objective") or _misses(load, _WORKS_AT_ALL):
+        return _judged(SLOW_SERVICE, subject, load, "answers", evidence=[load["how"]], details=details)
+    details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
+    message = f"No objective; measured: {_figures(load, 'answers')}."
+    return SLOW_SERVICE.unknown(subject, message, load["how"], **details | _NOT_CHECKED)
 
 
 def _judged(
-    rule: Rule,
-    subject: str,
-    seen: Observation,
-    what: str,
-    limits: tuple[float, float],
-    *,
-    evidence: Sequence[str],
-    details: Details,
+    rule: Rule, subject: str, load: Mapping[str, Any], what: str, *, evidence: Sequence[str], details: Details
 ) -> Result:
-    """A busy machine can make a fast program look slow, but not a slow one fast."""
-    (most_s, most_share), detail = limits, seen.detail
-    good, failed, p99_s = detail["acknowledged"], detail["failed"], detail["p99_s"]
-    per_s = good / detail["duration_s"]
-    details["numbers"] = {"rate_per_s": round(per_s, 1), "p99_ms": round(p99_s * 1000, 1), "failed": float(failed)}
-    message = f"{per_s:.0f} {what} a second, 99 % within {lasted(p99_s * 1000)}" if good else f"No {what}"
-    message += f"; {failed} of {good + failed} failed." if failed else "."
-    evidence = [*evidence, *filter(None, [detail["message"]])]
-    if p99_s > most_s or failed > most_share * (good + failed):
-        evidence.append(f"objectives: 99 % within {lasted(most_s * 1000)}, at most {most_share:.0%} failed")
-        if busy_note(detail) and good:
-            return rule.unknown(subject, message, *evidence, busy_note(detail), **details)
-        return rule.failed(subject, message, *evidence, **details)
+    objective = Objective(**load["objective"]) if load.get("objective") else _WORKS_AT_ALL
+    limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
+    evidence = [*evidence, f"{'objective' if load.get('objective') else 'the least that works'}: {limits}"]
+    if _misses(load, objective):
+        return _failed(rule, subject, load, what, evidence=evidence, details=details)
+    good = load["acknowledged"]
     if good < _FEWEST_ANSWERS:
         return rule.unknown(subject, f"Only {good} {what}: too few to judge.", *evidence, **details)
-    return rule.passed(subject, message, *evidence, **details)
+    # Locust's users set their own pace.
+    if load.get("offered_per_s", good / load["duration_s"]) < (objective.rate_per_s or 0):
+        details["mend"] = "Send more load, with --workers or in the Locust file."
+        message = f"{_figures(load, what)}, but its objective is for {objective.rate_per_s:g} a second."
+        return rule.unknown(subject, message, *evidence, **details)
+    return rule.passed(subject, f"{_figures(load, what)}.", *evidence, **details)
+
+
+def _failed(
+    rule: Rule, subject: str, load: Mapping[str, Any], what: str, *, evidence: Sequence[str], details: Details
+) -> Result:
+    """A busy machine can make a fast program look slow, but not a slow one fast."""
+    message, evidence = f"{_figures(load, what)}.", [*evidence, *filter(None, [load["message"]])]
+    if busy_note(load) and load["acknowledged"]:
+        return rule.unknown(subject, message, *evidence, busy_note(load), **details)
+    if load.get("cpu_share", 0) > _SATURATED and load["acknowledged"]:
+        why = f"sim's load generator used {load['cpu_share']:.0%} of a core, and may itself have been too slow"
+        return rule.unknown(subject, message, *evidence, why, **details | {"origin": Origin.SIM})
+    return rule.failed(subject, message, *evidence, **details)
+
+
+def _misses(load: Mapping[str, Any], objective: Objective) -> bool:
+    sent = load["acknowledged"] + load["failed"]
+    return bool(load["p99_s"] * 1000 > objective.p99_ms or load["failed"] > objective.error_share * sent)
+
+
+def _numbers(load: Mapping[str, Any]) -> dict[str, float]:
+    per_s = load["acknowledged"] / load["duration_s"]
+    return {"rate_per_s": round(per_s, 1), "p99_ms": round(load["p99_s"] * 1000, 1), "failed": float(load["failed"])}
+
+
+def _figures(load: Mapping[str, Any], what: str) -> str:
+    good, failed, within = load["acknowledged"], load["failed"], lasted(load["p99_s"] * 1000)
+    text = f"{good / load['duration_s']:.0f} {what} a second, 99 % within {within}" if good else f"No {what}"
+    return text + f"; {failed} of {good + failed} failed" * bool(failed)

@@ -71,7 +71,7 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
         drilled = [*before, *of_drills(evidence.observations)]
         yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
     elif not is_shared(seen) or only(seen, ops.HTTP_LOAD):
-        yield from judge_fast(seen, inventory, topology)
+        yield from judge_fast(seen, inventory)
 
 
 def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, results: Sequence[Result]) -> str:

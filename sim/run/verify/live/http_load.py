@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
@@ -28,9 +28,11 @@ from sim.run.verify.live.locust_pods import USERS, load_from_pods, locust_figure
 from sim.run.verify.live.recording import Recorder
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import http_request
+from sim.support.objectives import Objective
 from sim.support.pipes import child_environment
 
 _RATE_PER_S, _WARM_UP_S, _MEASURED_S = 40.0, 2.0, 10.0
+_SAMPLES = 300
 _CONNECTIONS = 40
 _REQUEST_TIMEOUT_S = 2.0
 _LOCUST_ENDS_S = 90.0
@@ -73,7 +75,7 @@ def target_of(url: str, inventory: Inventory) -> Target:
     return Target(found[0], chosen[0], parts.netloc, parts.path + (f"?{parts.query}" if parts.query else ""))
 
 
-def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions) -> None:
+def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions, objective: Objective | None) -> None:
     target = target_of(options.url, platform.inventory)
     subject, backends = str(target.service.id), platform.view.backends(target.service, target.port)
     if not backends:
@@ -93,21 +95,30 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions) -
         elif options.locustfile:
             detail = _locust(options.locustfile, f"http://{endpoints[0]}{target.path.rstrip('/')}")
         else:
-            detail = _fixed_rate(recorder, target, endpoints, options.seed)
+            rate_per_s = (objective and objective.rate_per_s) or _RATE_PER_S
+            detail = _fixed_rate(recorder, target, endpoints, options.seed, rate_per_s)
     except RigError as error:
         recorder.record(ops.HTTP_LOAD, subject, Outcome.FAILED, message=f"{error.what} {error.evidence}")
         return
+    detail["objective"] = objective and asdict(objective)
     recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, outside_share=outside_share(), **detail)
 
 
-def _fixed_rate(recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int) -> dict[str, Any]:
+def _fixed_rate(recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float) -> dict[str, Any]:
     workers = [partial(_get, target, endpoints)] * _CONNECTIONS
     load = DirectLoad(workers, recorder.clock, random.Random(seed))  # noqa: S311 - reproducible, not secret
-    load.play(Segment("warm-up", _RATE_PER_S, _WARM_UP_S))
-    report = load.play(Segment("measured", _RATE_PER_S, _MEASURED_S))
+    load.play(Segment("warm-up", rate_per_s, _WARM_UP_S))
+    return steady_figures(load, rate_per_s) | {"how": f"{rate_per_s:g} GET requests a second to {len(endpoints)} pods"}
+
+
+def steady_figures(load: DirectLoad, rate_per_s: float) -> dict[str, Any]:
+    """Runs for as long as a 99th percentile needs. Raises RigError."""
+    duration_s = max(_MEASURED_S, _SAMPLES / rate_per_s)
+    report = load.play(Segment("measured", rate_per_s, duration_s))
     return {
-        "how": f"{_RATE_PER_S:g} GET requests a second to {len(endpoints)} pods",
-        "duration_s": _MEASURED_S,
+        "offered_per_s": rate_per_s,
+        "cpu_share": report.cpu_share,
+        "duration_s": duration_s,
         "acknowledged": report.good,
         "failed": report.due - report.good,
         "p99_s": report.latencies.quantile_s(0.99),

@@ -1,29 +1,39 @@
-"""Step 6: writes to one server at a time as fast as it acknowledges, and then loads the Service that the user named."""
+"""Step 6: writes to one server at a time, in a burst and at its objective's steady rate, and loads the named Service."""
 
 from __future__ import annotations
 
 import json
-from contextlib import closing, suppress
-from dataclasses import replace
+import random
+from collections.abc import Mapping
+from contextlib import ExitStack, closing, suppress
+from dataclasses import asdict, replace
+from functools import partial
+from typing import Any
 
+from sim.actions.load.direct import DirectLoad
 from sim.actions.load.writing import Entries, writing
 from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.verify.live import operations as ops
-from sim.errors import SimError
+from sim.errors import Refused, SimError
 from sim.history import History, Outcome, only
 from sim.manifests.discover.model import Server
 from sim.run.verify.context import Verification
 from sim.run.verify.live.deployed import Deployed
-from sim.run.verify.live.http_load import load_service
+from sim.run.verify.live.http_load import load_service, steady_figures, target_of
 from sim.run.verify.live.ledgers import first_write, open_ledger, why_not_written
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.starting import deployed
+from sim.servers.ledger_store import LedgerStore
+from sim.support.objectives import ANY, Objective, keys_for, objective_of
 
 _WRITERS = 4
 _WARM_UP_S, _MEASURED_S = 1.0, 3.0
 _UNBOUNDED_PER_S = 100_000.0
+_STEADY_PER_S = 25.0
+"""For an objective that names no rate."""
+_STEADY_WRITERS = 16
 _LEDGER = "rate"
 _OF_ACCOUNTS = ("_USER", "_PASS", "_PASSWORD", "_DATABASE")
 
@@ -31,23 +41,38 @@ _OF_ACCOUNTS = ("_USER", "_PASS", "_PASSWORD", "_DATABASE")
 def fast_enough(context: Verification) -> None:
     platform = context.once(deployed)
     recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
-    measured: dict[str, str] = {}
+    measured: dict[tuple[str, Objective | None], str] = {}
+    objectives = _objectives(context)
     if platform.cluster.shared:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
     for server in () if platform.cluster.shared else platform.real_servers():
-        subject, settings = str(server.workload.id), _settings(server)
+        objective = objective_of(objectives, server.workload.name, server.workload.namespace)
+        subject, settings = str(server.workload.id), (_settings(server), objective)
         if server.workload.id not in running:
             recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
         elif obstacle := why_not_written(platform, server):
             recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
         elif settings in measured:
             recorder.record(ops.RATE, subject, Outcome.OK, same_as=measured[settings])
-        elif _measure(platform, recorder, server):
+        elif _measure(platform, recorder, server, objective):
             measured[settings] = subject
     if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
         recorder.leave_out("the HTTP load", why, on_purpose=False)
     elif context.options.url:
-        load_service(platform, recorder, context.options)
+        service = target_of(context.options.url, platform.inventory).service.id
+        load_service(platform, recorder, context.options, objective_of(objectives, service.name, service.created_in))
+
+
+def _objectives(context: Verification) -> Mapping[str, Objective]:
+    """The project's; for all others, the topology's. A misspelt name must not go unnoticed."""
+    own, inventory = context.options.objectives, context.inventory
+    subjects = (*(each.workload.id for each in inventory.servers), *(each.id for each in inventory.services))
+    known = {ANY, *(key for each in subjects for key in keys_for(each.name, each.created_in))}
+    context.notes += (f"the objective {name} names no server and no Service" for name in own if name not in known)
+    if context.topology is None:
+        return own
+    documented = context.topology.gateway.objectives
+    return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **own}
 
 
 def _settings(server: Server) -> str:
@@ -60,7 +85,7 @@ def _settings(server: Server) -> str:
     return json.dumps(parts, sort_keys=True, default=str)
 
 
-def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
+def _measure(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> bool:
     subject, clock = str(server.workload.id), recorder.clock
     platform.say(f"writing to {server.workload.name}")
     with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
@@ -76,6 +101,7 @@ def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
         # With those that were under way at the end: the slowest would otherwise be left out.
         writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
         good = [each for each in writes if each.outcome is Outcome.OK]
+        burst_share, steady = outside_share(), objective and _steady(platform, server, objective)
         recorder.record(
             ops.RATE,
             subject,
@@ -89,11 +115,36 @@ def _measure(platform: Deployed, recorder: Recorder, server: Server) -> bool:
             restarts=_restarts(platform, server) - restarts,
             message=next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
             fidelity=platform.fidelity(server.workload).value,
-            outside_share=outside_share(),
+            outside_share=burst_share,
+            steady=steady,
         )
         with suppress(SimError):
             store.clear()
     return True
+
+
+def _steady(platform: Deployed, server: Server, objective: Objective) -> dict[str, Any]:
+    """Open loop: a write's time counts from when it was due, so a server that falls behind shows it."""
+    rate_per_s = objective.rate_per_s or _STEADY_PER_S
+    with ExitStack() as closed:
+        stores = [
+            closed.enter_context(closing(open_ledger(platform, server, _LEDGER, direct=True)))
+            for _ in range(_STEADY_WRITERS)
+        ]
+        for number, store in enumerate(stores):  # it connects at its first write
+            store.write(f"connect-{number}")
+        load = DirectLoad([partial(_write, each) for each in stores], platform.recorder.clock, random.Random(0))  # noqa: S311
+        outside_share = platform.measure_outside_load([server.workload])
+        figures = steady_figures(load, rate_per_s)
+    how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
+    return figures | {"how": how, "objective": asdict(objective), "outside_share": outside_share()}
+
+
+def _write(store: LedgerStore, number: int) -> str:
+    written = store.write(f"steady-{number}")
+    if written.outcome is not Outcome.OK:
+        raise Refused(written.message or "no answer", "")
+    return "write"
 
 
 def _restarts(platform: Deployed, server: Server) -> int:

@@ -1,4 +1,4 @@
-"""Steps 5 and 6 of ``sim verify``: lost writes, outages and rates, from histories."""
+"""Step 5 of ``sim verify``: lost writes and outages, from histories."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import pytest
 
 from sim.checks import operations as ledger
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.fast import judge_fast
 from sim.checks.verify.live.survives import DRAINED, judge_survives, lost_with_its_pod
 from sim.errors import BadInput
 from sim.history import Observation, Outcome
@@ -66,7 +65,7 @@ def unread(**why: bool) -> list[Observation]:
 
 
 def test_no_history_is_unknown() -> None:
-    assert [each.status for each in (*judge_survives((), SHOP), *judge_fast((), SHOP, None))] == [Status.UNKNOWN] * 2
+    assert [each.status for each in judge_survives((), SHOP)] == [Status.UNKNOWN]
 
 
 def test_lost_rows_are_critical_and_point_at_the_volume() -> None:
@@ -145,37 +144,6 @@ def test_a_budget_that_allows_no_eviction_fails() -> None:
     *history, injected, healed = drill(WEB, gap_s=0)
     refused = seen(ledger.FAULT, WEB, ok=False, part=DRAINED, **{**injected.detail, "by_budget": True})
     assert [each.rule.name for each in judge_survives([*history, refused, healed], SHOP)] == ["drain-blocked"]
-
-
-@pytest.mark.parametrize(
-    ("detail", "outcome"),
-    [
-        ({}, "PASS"),
-        ({"p99_s": 1.5}, "warning"),
-        ({"failed": 30}, "warning"),
-        ({"p99_s": 1.5, "outside_share": 0.9}, "UNKNOWN"),
-        ({"p99_s": 1.5, "outside_share": 0.3}, "warning"),
-        ({"acknowledged": 0}, "UNKNOWN"),
-        ({"restarts": 1}, "error"),
-    ],
-)
-def test_rates(detail: Object, outcome: str) -> None:
-    usual: Object = {"connections": 4, "duration_s": 3, "acknowledged": 900, "failed": 0, "p99_s": 0.02, "restarts": 0}
-    rate = seen(ops.RATE, DATABASE, message="", fidelity="documented", **(usual | detail))
-    assert outcomes(judge_fast([rate], SHOP, None), "server-too-slow") == [(outcome, "db")]
-
-
-def test_a_service_fails_on_errors_and_a_stand_in_gets_no_verdict() -> None:
-    measured: Object = {
-        "how": "GET",
-        "duration_s": 10,
-        "acknowledged": 0,
-        "failed": 400,
-        "p99_s": 0.0,
-        "message": "status 500",
-    }
-    history = [seen(ops.HTTP_LOAD, "web", **measured), seen(ops.HTTP_LOAD, "web", ok=False, stand_in=True)]
-    assert outcomes(judge_fast(history, SHOP, None), "service-too-slow") == [("error", "web"), ("UNKNOWN", "web")]
 
 
 @pytest.mark.parametrize("url", ["http://shop.invalid/", "https://web/", "web", "http://web:81/", "http://web:x/"])
