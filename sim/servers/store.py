@@ -12,6 +12,7 @@ from enum import StrEnum
 from importlib import import_module
 from pathlib import Path
 
+from sim.servers.capacity import ConnectionLimit, KeptLog
 from sim.servers.container import Container, Value, text_of
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
@@ -161,6 +162,10 @@ class Store:
     built_in_databases: tuple[str, ...] = ()
     data_directory: Callable[[Container], DataDirectory]
     durability: Callable[[Container, Pod], Durability] = lambda _container, _pod: Durability()
+    connection_limit: Callable[[Container], ConnectionLimit | None] = lambda _: None
+    kept_log: Callable[[Container], KeptLog | None] = lambda _: None
+    keeps_accounts: bool = False
+    """It reads its ``credentials`` only when its data directory is empty."""
     often_a_cache: bool = False
     """Lost writes are then a warning."""
     starts_slowly: bool = False

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from sim.servers import undrilled_capacity as capacity
 from sim.servers.container import Container, Value, text_of
 from sim.servers.store import DataDirectory, Durability, Operator, Pod, Store, directory_of
 
@@ -60,6 +61,8 @@ UNDRILLED = (
         data_directory=_directory(
             "/data/db", "/bitnami/mongodb/data", lambda container: container.option("dbpath"), is_volume=True
         ),
+        connection_limit=capacity.mongodb_connection_limit,
+        kept_log=capacity.mongodb_log,
         is_database=True,
     ),
     Store(
@@ -73,6 +76,7 @@ UNDRILLED = (
             Operator("kafka.strimzi.io", "KafkaNodePool", ephemeral="storage.type=ephemeral"),
         ),
         data_directory=_directory("/var/lib/kafka/data", "/bitnami/kafka/data", _kafka_directory),
+        kept_log=capacity.kafka_log,
     ),
     *(
         Store(

@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.servers.container import Container
+from sim.servers.mariadb import capacity
 from sim.servers.mysql import store as mysql
 from sim.servers.mysql.plan import DATA_PATH
 from sim.servers.store import DataDirectory, ImageRecipe, Listener, Operator, directory_of, listener_at
@@ -35,6 +36,7 @@ STORE = replace(
     listener=_listener,
     credentials=lambda container: mysql.credentials(container, ("MARIADB", "MYSQL")),
     data_directory=_data_directory,
+    kept_log=capacity.kept_log,
     image=ImageRecipe(
         "mariadb",
         "mariadb",

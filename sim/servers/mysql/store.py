@@ -9,6 +9,7 @@ from pathlib import Path
 from sim.servers.container import Container, Value, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.mysql import capacity
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.store import (
     DataDirectory,
@@ -98,6 +99,9 @@ STORE = Store(
     built_in_databases=("mysql",),
     data_directory=_data_directory,
     durability=_durability,
+    connection_limit=capacity.connection_limit,
+    kept_log=capacity.kept_log,
+    keeps_accounts=True,
     starts_slowly=True,
     is_database=True,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),

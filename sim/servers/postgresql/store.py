@@ -9,6 +9,8 @@ from pathlib import Path
 from sim.servers.container import Container, Value, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.postgresql import capacity
+from sim.servers.postgresql.capacity import parameter
 from sim.servers.store import (
     DataDirectory,
     Durability,
@@ -30,16 +32,10 @@ _VERSIONED_SINCE = 18
 _SUPERUSER = "postgres"
 
 
-def _parameter(container: Container, name: str) -> Value | None:
-    """From ``-c name=value``, ``--name=value`` or a configuration file."""
-    given = re.findall(rf"(?:^|\s)-c\s*['\"]?{name}=([^\s'\"]+)", container.command_line)
-    return Value(given[-1]) if given else container.configured(name)
-
-
 def _listener(container: Container) -> Listener | None:
     short = re.search(r"(?:^|\bpostgres\s(?:.*\s)?)-p\s*(\d+)", container.command_line)
     variable = container.variable("PGPORT", "POSTGRESQL_PORT_NUMBER")
-    return listener_at(Value(short[1]) if short else _parameter(container, "port") or variable)
+    return listener_at(Value(short[1]) if short else parameter(container, "port") or variable)
 
 
 def _credentials(container: Container) -> Credentials:
@@ -80,7 +76,7 @@ def _data_directory(container: Container) -> DataDirectory:
 
 
 def _durability(container: Container, _pod: Pod) -> Durability:
-    if text_of(_parameter(container, "synchronous_commit")).lower() not in {"off", "false", "no", "0"}:
+    if text_of(parameter(container, "synchronous_commit")).lower() not in {"off", "false", "no", "0"}:
         return Durability()
     why = "with synchronous_commit=off a commit is acknowledged before it is written"
     return Durability(lost_in_crash=Setting(why, "Set synchronous_commit to on."))
@@ -110,6 +106,9 @@ STORE = Store(
     built_in_databases=(_SUPERUSER, "template1"),
     data_directory=_data_directory,
     durability=_durability,
+    connection_limit=capacity.connection_limit,
+    kept_log=capacity.kept_log,
+    keeps_accounts=True,
     is_database=True,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("postgresql", "postgres", ("postgres",), Path(__file__).with_name("official"), _arguments),

@@ -11,6 +11,7 @@ from pathlib import Path
 from sim.servers.container import Container, Value, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.rabbitmq import capacity
 from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.store import (
     ONLY_TLS,
@@ -102,6 +103,9 @@ STORE = Store(
     credentials=_credentials,
     data_directory=_data_directory,
     durability=_durability,
+    connection_limit=capacity.connection_limit,
+    kept_log=capacity.kept_log,
+    keeps_accounts=True,
     starts_slowly=True,
     ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),
     image=ImageRecipe("rabbitmq", "rabbitmq", ("rabbitmq",), Path(__file__).with_name("official"), _arguments),

@@ -8,6 +8,7 @@ from pathlib import Path
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
+from sim.servers.redis import capacity
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -122,6 +123,8 @@ STORE = Store(
     credentials=_credentials,
     data_directory=_data_directory,
     durability=_durability,
+    connection_limit=capacity.connection_limit,
+    kept_log=capacity.kept_log,
     often_a_cache=True,
     ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),
     image=ImageRecipe("redis", "redis", ("redis",), Path(__file__).with_name("official")),

@@ -1,4 +1,4 @@
-"""Step 6: the rates of the servers, and of the Service under HTTP load, against their objectives, where they have any."""
+"""Step 6: the rates of the servers, and of the Service under HTTP load, against their objectives."""
 
 from __future__ import annotations
 

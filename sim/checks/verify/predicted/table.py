@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from sim.checks.verify.predicted.connection_pools import connection_pool_results
+from sim.checks.verify.predicted.log_retention import log_retention_results
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 
-PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = ()
+PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = (
+    connection_pool_results,
+    log_retention_results,
+)

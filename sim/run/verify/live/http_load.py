@@ -104,7 +104,9 @@ def load_service(platform: Deployed, recorder: Recorder, options: LiveOptions, o
     recorder.record(ops.HTTP_LOAD, subject, Outcome.OK, outside_share=outside_share(), **detail)
 
 
-def _fixed_rate(recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float) -> dict[str, Any]:
+def _fixed_rate(
+    recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float
+) -> dict[str, Any]:
     workers = [partial(_get, target, endpoints)] * _CONNECTIONS
     load = DirectLoad(workers, recorder.clock, random.Random(seed))  # noqa: S311 - reproducible, not secret
     load.play(Segment("warm-up", rate_per_s, _WARM_UP_S))

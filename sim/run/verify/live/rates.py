@@ -1,4 +1,4 @@
-"""Step 6: writes to one server at a time, in a burst and at its objective's steady rate, and loads the named Service."""
+"""Step 6: writes to one server at a time, in a burst and then at a steady rate, and loads the named Service."""
 
 from __future__ import annotations
 

@@ -1,0 +1,55 @@
+"""A server's log against the size of its PVC. It is not drilled: sim's cluster does not enforce that size."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from sim.checks.verify.live.subjects import counted
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.servers.capacity import DAY_S, KeptLog, size_text
+
+LOG_FILLS_VOLUME = Rule(
+    "log-fills-volume",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A server's log can fill its volume",
+    promise="Servers' logs fit on their volumes",
+    reason="On a full volume the server accepts no writes, and may not start again.",
+)
+_LIGHT_LOAD_BYTES_PER_S = 2000
+"""About five small commits a second. The real load is not in the manifests, so only a volume that this fills counts."""
+
+
+def log_retention_results(inventory: Inventory) -> Iterator[Result]:
+    for server in inventory.servers:
+        log = server.store.kept_log(server.container)
+        volume = server.container.mount_over(log.path) if log and log.path else server.data
+        if log and volume and volume.size_bytes:
+            yield _judged(server, log, volume.size_bytes, inventory)
+
+
+def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventory) -> Result:
+    subject, pvc = server.workload.id, f"its PVC of {size_text(volume_bytes)}"
+    details: Details = {"aspect": log.name, "place": inventory.locate(subject, *server.container.path)}
+    needs = f"its {log.name} takes {size_text(log.least_bytes)} ({log.why})" if log.least_bytes else log.why
+    if math.isinf(log.kept_s):
+        kept = "nothing of it is ever removed"
+    elif log.kept_s:
+        period = counted(log.kept_s / DAY_S, "day") if log.kept_s >= DAY_S else f"{log.kept_s:.0f} s"
+        kept = f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} of it a second fill the volume"
+    else:
+        kept = ""
+    if log.least_bytes >= volume_bytes:
+        message, evidence = f"{needs}, which leaves no room on {pvc}", kept
+    elif log.kept_s * _LIGHT_LOAD_BYTES_PER_S > volume_bytes:
+        message, evidence = f"its {log.name} outgrows {pvc}: {kept}", needs
+    else:
+        return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *filter(None, [kept]), **details)
+    if server.container.has_unread_settings:
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+        return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
+    details["mend"] = f"{log.fix}, or request a larger PVC."
+    return LOG_FILLS_VOLUME.failed(subject, message, *filter(None, [evidence]), **details)
