@@ -31,6 +31,8 @@ _WATCHED_PER_S, _MOST_WATCHED_PER_S = 45.0, 135.0
 
 More would be a significant load.
 """
+_SPARING_PER_S = 2.0
+"""Where 20 s of downtime are allowed, more would only take the cores from the RabbitMQ node that starts again."""
 _ASKERS = 4
 _FIRST_SALE_S = 30.0
 _STEADY_S = 3.0
@@ -47,7 +49,7 @@ Victim = Callable[[ScenarioContext], tuple[str, Callable[[], bool]]]
 """Selects the server to kill, with a check whether it works again."""
 
 
-def _run(context: ScenarioContext, victim: Victim) -> None:
+def _run(context: ScenarioContext, victim: Victim, watched_per_s: float) -> None:
     sale = Sale.of(context, _STOCK)
     target, ready = victim(context)
     kinds = _watched(context, target)
@@ -55,10 +57,9 @@ def _run(context: ScenarioContext, victim: Victim) -> None:
         people = list(pool.map(lambda _: enrol(context), range(_SHOPPERS + 1 + len(kinds))))
     shoppers, (prober, *watching) = people[:_SHOPPERS], people[_SHOPPERS:]
     addresses = [sale.equip(shopper) for shopper in shoppers]
+    watched = dict(zip(kinds, watching, strict=True))
     with (
-        probing(
-            context, _questions(probed_services(context.topology), dict(zip(kinds, watching, strict=True)), prober)
-        ) as progress,
+        probing(context, _questions(probed_services(context.topology), watched, prober, watched_per_s)) as progress,
         buying(sale, list(zip(shoppers, addresses, strict=True))),
     ):
         _wait_for_first_sale(sale)
@@ -86,12 +87,14 @@ def _watched(context: ScenarioContext, target: str) -> tuple[str, ...]:
     return tuple(kind for kind in kinds if kind in dependent) or kinds
 
 
-def _questions(paths: Mapping[str, str], watched: Mapping[str, Shopper], prober: Shopper) -> Mapping[str, Question]:
+def _questions(
+    paths: Mapping[str, str], watched: Mapping[str, Shopper], prober: Shopper, watched_per_s: float
+) -> Mapping[str, Question]:
     """The probe requests of all kinds.
 
     Watched kinds have a higher rate and a user each, as the gateway limits each client.
     """
-    rate_per_s = min(_WATCHED_PER_S, _MOST_WATCHED_PER_S / len(watched))
+    rate_per_s = min(watched_per_s, _MOST_WATCHED_PER_S / len(watched))
     return {
         kind: Question(partial(_ask, watched[kind], path), rate_per_s, _ASKERS, insists=True)
         if kind in watched
@@ -145,7 +148,15 @@ def _pod_of(app: Callable[[ScenarioContext], str]) -> Victim:
 
 
 def _scenario(
-    name: str, claim: str, section: str, victim: Victim, *, reach: BlastLimits, source: str, essential: bool = False
+    name: str,
+    claim: str,
+    section: str,
+    victim: Victim,
+    *,
+    reach: BlastLimits,
+    source: str,
+    essential: bool = False,
+    watched_per_s: float = _WATCHED_PER_S,
 ) -> Scenario:
     return Scenario(
         name=f"failover/shop-{name}",
@@ -153,13 +164,13 @@ def _scenario(
         section=section,
         needs=_EVERYTHING,
         needs_reset_after=True,
-        run=lambda context: _run(context, victim),
+        run=lambda context: _run(context, victim, watched_per_s),
         judge=judge_blast_radius(reach),
         essential=essential,
         source=source,
         parameters={
             "rate_per_s": _RATE_PER_S,
-            "watched_per_s": _WATCHED_PER_S,
+            "watched_per_s": watched_per_s,
             "outage_s": _OUTAGE_S,
             "bound_s": reach.bound_s,
         },
@@ -197,6 +208,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         reach=BlastLimits(_BROKER_S),
         source="pika/pika#1339 on reconnecting to another host; RabbitMQ documentation, Clustering, Client Connections",
         essential=True,
+        watched_per_s=_SPARING_PER_S,
     ),
     _scenario(
         "cache",
