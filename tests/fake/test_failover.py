@@ -85,8 +85,8 @@ def test_history_without_one_kind_of_observation_does_not_pass(name: str) -> Non
     assert judged(drill.scenario, ()).verdict is Status.UNKNOWN
     # A history without an intent is taken for an older run's, which may pass. The control is judged by the messages it
     # did not get back. The leader is observed in two ways, and matters only where a new one had to be elected.
-    # The machine's load only excuses a miss.
-    optional = {"control-consume", "machine-load", INTENT, *leadership.OPS}
+    # The machine's load only excuses a miss, and a repeat is a note that a call was sent again.
+    optional = {"control-consume", "machine-load", "repeat", INTENT, *leadership.OPS}
     kinds = [{op} for op in {o.op for o in drill.observations} - optional]
     if "new_leader_ms" in drill.result.numbers:
         kinds.append(set(leadership.OPS))

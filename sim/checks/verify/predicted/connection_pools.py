@@ -69,8 +69,8 @@ def connection_pool_results(inventory: Inventory) -> Iterator[Result]:
 def _demand(pool: Pool, inventory: Inventory) -> _Demand:
     workload = pool.workload
     for known, data in inventory.of(*_MAXIMUM_OF):
-        target = (known.created_in, *(at(data, "spec", "scaleTargetRef", key) for key in ("kind", "name")))
-        if target in ((workload.namespace, kind, workload.name) for kind in (workload.id.kind, None)):
+        kind, name = (at(data, "spec", "scaleTargetRef", key) for key in ("kind", "name"))
+        if (known.created_in, kind or "Deployment", name) == (workload.namespace, workload.id.kind, workload.name):
             field, default = _MAXIMUM_OF[known.kind]
             pods = most if isinstance(most := at(data, "spec", field), int) else default
             return _Demand(pool, pods, _surge(workload, pods, inventory), known)
