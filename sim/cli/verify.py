@@ -92,7 +92,12 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
 @click.option(
     "--image", "images", multiple=True, metavar="NAME=REF", help="Run REF for this workload or image; repeatable."
 )
-@click.option("--url", default="", metavar="URL", help="Step 6 load-tests this Service: http://web.shop:8080/products.")
+@click.option(
+    "--url",
+    default="",
+    metavar="URL",
+    help="Step 5 requests it, and step 6 load-tests it: http://web.shop:8080/products.",
+)
 @click.option("--locustfile", type=_EXISTING_FILE, metavar="FILE", help="Step 6 runs this Locust file against --url.")
 @click.option(
     "--workers", type=click.IntRange(1, 100), metavar="N", help="Step 6 sends its load from N pods with Locust."
@@ -155,6 +160,7 @@ def verify_manifests(**given: Any) -> int:
         given["workers"] or 0,
         objectives=find_project().objectives,
         drills=_chosen_drills(given, steps),
+        urls=find_project().urls if Step.SURVIVES in steps else (),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
     with _progress() as progress:
@@ -263,7 +269,11 @@ def _chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, .
 
 
 def _refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
-    if given["url"] and Step.FAST not in steps:
+    if (
+        given["url"]
+        and Step.FAST not in steps
+        and (Step.SURVIVES not in steps or given["locustfile"] or given["workers"])
+    ):
         raise BadInput("--url is for step 6, which is left out.", next_step="add it to --only, or leave --url out")
     if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")

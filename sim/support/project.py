@@ -27,6 +27,7 @@ _EXAMPLES = {
     "services": '["gateway", "products"]',
     "ports": "{gateway = 8080}",
     "verify": '["k8s/overlays/production"]',
+    "urls": '["http://web.shop/products?page=2"]',
 }
 
 
@@ -41,6 +42,7 @@ class Project:
     ports: Mapping[str, int] = field(default_factory=dict)
     verify: tuple[Path, ...] = ()
     objectives: Mapping[str, Objective] = field(default_factory=dict)
+    urls: tuple[str, ...] = ()
 
 
 def find_project(start: Path | None = None) -> Project:
@@ -100,6 +102,7 @@ def _project(file: Path, settings: Any) -> Project:
         services=tuple(settings.get("services", ())),
         ports=settings.get("ports", {}),
         verify=tuple(map(beside, settings.get("verify", ()))),
+        urls=tuple(settings.get("urls", ())),
     )
 
 
@@ -108,6 +111,8 @@ def _is_valid(key: str, value: object) -> bool:
         return are_objectives(value)
     if key == "ports":
         return isinstance(value, dict) and all(type(port) is int for port in value.values())
+    if key == "urls":
+        return isinstance(value, list) and all(_is_text(each) and each.startswith("http://") for each in value)
     if key in {"services", "verify"}:
         return isinstance(value, list) and all(map(_is_text, value))
     return _is_text(value)

@@ -25,6 +25,7 @@ class Store:
         """Set once the first list has arrived."""
         self._objects: dict[tuple[str, str], Object] = {}
         self._listeners: list[Callable[[], None]] = []
+        self._followers: list[Callable[[str, Object], None]] = []
 
     def objects(self) -> list[Object]:
         return list(self._objects.values())
@@ -35,6 +36,10 @@ class Store:
     def on_change(self, listener: Callable[[], None]) -> None:
         """``listener`` is called on the watch's thread, so it must return at once."""
         self._listeners.append(listener)
+
+    def on_update(self, follower: Callable[[str, Object], None]) -> None:
+        """Likewise, with each change that a watch reports and its object."""
+        self._followers.append(follower)
 
     def replace(self, objects: list[Object], namespace: str = "") -> None:
         with self._writing:
@@ -52,6 +57,8 @@ class Store:
             else:
                 self._objects[_key(found)] = found
         self._notify()
+        for follower in self._followers:
+            follower(change, found)
 
     def _notify(self) -> None:
         for listener in self._listeners:

@@ -39,6 +39,8 @@ class LiveOptions:
     shared: Remit | None = None
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     drills: tuple[str, ...] = ()
+    urls: tuple[str, ...] = ()
+    """The project's, which the drills request."""
 
 
 @dataclass

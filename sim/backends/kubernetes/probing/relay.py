@@ -88,9 +88,7 @@ class Relay:
             try:
                 line = self._idle.get_nowait()
             except queue.Empty:
-                line, far = socket.socketpair()
-                line.settimeout(_ANSWER_S)
-                self._forward(far, b"")
+                line = self.line()
             with suppress(OSError), line.makefile("rb") as answers:
                 line.sendall(f"try {address} {port}\n".encode())
                 if answer := answers.readline():
@@ -100,6 +98,13 @@ class Relay:
             self._cluster.require_leave()  # the gate closes a connection without a word
             self.find_pod()
         raise RigError(f"sim's pod {name_of(self._pod)} does not answer.", next_step="run it again")
+
+    def line(self) -> socket.socket:
+        """A connection of the caller's own to the relay's program. It ends at once if the relay is gone."""
+        line, far = socket.socketpair()
+        line.settimeout(_ANSWER_S)
+        self._forward(far, b"")
+        return line
 
     def find_pod(self) -> None:
         self._pod = ready_pod(self._cluster, _ROLE)

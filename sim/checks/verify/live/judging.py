@@ -8,11 +8,14 @@ from dataclasses import dataclass
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
 from sim.checks.verify.live.coverage import coverage_of, without_evidence
+from sim.checks.verify.live.dropped import judge_dropped
 from sim.checks.verify.live.fast import judge_fast
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.needs import judge_needs
+from sim.checks.verify.live.reconnects import judge_reconnects
 from sim.checks.verify.live.starts import judge_starts
+from sim.checks.verify.live.stopping import judge_stopping
 from sim.checks.verify.live.subjects import is_shared
 from sim.checks.verify.live.survives import judge_survives, of_drills
 from sim.history import Observation, Outcome, only
@@ -23,7 +26,12 @@ from sim.verdict import Status
 
 LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 """Each records under its own name."""
-DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Result]]] = (judge_survives,)
+DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Result]]] = (
+    judge_survives,
+    judge_dropped,
+    judge_stopping,
+    judge_reconnects,
+)
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 
 

@@ -6,10 +6,14 @@ from collections.abc import Callable, Iterable, Sequence
 
 from sim.checks.verify.predicted.connection_pools import connection_pool_results
 from sim.checks.verify.predicted.log_retention import log_retention_results
+from sim.checks.verify.predicted.readiness import predict_early_traffic
+from sim.checks.verify.predicted.sigterm import predict_sigterm
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 
 PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = (
     connection_pool_results,
     log_retention_results,
+    predict_sigterm,
+    predict_early_traffic,
 )

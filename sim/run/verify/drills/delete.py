@@ -35,7 +35,7 @@ DRILL = Drill(
     option="delete",
     permissions=Disruption("delete a pod", (*permissions("", "pods", "delete"), *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
-    facts=DrillFacts("its pod was deleted"),
+    facts=DrillFacts("its pod was deleted", is_routine=True),
     does="Deletes one pod",
     undo="its controller replaces it",
     aim=_aim,

@@ -162,6 +162,7 @@ DRILL = Drill(
     facts=DrillFacts(
         "a drain deleted its pod",
         all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
+        is_routine=True,
     ),
     does="Cordons the node, and evicts the pods",
     undo="the node is uncordoned",

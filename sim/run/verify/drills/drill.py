@@ -25,13 +25,16 @@ _AT_ONCE = 16
 class Target:
     """``pods`` are named as they are before the first drill. ``node``: for a drill that acts on one.
 
-    ``only_primary``: one of the pods is hit. Which, the servers say when they are asked.
+    ``only_primary``: one of the pods is hit. Which, the servers say when they are asked. ``turn``: targets with
+    the same are hit together, the lowest first. ``clients``: the programs that a drill watches it fail.
     """
 
     workload: Workload
     pods: tuple[str, ...]
     node: str = ""
     only_primary: bool = False
+    turn: int = 0
+    clients: tuple[Workload, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,6 +119,7 @@ DRILL = Drill(
         "a rollout replaced its pod",
         not_back="Its rollout does not finish",
         all_at_once_fix="Use the strategy RollingUpdate with maxUnavailable: 0.",
+        is_routine=True,
     ),
     does=f"Sets {RESTARTED} in the pod template, which replaces every pod",
     undo="the annotation is set back, which replaces them again; the rollout history keeps one more revision",

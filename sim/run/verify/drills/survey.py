@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 
 from sim.backends.effects import Effect
@@ -16,6 +16,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import selector
 from sim.run.verify.live.view import View
+from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import LabelSelector
 
 _PDBS = Resource("policy/v1", "poddisruptionbudgets", "PodDisruptionBudget")
@@ -43,13 +44,17 @@ class Pdb:
 
 @dataclass(frozen=True)
 class Survey:
-    """``servers`` run their own program. ``consent`` is None on sim's own cluster, where everything is allowed."""
+    """``servers`` run their own program. ``consent`` is None on sim's own cluster, where everything is allowed.
+
+    ``needs`` has each workload that runs a program of the user's, with those that it connects to.
+    """
 
     view: View
     inventory: Inventory
     servers: Sequence[Server]
     pdbs: Sequence[Pdb]
     consent: Consent | None
+    needs: Mapping[ObjectId, Collection[ObjectId]] = field(default_factory=dict)
 
     @cached_property
     def sources(self) -> Sources:
@@ -63,6 +68,9 @@ class Survey:
 
     def server_of(self, workload: Workload) -> Server | None:
         return next((each for each in self.servers if each.workload.id == workload.id), None)
+
+    def clients_of(self, workload: Workload) -> list[Workload]:
+        return [each for each in self.inventory.workloads if workload.id in self.needs.get(each.id, ())]
 
     def pdbs_of(self, workload: Workload) -> list[Pdb]:
         labels = [pod["metadata"].get("labels") or {} for pod in self.view.pods(workload)]

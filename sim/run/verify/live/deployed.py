@@ -16,6 +16,7 @@ from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, name_of, uid_of
 from sim.checks.verify.live.starts import NETWORK_ERROR
 from sim.errors import Refused
+from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.live.causes import UNSCHEDULABLE, Cause, cause_of
@@ -74,6 +75,13 @@ class Deployed:
         runs = (each for each in self.inventory.servers if each.workload.replicas)
         return [each for each in runs if self.provided.get(each.workload.id, {}).get(each.container.name)]
 
+    def programs(self) -> list[Workload]:
+        """Those that run a program of the user's which is no recognised server."""
+        return [each for each in self.workloads if is_program(each, self.inventory) and self._runs_first(each)]
+
+    def _runs_first(self, workload: Workload) -> bool:
+        return any(self.provided[workload.id][each.name] for each in workload.containers[:1])
+
     def has_stand_in(self, workload: Workload) -> bool:
         return any(self.provided[workload.id][each.name] is None for each in workload.containers if not each.init)
 
@@ -83,7 +91,7 @@ class Deployed:
     def runs_own_program(self, workload: Workload) -> bool:
         """A stand-in for a sidecar does not count against it."""
         is_server = any(each.workload.id == workload.id for each in self.real_servers())
-        return is_server or any(self.provided[workload.id][each.name] for each in workload.containers[:1])
+        return is_server or self._runs_first(workload)
 
     def mesh(self, workload: Workload) -> str:
         """The service mesh that its pods are in. sim's own cluster has none."""
@@ -190,13 +198,13 @@ class Deployed:
             if waited_s - arrived_s > _LONGEST_S:
                 return {known: _cut_short(cause, allowed_s[known]) for known, cause in causes.items()}
             clock.sleep_s(_POLL_S)
-            waited_s += _POLL_S / self._patience()
+            waited_s += _POLL_S / self.patience()
 
     def _allowed_s(self, workload: Workload, cause: Cause) -> float:
         between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
         return float(_QUIET_S + _spec_allows_s(workload) + between_pods_s + (_NEW_NODE_S if cause.doubt else 0.0))
 
-    def _patience(self) -> float:
+    def patience(self) -> float:
         """Time counts for less while more than two processes want each core."""
         host = self.cluster.host()
         return min(max(1.0, host.running / host.cpus / 2), _MOST_PATIENCE) if host else 1.0

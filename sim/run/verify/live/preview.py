@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from sim.backends.effects import Effect
@@ -14,6 +15,7 @@ from sim.backends.kubernetes.probing.prober import full_name
 from sim.backends.kubernetes.shared.cluster import Remit
 from sim.backends.kubernetes.shared.preview import own_objects
 from sim.checks.verify.live.drill_facts import Reason
+from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Step
@@ -28,6 +30,8 @@ from sim.run.verify.live.buckets import object_stores, own_name
 from sim.run.verify.live.finding import find_workloads, secrets_of
 from sim.run.verify.live.isolating import probed_pod, why_not_probed_from
 from sim.run.verify.live.ledger_keeping import own_suffix
+from sim.run.verify.live.paths import routes_of
+from sim.run.verify.live.requesting import MOST_PER_S
 from sim.run.verify.live.view import View
 
 
@@ -39,7 +43,7 @@ def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: 
         view.wait_until_synced()
         return [
             *own_objects(api, remit),
-            *_lines(api, view, inventory, remit, steps, chosen=options.drills),
+            *_lines(api, view, inventory, remit, steps, options=replace(options, shared=remit)),
             *_load(remit, options),
         ]
     finally:
@@ -47,7 +51,7 @@ def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: 
 
 
 def _lines(
-    api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, steps: Sequence[Step], *, chosen: Sequence[str]
+    api: KubernetesApi, view: View, inventory: Inventory, remit: Remit, steps: Sequence[Step], *, options: LiveOptions
 ) -> Iterator[str]:
     notes: list[str] = []
     found = find_workloads(inventory, view, remit.consent.namespaces, notes.append)
@@ -64,10 +68,20 @@ def _lines(
     if Step.ISOLATED in steps:
         yield from _probes(view, remit, present, servers)
     if Step.SURVIVES in steps:
-        drills = allowed_drills(chosen_drills(chosen), remit.consent)
+        drills = allowed_drills(chosen_drills(options.drills), remit.consent)
         pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
         survey = Survey(view, inventory, servers, pdbs, remit.consent)
-        yield from plan_lines(plan(drills, survey, present), survey, remit)
+        planned = plan(drills, survey, present)
+        yield from plan_lines(planned, survey, remit)
+        if any(each.targets for each in planned):
+            yield from request_lines(inventory, present, options)
+
+
+def request_lines(inventory: Inventory, present: Sequence[Workload], options: LiveOptions) -> list[str]:
+    programs = [each for each in present if is_program(each, inventory) and not is_stand_in(each.containers[0].image)]
+    routes = routes_of(inventory, programs, options)
+    heading = f"Sends GET requests during the drills, only to probe paths and --url: up to {MOST_PER_S:g} a second"
+    return _part(heading, [f"{each.service.id}, port {each.port.number}: {each.path}" for each in routes])
 
 
 def _probes(view: View, remit: Remit, present: Sequence[Workload], servers: Sequence[Server]) -> Iterator[str]:

@@ -1,10 +1,10 @@
-"""Step 5: follows the plan of drills, while ledgers are written and Services are sampled."""
+"""Step 5: follows the plan of drills, while ledgers are written and Services get requests."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 
 from sim.actions.load.pacing import Progress
@@ -32,6 +32,7 @@ from sim.run.verify.drills.table import chosen_drills, permissions_of
 from sim.run.verify.live import caution
 from sim.run.verify.live.adapting import node_bound_volume
 from sim.run.verify.live.causes import Cause
+from sim.run.verify.live.clients import Clients, Watch, needs_of, observing
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledger_keeping import Ledgers, keeping_ledgers
 from sim.run.verify.live.ledgers import open_ledger
@@ -43,7 +44,7 @@ from sim.topology.object_id import ObjectId
 
 _BEFORE, _AFTER = 15, 3
 """How many answers each workload gives before a disruption, and after it has recovered."""
-_BASELINE_S = 60.0
+_BASELINE_S, _ANSWERED_S = 60.0, 15.0
 _PDB_FOLLOWS_S = 15.0
 """A PDB's status follows its pods with a delay."""
 
@@ -58,14 +59,17 @@ def survives(context: Verification) -> None:
     if remit:
         caution.require_health(platform)
     drills, running = allowed_drills(chosen_drills(context.options.drills), consent), platform.running()
-    survey = _survey(platform, consent, running if drills else ())
+    survey = replace(_survey(platform, consent, running if drills else ()), needs=needs_of(platform))
     planned = plan(drills, survey, running)
     _record_plan(platform, planned)
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
     with keeping_ledgers(platform, consent, servers) as ledgers:
         platform.say("trying the ledgers")
         ledgers.try_all(recorder, servers)
-        _Run(platform, survey, ledgers, running, remit.limits.error_percent if remit else 100.0).follow(planned)
+        if any(each.targets for each in planned):
+            with observing(platform, recorder, context.options, survey.needs) as clients:
+                most_percent = remit.limits.error_percent if remit else 100.0
+                _Run(platform, survey, ledgers, clients, running, most_percent).follow(planned)
 
 
 def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Workload]) -> Survey:
@@ -117,6 +121,7 @@ class _Run:
     platform: Deployed
     survey: Survey
     ledgers: Ledgers
+    clients: Clients
     running: list[Workload]
     most_error_percent: float
 
@@ -125,9 +130,12 @@ class _Run:
         programs = (each for each in self.running if not (self.survey.server_of(each) or platform.has_stand_in(each)))
         apart = {each.id for each in programs if each.replicas > 1}
         for each in planned:
-            first = [target for target in each.targets if each.drill.in_two_turns and target.workload.id in apart]
-            for turn in (first, [target for target in each.targets if target not in first]):
-                self._drill(each.drill, self._still_wanted(turn))
+            turns: dict[int, list[Target]] = {}
+            for target in each.targets:
+                goes_first = each.drill.in_two_turns and target.workload.id in apart
+                turns.setdefault(-1 if goes_first else target.turn, []).append(target)
+            for turn in sorted(turns):
+                self._drill(each.drill, self._still_wanted(turns[turn]))
         self._settle()
 
     def _still_wanted(self, targets: Sequence[Target]) -> list[Target]:
@@ -174,13 +182,17 @@ class _Run:
         return allowed
 
     def _attempt(self, drill: Drill, attempt: Attempt) -> None:
-        platform, workloads, recovered = self.platform, attempt.workloads, set[ObjectId]()
-        if not workloads:
-            return
-        recorder = attempt.recorder
-        platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
+        if workloads := attempt.workloads:
+            self.platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
+            with self.clients.watching(attempt.recorder, drill.facts, workloads) as watch:
+                recovered = self._disturb_and_restore(drill, attempt, watch)
+                watch.await_programs(self.running, {each.id for each in workloads} - recovered)
+
+    def _disturb_and_restore(self, drill: Drill, attempt: Attempt, watch: Watch) -> set[ObjectId]:
+        """Returns the workloads that have recovered."""
+        platform, recorder, workloads, recovered = self.platform, attempt.recorder, attempt.workloads, set[ObjectId]()
         try:
-            recovery, causes = self._disturb(drill, attempt, recorder)
+            recovery, causes = self._disturb(drill, attempt, watch)
             for workload in workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
             recovered = {each.id for each in workloads if each.id not in causes}
@@ -192,9 +204,10 @@ class _Run:
         finally:
             with platform.cluster.cleaning_up():
                 drill.restore(attempt, recovered)
+        return recovered
 
-    def _disturb(self, drill: Drill, attempt: Attempt, recorder: Recorder) -> tuple[_Recovery, dict[ObjectId, Cause]]:
-        platform, workloads = self.platform, attempt.workloads
+    def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[_Recovery, dict[ObjectId, Cause]]:
+        platform, recorder, workloads = self.platform, attempt.recorder, attempt.workloads
         with ExitStack() as load:
             answers = {each.id: self._load(load, drill, recorder, each) for each in workloads}
             load.callback(_stop_all, answers)
@@ -204,11 +217,14 @@ class _Run:
                 return all(len(one.confirmed_sent_s) >= _BEFORE for each in answers.values() for one in each)
 
             poll(has_baseline, recorder.clock, deadline_s=_BASELINE_S)
+            poll(watch.requests.has_baseline, recorder.clock, deadline_s=_ANSWERED_S)
             others = {each.id: platform.measure_outside_load([each]) for each in workloads if each.replicas > 1}
             attempt.check()
             for workload in workloads:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
+            watch.fault_begins()
             recovery = _Recovery(platform, drill.inject(attempt), answers, others)
+            watch.hit = [known for known, hit in recovery.hits.items() if not hit.refusal]
             causes = platform.wait_for(workloads, recovery.is_done, drill.name, attempt.check)
             platform.cluster.require_leave()
             if blind := next((one.failure for each in answers.values() for one in each[:1] if one.failure), ""):

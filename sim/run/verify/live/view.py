@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache as cache_of
 
@@ -72,6 +72,11 @@ class View:
             if not store.synced.wait(_SYNCED_S):
                 raise RigError(f"The API server did not list its {store.resource.plural}.", next_step="sim doctor")
 
+    def follow(self, pods: Callable[[str, Object], None], events: Callable[[str, Object], None]) -> None:
+        """Each is called with every change from now on, on the watch's thread."""
+        self._cache.store(PODS).on_update(pods)
+        self._cache.store(EVENTS).on_update(events)
+
     def controller(self, workload: Workload) -> Object:
         """Empty for a bare pod, and while there is none."""
         kind, name = controller_of(workload)
@@ -95,7 +100,7 @@ class View:
     def _group_pods(self) -> dict[tuple[str, str, str], list[Object]]:
         grouped: dict[tuple[str, str, str], list[Object]] = {}
         for pod in sorted(self._cache.store(PODS).objects(), key=name_of):
-            grouped.setdefault((namespace_of(pod), *_owner(pod)), []).append(pod)
+            grouped.setdefault((namespace_of(pod), *owner_of(pod)), []).append(pod)
         return grouped
 
     def ready_pods(self, workload: Workload) -> list[Object]:
@@ -150,7 +155,7 @@ class View:
         return sorted(found, key=lambda each: -int(each["metadata"]["resourceVersion"]))
 
 
-def _owner(pod: Object) -> tuple[str, str]:
+def owner_of(pod: Object) -> tuple[str, str]:
     metadata = pod["metadata"]
     owner = next((each for each in metadata.get("ownerReferences", ()) if each.get("controller")), None)
     if owner is None:

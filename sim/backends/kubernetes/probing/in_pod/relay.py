@@ -2,19 +2,32 @@
 
 A connection begins with the line ``join ADDRESS PORT``, and is then joined with one to there. Or it has any number of
 lines ``try ADDRESS PORT``, each answered by a line with the reason why no connection could be opened.
+
+Or it is the line ``get`` and a line of JSON with HTTP clients. They send their GET requests from here, until each has
+sent its count or the connection ends. Their answers come back several times a second, as lines of JSON.
 """
 
 from __future__ import annotations
 
+import http.client
+import json
+import queue
 import socket
 import struct
 import sys
 import threading
-from contextlib import suppress
+import time
+from contextlib import closing, suppress
+from typing import Any
 
 _JOIN_S, _TRY_S = 5.0, 1.0
 _CHUNK_BYTES = 1 << 16
 _RESET_ON_CLOSE = struct.pack("ii", 1, 0)
+_CONNECT_S = 3.0
+_KEPT_S = 15.0
+"""As a pool renews its connections: one that never ends would keep a server from shutting down."""
+_MOST_CHUNKS = 16
+_REPORT_S = 0.2
 
 
 def _pass_on(source: socket.socket, target: socket.socket) -> None:
@@ -35,9 +48,100 @@ def _refusal(address: str, port: int) -> str:
     return ""
 
 
+class _Client:
+    """One request at a time, so a slow server gets fewer of them. It follows no redirect."""
+
+    def __init__(self, plan: dict[str, Any]) -> None:
+        self._plan = plan
+        self._connection = http.client.HTTPConnection(plan["address"], plan["port"], timeout=_CONNECT_S)
+        self._opened_s = 0.0
+
+    def run(self, number: int, answers: queue.SimpleQueue[dict[str, Any]], stop: threading.Event) -> None:
+        plan, pause_s = self._plan, self._plan["after_s"]
+        with closing(self._connection):
+            for turn in range(plan["count"]):
+                if stop.wait(pause_s):
+                    return
+                index, sent_s = turn % len(plan["requests"]), time.monotonic()
+                answer = self._get(*plan["requests"][index])
+                latency_s = time.monotonic() - sent_s
+                answers.put({"client": number, "request": index, "sent_s": sent_s, "latency_s": latency_s, **answer})
+                pause_s = max(0.0, plan["every_s"] - latency_s)
+
+    def _get(self, host: str, path: str) -> dict[str, Any]:
+        connection, status = self._connection, 0
+        if time.monotonic() - self._opened_s > _KEPT_S:
+            connection.close()
+        reused, failure = connection.sock is not None, ""
+        headers = {"Host": host, "User-Agent": "sim-verify", "Accept": "*/*"}
+        headers["Connection"] = "keep-alive" if self._plan["keeps_alive"] else "close"
+        try:
+            if not reused:
+                self._opened_s = time.monotonic()
+                connection.connect()
+            ends_s = time.monotonic() + self._plan["timeout_s"]
+            connection.sock.settimeout(self._plan["timeout_s"])
+            connection.request("GET", path, headers=headers)
+            with connection.getresponse() as response:
+                status = response.status
+                if not _read_whole(response, ends_s) or not self._plan["keeps_alive"]:
+                    connection.close()
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            connection.close()
+            failure = _failure(error)
+        if reused and failure == "cut" and not status:  # a server may close an idle connection at any time
+            return {**self._get(host, path), "retried": True}
+        return {"status": status, "failure": failure, "kept_alive": reused, "retried": False}
+
+
+def _read_whole(response: http.client.HTTPResponse, ends_s: float) -> bool:
+    """False for a body that is too long to be worth reading."""
+    for _ in range(_MOST_CHUNKS):
+        if not response.read1(_CHUNK_BYTES):
+            if response.length:
+                raise http.client.IncompleteRead(b"")
+            return True
+        if time.monotonic() > ends_s:
+            raise TimeoutError
+    return False
+
+
+def _failure(error: Exception) -> str:
+    if isinstance(error, (socket.timeout, TimeoutError)):  # two classes before Python 3.10
+        return "timeout"
+    if isinstance(error, ConnectionRefusedError):
+        return "refused"
+    if isinstance(error, (ConnectionError, http.client.IncompleteRead)):
+        return "cut"
+    return "unreachable" if isinstance(error, OSError) else "not HTTP"
+
+
+def _request(client: socket.socket, plans: list[dict[str, Any]]) -> None:
+    answers: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
+    stop = threading.Event()
+    threads = [
+        threading.Thread(target=_Client(plan).run, args=(number, answers, stop), daemon=True)
+        for number, plan in enumerate(plans)
+    ]
+    try:
+        for thread in threads:
+            thread.start()
+        while threads:
+            threads[0].join(_REPORT_S)
+            threads = [each for each in threads if each.is_alive()]
+            found = [answers.get() for _ in range(answers.qsize())]
+            report = {"now_s": time.monotonic(), "answers": found, "done": not threads}
+            client.sendall(json.dumps(report).encode() + b"\n")
+    finally:
+        stop.set()
+
+
 def _serve(client: socket.socket) -> None:
     with client, client.makefile("rb", buffering=0) as lines, suppress(OSError, ValueError):
         for line in lines:
+            if line == b"get\n":
+                _request(client, json.loads(lines.readline()))
+                return
             verb, address, port = line.decode().split()
             if verb == "join":
                 with socket.create_connection((address, int(port)), _JOIN_S) as server:

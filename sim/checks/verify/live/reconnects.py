@@ -1,0 +1,74 @@
+"""Step 5: programs that go on failing although everything that they need is back."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects, busy_note, log_lines
+from sim.checks.verify.live.turns import Turn, all_needs, failed, how_it_failed, turns_in
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Rule, Severity, Step
+
+NO_RECONNECT = Rule(
+    "does-not-reconnect",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "A program goes on failing when its server is back",
+    "Have it open a new connection, and resolve the host again, after an error. Or let it exit, so that it restarts.",
+    "Programs work again when their servers are back",
+)
+_NO_HELP = "See its log. If the server has lost data that it needs, fix that first."
+
+
+def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """One result for each program, however many drills show it."""
+    subjects, turns = Subjects(inventory), turns_in(observations, inventory)
+    dropped_out = {each.target for each in only(observations, ops.DROPPED_OUT)}
+    for subject, needs in all_needs(observations).items():
+        stuck = [(turn, each) for turn in turns for each in turn.of(ops.STUCK, subject)]
+        if not stuck:
+            yield from _works_again(subject, needs, turns, subjects)
+        elif subject not in dropped_out or stuck[0][1].outcome is Outcome.OK:  # else ``does-not-recover`` says it
+            yield _stuck(*stuck[0], needs, [turn.drill for turn, _ in stuck[1:]], subjects)
+
+
+def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequence[str], subjects: Subjects) -> Result:
+    subject, seen = stuck.target, stuck.detail
+    others = [each for each in turn.hit if each != subject]
+    named = subjects.names([each for each in others if each in needs] or others or turn.hit)
+    how = f"GET {seen['answer']['path']}: {how_it_failed(seen['answer'])}" if seen["answer"] else "not Ready"
+    message = f"It worked before {named} was disrupted ({turn.drill}), and still failed {seen['after_s']:.0f} s"
+    message += f" after {named} was back."
+    evidence = [f"{how}, on {seen['pods']} of {seen['wanted']} pods{', which stayed Ready' * seen['ready']}"]
+    details: Details = {"place": subjects.place(subject), "origin": Origin.IMAGES}
+    if stuck.outcome is Outcome.OK:
+        evidence.append("it worked again once sim had restarted those pods")
+    elif stuck.outcome is Outcome.FAILED:
+        evidence.append("a restart of those pods did not help")
+        details |= {"severity": Severity.WARNING, "mend": _NO_HELP}
+    else:
+        evidence.append("sim has not restarted those pods, so they may still be failing")
+        details["severity"] = Severity.ERROR if seen["answer"] and seen["answer"]["status"] else Severity.WARNING
+    evidence += [f"the same after: {', '.join(dict.fromkeys(again))}"] * bool(again) + log_lines(seen)
+    if stuck.outcome is not Outcome.OK and how.endswith("timed out") and (busy := busy_note(turn.ended.detail)):
+        return NO_RECONNECT.unknown(subject, message, *evidence, busy, place=details["place"], beyond_fidelity=True)
+    return NO_RECONNECT.failed(subject, message, *evidence, **details)
+
+
+def _works_again(subject: str, needs: Collection[str], turns: Sequence[Turn], subjects: Subjects) -> Iterator[Result]:
+    """Only requests that failed meanwhile show that a path uses the server at all."""
+    tried = [turn for turn in turns if subject not in turn.hit and any(each in needs for each in turn.hit)]
+    shown = [turn for turn in tried if turn.of(ops.WORKS, subject) and failed(turn.requests_to(subject))]
+    details: Details = {"place": subjects.place(subject)}
+    if shown:
+        named = subjects.names(each for turn in shown for each in turn.hit if each in needs)
+        drills = ", ".join(dict.fromkeys(turn.drill for turn in shown))
+        yield NO_RECONNECT.passed(
+            subject, f"Each of its pods answered again when {named} was back ({drills}).", **details
+        )
+    elif away := [each for turn in tried if turn.facts.stops_all_pods for each in turn.hit if each in needs]:
+        details["mend"] = "Name a path that uses its servers with --url, or under urls in sim.toml."
+        message = f"No request to it failed and recovered with {subjects.names(away)}."
+        yield NO_RECONNECT.unknown(subject, message, **details | {"origin": Origin.SIM, "beyond_fidelity": True})

@@ -1,0 +1,37 @@
+"""Step 5: containers that do not stop within their grace period, and are killed."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects, container_named, counted
+from sim.checks.verify.live.turns import Change
+from sim.checks.verify.predicted.sigterm import IGNORES_SIGTERM
+from sim.history import Observation, only
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Result, measured
+
+_SHORTEST_S = 5
+"""Whoever grants less has chosen the kill, and a program may need that long on a busy machine."""
+
+
+def judge_stopping(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    subjects, rule = Subjects(inventory), measured(IGNORES_SIGTERM)
+    ends: dict[tuple[str, str], list[Observation]] = defaultdict(list)
+    for each in only(observations, ops.POD):
+        if each.detail["change"] in {Change.KILLED, Change.STOPPED} and each.detail["grace_s"] >= _SHORTEST_S:
+            ends[each.target, each.detail["container"]].append(each)
+    for (subject, name), seen in ends.items():
+        container = container_named(subjects.workloads[subject], name) if subject in subjects.workloads else None
+        if container is None:
+            continue
+        details: Details = {"aspect": name, "place": subjects.place(subject, *container.path, "command")}
+        if killed := [each for each in seen if each.detail["change"] == Change.KILLED]:
+            grace_s, drills = killed[0].detail["grace_s"], ", ".join(dict.fromkeys(each.scenario for each in killed))
+            message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
+            evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
+            yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
+        else:
+            yield rule.passed(subject, f"Container {name} stopped within its grace period.", **details)

@@ -1,0 +1,37 @@
+"""Without a readiness probe a pod gets requests from the moment its process starts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.discover.dependencies import is_program
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.probes import probe_number
+from sim.result import Result, Rule, Severity, Step
+
+EARLY_TRAFFIC = Rule(
+    "traffic-before-ready",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A new pod gets requests before it can answer",
+    "Add a readinessProbe that passes only once the program can serve requests.",
+    "New pods get requests only once they can answer",
+    "Each rollout sends requests to pods that are still starting, and stops the old ones meanwhile.",
+)
+_SLOW_START_S = 10
+
+
+def predict_early_traffic(inventory: Inventory) -> Iterator[Result]:
+    """Only where the manifests themselves say that it starts slowly. Many programs listen at once."""
+    served = {each.id for service in inventory.services if not service.headless for each in service.workloads}
+    for workload in inventory.workloads:
+        probes = (each.spec.get(kind) for each in workload.containers for kind in ("readinessProbe", "startupProbe"))
+        if workload.id not in served or workload.replicas <= 1 or any(probes) or not is_program(workload, inventory):
+            continue
+        container = workload.containers[0]
+        if (delay_s := probe_number(container, "livenessProbe", "initialDelaySeconds")) >= _SLOW_START_S:
+            yield EARLY_TRAFFIC.failed(
+                workload.id,
+                f"it has no readinessProbe, although its livenessProbe expects it to need {delay_s} s to start",
+                place=inventory.locate(workload.id, *container.path, "livenessProbe"),
+            )

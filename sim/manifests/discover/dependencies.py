@@ -1,0 +1,74 @@
+"""Which workloads need which: those whose Services they name in a variable, a command, a probe or a mounted file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.hosts import resolve
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.values import texts
+from sim.servers.container import Container
+from sim.topology.object_id import ObjectId
+
+_NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"
+# A Service is often called like an ordinary word, so the name alone is no reference.
+_AS_A_HOST = re.compile(
+    rf"""(?:://|@|\s-h\s?|nslookup\s|(?i:host|hostname|server)["']?\s?[=:\s]\s?["']?){_NAME}"""
+    rf"""|(?<![\w./-]){_NAME}["']?(?::|,?\s)\d{{2,5}}\b"""
+)
+_VARIABLE = re.compile(r"\$[{(]?(\w+)")
+
+
+def is_program(workload: Workload, inventory: Inventory) -> bool:
+    """A server as a sidecar does not make it a server."""
+    servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
+    return any(each.name not in servers for each in workload.containers[:1])
+
+
+def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:
+    """The other workloads that a command of this container names, itself or by a variable."""
+    variables = set(_VARIABLE.findall(text))
+    own = (each for each in inventory.hosts if (each.workload.id, each.container) == (workload.id, container.name))
+    found = {target.id for each in own if each.variable in variables for target in each.targets}
+    return (found | _hosts_in([text], workload, inventory)) - {workload.id}
+
+
+def probe_text(container: Container, probe: str) -> str:
+    """Its command, or the host that it asks in place of the pod."""
+    hosts = (at(container.spec, probe, kind, "host") for kind in ("httpGet", "tcpSocket"))
+    return " ".join([*texts(at(container.spec, probe, "exec", "command")), *(f"host={each}" for each in hosts if each)])
+
+
+def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
+    found = {each.id: _hosts_in(_texts(each), each, inventory) for each in inventory.workloads}
+    for host in inventory.hosts:
+        found[host.workload.id] |= {each.id for each in host.targets}
+    return {known: named - {known} for known, named in found.items()}
+
+
+def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
+    """With ``start`` itself only if it is on a cycle."""
+    found, waiting = set[str](), [start]
+    while waiting:
+        new = set(edges.get(waiting.pop(), ())) - found
+        found |= new
+        waiting += new
+    return found
+
+
+def _texts(workload: Workload) -> Iterable[str]:
+    for container in workload.containers:
+        yield container.command_line
+        yield from (each.text or "" for each in container.files.values())
+        yield from (probe_text(container, each) for each in ("startupProbe", "livenessProbe", "readinessProbe"))
+        yield from (each.text or "" for each in container.variables.values())
+
+
+def _hosts_in(written: Iterable[str], workload: Workload, inventory: Inventory) -> set[ObjectId]:
+    hosts = {before or after for text in written for before, after in _AS_A_HOST.findall(text)}
+    named = {(each.id.created_in, each.id.name): each for each in inventory.services} if hosts else {}
+    services = (resolve(host, workload.namespace, named) for host in hosts)
+    return {each.id for service in services if service for each in service.workloads}
