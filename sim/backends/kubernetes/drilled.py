@@ -86,6 +86,10 @@ class DrilledCluster(Protocol):
         """Where this process reaches a pod's port without the API server in between; None if it does not."""
         ...
 
+    def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
+        """Runs a network tool as root in the pod's network namespace. Raises RigError, always on a shared cluster."""
+        ...
+
     def remember(self, undo: Undo) -> None:
         """Before its fault: it is applied even if this process dies."""
         ...
@@ -104,6 +108,10 @@ class DrilledCluster(Protocol):
 
     def cleaning_up(self) -> AbstractContextManager[None]:
         """Around an undo: no limit, lost Lease or removed label refuses a connection, command or request in it."""
+        ...
+
+    def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
+        """Stops or resumes the container with that status. Raises RigError, always on a shared cluster."""
         ...
 
     def host(self) -> HostLoad | None:

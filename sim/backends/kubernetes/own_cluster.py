@@ -15,7 +15,7 @@ from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
-from sim.backends.kubernetes.resources import NAMESPACES, Object, Resource
+from sim.backends.kubernetes.resources import NAMESPACES, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
 from sim.servers.endpoint import Endpoint
@@ -65,6 +65,9 @@ class OwnCluster:
     def endpoint(self, address: str, port: int) -> Endpoint | None:
         return Endpoint(address, port)
 
+    def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
+        return self._pods.namespaces(lambda _: pod).run(name_of(pod), argv, stdin)
+
     def remember(self, undo: Undo) -> None:
         pass
 
@@ -82,6 +85,9 @@ class OwnCluster:
 
     def cleaning_up(self) -> AbstractContextManager[None]:
         return nullcontext()
+
+    def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
+        self._pods.freeze(pod, status, frozen=frozen)
 
     def host(self) -> HostLoad | None:
         return host.load(self._client)

@@ -33,7 +33,7 @@ from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.clock import SystemClock
-from sim.errors import SimError
+from sim.errors import RigError, SimError
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import wait_until
 
@@ -86,6 +86,9 @@ class SharedCluster:
     def endpoint(self, address: str, port: int) -> Endpoint | None:  # noqa: ARG002 - none
         return None
 
+    def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:  # noqa: ARG002 - never
+        raise RigError("sim changes no pod's network in a cluster of yours.")
+
     def remember(self, undo: Undo) -> None:
         self.require_leave()
         self.hold.remember(undo)
@@ -104,6 +107,9 @@ class SharedCluster:
 
     def cleaning_up(self) -> AbstractContextManager[None]:
         return self.gate.cleaning_up()
+
+    def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:  # noqa: ARG002 - never
+        raise RigError("sim stops no process in a cluster of yours.")
 
     def host(self) -> HostLoad | None:
         return None

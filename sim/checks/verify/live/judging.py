@@ -7,6 +7,8 @@ from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
+from sim.checks.verify.live.cascades import judge_cascades
+from sim.checks.verify.live.cold_start import judge_cold_start
 from sim.checks.verify.live.coverage import coverage_of, without_evidence
 from sim.checks.verify.live.dropped import judge_dropped
 from sim.checks.verify.live.fast import judge_fast
@@ -31,6 +33,8 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_dropped,
     judge_stopping,
     judge_reconnects,
+    judge_cascades,
+    judge_cold_start,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 

@@ -84,7 +84,7 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
         yield from _never_evicted(seen, subjects)
         for cause in only(seen, ops.DROPPED_OUT):
             details: Details = {"aspect": "others disrupted", "place": subjects.place(subject)}
-            yield _not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
+            yield not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
         if before is None:
             continue
         yield from _bound_to_node(before, drills, subjects, shared=shared)
@@ -171,10 +171,10 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
         elif drill.healed.outcome is not Outcome.OK and drill.facts.judges_recovery:
             what = drill.facts.not_back or f"It is not back ({drill.name})"
-            yield _not_back(drill.healed, what, details, subjects)
+            yield not_back(drill.healed, what, details, subjects)
 
 
-def _not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
+def not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
     if cause.get("doubt"):

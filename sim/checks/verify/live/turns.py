@@ -14,7 +14,7 @@ from sim.history import Observation, Outcome, only
 from sim.manifests.discover.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 
-_OF_CLIENTS = frozenset({ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.WORKS, ops.STUCK, ops.SAMPLE})
+_OF_CLIENTS = frozenset({ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.WORKS, ops.STUCK, ops.SAMPLE})
 _FAILURES = {"cut": "cut off", "timeout": "timed out"}
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from sim.checks.verify.predicted.connection_pools import connection_pool_results
+from sim.checks.verify.predicted.liveness import predict_cascades
 from sim.checks.verify.predicted.log_retention import log_retention_results
 from sim.checks.verify.predicted.readiness import predict_early_traffic
 from sim.checks.verify.predicted.sigterm import predict_sigterm
+from sim.checks.verify.predicted.start_order import predict_deadlocks, predict_jobs_giving_up
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 
@@ -16,4 +18,7 @@ PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = (
     log_retention_results,
     predict_sigterm,
     predict_early_traffic,
+    predict_cascades,
+    predict_jobs_giving_up,
+    predict_deadlocks,
 )

@@ -12,6 +12,7 @@ from sim.backends.kubernetes.permissions import permissions
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import selector
@@ -59,6 +60,11 @@ class Survey:
     @cached_property
     def sources(self) -> Sources:
         return Sources(self.inventory.objects)
+
+    @cached_property
+    def named(self) -> Mapping[ObjectId, Collection[ObjectId]]:
+        """The workloads that each one names; servers too."""
+        return dependencies(self.inventory)
 
     def allows(self, effect: Effect, workload: Workload) -> bool:
         return self.consent is None or self.consent.allows(effect, workload.namespace)

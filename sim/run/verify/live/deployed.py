@@ -13,7 +13,7 @@ from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outsid
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
-from sim.backends.kubernetes.resources import PODS, name_of, uid_of
+from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
 from sim.checks.verify.live.starts import NETWORK_ERROR
 from sim.errors import Refused
 from sim.manifests.discover.dependencies import is_program
@@ -57,6 +57,8 @@ class Deployed:
     say: Callable[[str], None]
     note: Callable[[str], None]
     read_secrets: Collection[tuple[str, str]] = ()
+    applied: Mapping[ObjectId, Object] = field(default_factory=dict)
+    """What sim has applied to a cluster of its own."""
     replication: Replication = field(init=False)
 
     def __post_init__(self) -> None:

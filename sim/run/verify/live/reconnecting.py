@@ -25,7 +25,7 @@ _RECONNECTS_S = 60.0
 _PROBE_ACTS_S, _LONGEST_S = 15.0, 180.0
 _SOON_S = 4.0
 """For a program that is known not to reconnect."""
-_POLL_S = 0.5
+_POLL_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,12 +100,17 @@ class Reconnecting:
         """The pods that fail each time they are asked, in one run of their containers, for as long as they may."""
         platform, stuck, waited_s = self.platform, list[Sequence[_Failing]](), 0.0
         clock, before_s = platform.recorder.clock, platform.recorder.clock.now_s()
+        if failing:
+            platform.say(f"waiting until {next(iter(failing)).name} works again")
         while failing:
             waiting = [each[0].workload for each in failing.values()]
-            platform.say(f"waiting until {waiting[0].name} works again")
             clock.sleep_s(_POLL_S)
             runs, now = {_run_of(one.pod) for each in failing.values() for one in each}, self._failing(waiting, routes)
-            waited_s, before_s = waited_s + (clock.now_s() - before_s) / platform.patience(), clock.now_s()
+            # A program that answers with an error is not short of CPU.
+            patience = (
+                1.0 if all(one.answer.get("status") for each in now.values() for one in each) else platform.patience()
+            )
+            waited_s, before_s = waited_s + (clock.now_s() - before_s) / patience, clock.now_s()
             left = {
                 known: same
                 for known, each in now.items()

@@ -70,7 +70,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     adapted = adapt(context.inventory, _supply(context, platform.cluster))
     context.replacements += adapted.replacements
     context.notes += adapted.notes()
-    platform.provided = adapted.provided
+    platform.provided, platform.applied = adapted.provided, adapted.objects
     _crowd_one_node(platform.cluster)
     _Start(context, platform, adapted.objects).run()
 
