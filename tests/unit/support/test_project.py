@@ -33,6 +33,11 @@ def test_settings_are_found_from_a_folder_below(name: str, head: str, monkeypatc
     assert find_project() == Project(file, Path("../t.yaml"), "shop", ("orders",), {"gateway": 8080}, (Path("../k8s"),))
 
 
+def test_urls_are_kept_as_they_are_written() -> None:
+    Path("sim.toml").write_text('urls = ["http://web/a?b=1"]')
+    assert find_project().urls == ("http://web/a?b=1",)
+
+
 def test_settings_above_the_repository_or_switched_off_do_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("sim.toml").write_text(_ALL)
     Path("inner/.git").mkdir(parents=True)
@@ -47,6 +52,7 @@ def test_settings_above_the_repository_or_switched_off_do_not_count(monkeypatch:
         ("servces = []", "no setting 'servces'.\nTry: services"),
         ('services = "orders"', 'Try: services = ["gateway", "products"]'),
         ('ports = {gateway = "80"}', "Try: ports = {gateway = 8080}"),
+        ('urls = ["/products"]', 'Try: urls = ["http://web.shop/products?page=2"]'),
         ("stack = ", "not valid TOML"),
     ],
 )

@@ -52,7 +52,7 @@ def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequen
         evidence.append("sim has not restarted those pods, so they may still be failing")
         details["severity"] = Severity.ERROR if seen["answer"] and seen["answer"]["status"] else Severity.WARNING
     evidence += [f"the same after: {', '.join(dict.fromkeys(again))}"] * bool(again) + log_lines(seen)
-    if stuck.outcome is not Outcome.OK and how.endswith("timed out") and (busy := busy_note(turn.ended.detail)):
+    if how.endswith(("timed out", "not Ready")) and (busy := busy_note(turn.ended.detail)):
         return NO_RECONNECT.unknown(subject, message, *evidence, busy, place=details["place"], beyond_fidelity=True)
     return NO_RECONNECT.failed(subject, message, *evidence, **details)
 
