@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from sim.errors import Refused
+from sim.servers.clustering import Monitor, MonitorState
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
 
@@ -53,3 +54,5 @@ class LedgerAccess:
     """Whether an error says something about the stored data, as a connection limit or a failed login does not."""
     is_replica: Callable[[Login], bool] | None = None
     """Asks the server. None where every member takes writes. Raises Unreachable or Refused."""
+    ask_monitor: Callable[[Login, Monitor], MonitorState] | None = None
+    """The login leads to the monitor, with the server's account. Raises Unreachable or Refused."""

@@ -32,9 +32,10 @@ class Credentials:
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """``server`` is its name in messages."""
+    """``server`` is its name in messages. ``queue_type``: that of the user's queues on a broker, if sim knows it."""
 
     server: str
     route: Route
     account: Credentials
     clock: Clock
+    queue_type: str = ""

@@ -23,3 +23,5 @@ class Operand:
     """From its name and spec: the StatefulSet's pod template and PVC templates, as far as discovery reads them."""
     adapt: Callable[[dict[str, Any]], str]
     """Changes a copy that would never start, and says how. Empty for any other."""
+    settings: Callable[[Plain], str]
+    """From its spec: the configuration that the operator writes, as far as discovery reads it."""

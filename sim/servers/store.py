@@ -13,6 +13,7 @@ from importlib import import_module
 from pathlib import Path
 
 from sim.servers.capacity import ConnectionLimit, KeptLog
+from sim.servers.clustering import Clustering
 from sim.servers.container import Container, Value, text_of
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
@@ -171,6 +172,7 @@ class Store:
     starts_slowly: bool = False
     is_database: bool = False
     """Its pods share nothing unless replication is set up, and none may use another's data directory."""
+    clustering: Clustering = field(default_factory=Clustering)
 
     ledger: Ledger | None = None
     """None: it is not drilled."""

@@ -84,9 +84,16 @@ def undo_step(server: str, name: str) -> UndoStep:
 
 def dropped_packets(control: Control, server: str, name: str) -> int | None:
     """Packets counted by the table's rules; None when there is no such table."""
-    code, output = control.in_network(server, ("nft", "-j", "list", "table", "inet", name))
-    if code != 0:
-        return None
+    code, output = control.in_network(server, listing_command(name))
+    return None if code else counted_packets(server, output)
+
+
+def listing_command(name: str) -> tuple[str, ...]:
+    return ("nft", "-j", "list", "table", "inet", name)
+
+
+def counted_packets(server: str, output: str) -> int:
+    """From the output of that command."""
     try:
         rules = [entry["rule"] for entry in json.loads(output)["nftables"] if "rule" in entry]
         counters = [part["counter"] for rule in rules for part in rule["expr"] if "counter" in part]

@@ -10,6 +10,7 @@ from sim.servers.container import Container, Value, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.mysql import capacity
+from sim.servers.mysql.clustering import CLUSTERING
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.store import (
     DataDirectory,
@@ -104,6 +105,7 @@ STORE = Store(
     keeps_accounts=True,
     starts_slowly=True,
     is_database=True,
+    clustering=CLUSTERING,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("mysql", "mysql", ("mysql",), Path(__file__).with_name("official"), layout_arguments),
 )

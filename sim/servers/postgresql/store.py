@@ -11,6 +11,7 @@ from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.postgresql import capacity
 from sim.servers.postgresql.capacity import parameter
+from sim.servers.postgresql.clustering import CLUSTERING
 from sim.servers.store import (
     DataDirectory,
     Durability,
@@ -110,6 +111,7 @@ STORE = Store(
     kept_log=capacity.kept_log,
     keeps_accounts=True,
     is_database=True,
+    clustering=CLUSTERING,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("postgresql", "postgres", ("postgres",), Path(__file__).with_name("official"), _arguments),
 )

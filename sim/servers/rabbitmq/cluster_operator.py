@@ -18,6 +18,7 @@ ABSOLUTE_DISK_LIMIT = "disk_free_limit.absolute"
 """The operator sets it to 2 GB, and it wins over a relative limit."""
 
 _PORTS = {5672: "amqp", 15672: "management", 15692: "prometheus"}
+_SETTINGS = "cluster_formation.peer_discovery_backend = k8s\ncluster_partition_handling = pause_minority"
 _MOST_HEADROOM_BYTES = 2 * 2**30
 _TAG = re.compile(r"rabbitmq:(\d+(?:\.\d+)*)[^:/]*$")
 
@@ -80,4 +81,5 @@ OPERAND = Operand(
     storage_field="persistence",
     templates=_templates,
     adapt=_with_legacy_probe,
+    settings=lambda spec: f"{_SETTINGS}\n{at(spec, 'rabbitmq', 'additionalConfig') or ''}",
 )

@@ -1,4 +1,4 @@
-"""A ledger on a user's RabbitMQ, in a quorum queue of sim's."""
+"""A ledger on a user's RabbitMQ, in a queue of sim's that has the type of theirs, or else in a quorum queue."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ def _open(login: Login, name: str) -> LedgerStore:
     account = login.account
     amqp = AmqpLogin(text_of(account.user), text_of(account.password), text_of(account.database) or "/")
     return QueueLedgerStore(
-        f"{SCRATCH}_{name}", lambda wait_s: dial(login.server, login.route(), amqp, max(wait_s, _DIAL_S)), login.clock
+        f"{SCRATCH}_{name}",
+        login.queue_type or "quorum",
+        lambda wait_s: dial(login.server, login.route(), amqp, max(wait_s, _DIAL_S)),
+        login.clock,
     )
 
 

@@ -1,4 +1,4 @@
-"""Ledger entries stored as persistent messages in a quorum queue: the most that a broker can be asked to keep."""
+"""Ledger entries stored as persistent messages in a durable queue."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from sim.servers.messaging_protocol import OperationResult
 from sim.servers.rabbitmq.amqp import AmqpLink
 from sim.servers.rabbitmq.publisher import ConfirmedPublisher
 
-_QUORUM = {"x-queue-type": "quorum"}
 _CALL_TIMEOUT_S = 15.0
 _READ_TIMEOUT_S = 30.0
 _END = "end of inventory "
@@ -27,15 +26,18 @@ class QueueLedgerStore:
     Each connection declares the queue, as applications do, so writes go on with a broker that has lost it.
     """
 
-    def __init__(self, queue: str, dial: Callable[[float], AmqpLink], clock: Clock) -> None:
+    def __init__(self, queue: str, queue_type: str, dial: Callable[[float], AmqpLink], clock: Clock) -> None:
         self._queue = queue
+        self._arguments = {"x-queue-type": queue_type}
         self._dial = dial
         rng = random.Random(queue)  # noqa: S311 - only spreads the retries
         self._publisher = ConfirmedPublisher([queue], lambda _, timeout_s: self._declared(timeout_s), clock, rng)
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
         confirm = self._publisher.publish("", self._queue, id.encode())
-        return OperationResult(id, confirm.outcome, confirm.message)
+        # A classic queue that ends nacks what is in flight, and may have stored it.
+        outcome = Outcome.INDETERMINATE if confirm.message == "nacked" else confirm.outcome
+        return OperationResult(id, outcome, confirm.message)
 
     def begin(self, id: str) -> bool:  # noqa: A002, ARG002 - the entry's name; a publish cannot be left incomplete
         return False
@@ -60,7 +62,7 @@ class QueueLedgerStore:
 
     def clear(self) -> None:
         self.close()
-        with self._link() as link:
+        with closing(self._dial(_CALL_TIMEOUT_S)) as link:  # undeclared: one that was left may have another type
             link.delete_queue(self._queue, timeout_s=_CALL_TIMEOUT_S)
 
     def close(self) -> None:
@@ -74,7 +76,7 @@ class QueueLedgerStore:
     def _declared(self, timeout_s: float) -> AmqpLink:
         link = self._dial(timeout_s)
         try:
-            link.declare_queue(self._queue, _QUORUM, timeout_s=_CALL_TIMEOUT_S)
+            link.declare_queue(self._queue, self._arguments, timeout_s=_CALL_TIMEOUT_S)
         except (Refused, Unreachable):
             link.abort()
             raise

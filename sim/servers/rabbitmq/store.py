@@ -13,6 +13,7 @@ from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.rabbitmq import capacity
 from sim.servers.rabbitmq.cluster_operator import OPERAND
+from sim.servers.rabbitmq.clustering import CLUSTERING
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -107,6 +108,7 @@ STORE = Store(
     kept_log=capacity.kept_log,
     keeps_accounts=True,
     starts_slowly=True,
+    clustering=CLUSTERING,
     ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),
     image=ImageRecipe("rabbitmq", "rabbitmq", ("rabbitmq",), Path(__file__).with_name("official"), _arguments),
 )

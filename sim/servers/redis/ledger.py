@@ -13,6 +13,7 @@ from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.login import Login
 from sim.servers.redis.client import client_of, map_driver_errors
 from sim.servers.redis.ledger_store import RedisLedgerStore
+from sim.servers.redis.sentinel import ask_sentinel
 
 
 class _Ledger(RedisLedgerStore):
@@ -43,4 +44,4 @@ def _is_replica(login: Login) -> bool:
 
 
 # Redis does not start on damaged files, so no error of a running one is about them.
-LEDGER = LedgerAccess(_Ledger, lambda _: False, _is_replica)
+LEDGER = LedgerAccess(_Ledger, lambda _: False, _is_replica, ask_monitor=ask_sentinel)

@@ -9,6 +9,7 @@ from sim.servers.container import Container, parse_image, text_of
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.redis import capacity
+from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -32,10 +33,6 @@ EVERYSEC_LOSS_S = 2.0
 It syncs once a second, but while one sync is in progress it delays further writes for up to two seconds
 (``flushAppendOnlyFile`` in its ``src/aof.c``).
 """
-_PORT, _SENTINEL_PORT = 6379, 26379
-_STARTS_SENTINEL = re.compile(
-    r"(?:^|[;&\n]|\bexec |\s-\w*c )\s*(?:\S*/)?(?:redis|valkey)-sentinel\s|\s--sentinel\b|start-sentinel\.sh"
-)
 _SAVES_NOTHING = re.compile(r"""--save\s+(?:""|''|--|$)|^save\s+(?:""|'')""", re.MULTILINE)
 _MAY_SET_A_PASSWORD = re.compile(r"^[^#\n]*(?:requirepass|aclfile)|(?:^\s*|--)(?:user|include)\s", re.MULTILINE)
 
@@ -44,16 +41,11 @@ def _is_official(container: Container) -> bool:
     return parse_image(container.image).repository.removeprefix("docker.io/") in {"redis", "library/redis"}
 
 
-def _is_sentinel(container: Container) -> bool:
-    by_port = _SENTINEL_PORT in container.ports and _PORT not in container.ports
-    return by_port or bool(_STARTS_SENTINEL.search(container.command_line))
-
-
 def _listener(container: Container) -> Listener | None:
     port = container.configured("port") or container.variable("REDIS_PORT_NUMBER")
     tls_port = container.configured("tls-port") or container.variable("REDIS_TLS_PORT_NUMBER", "REDIS_TLS_PORT")
     if text_of(port) == "0" or text_of(container.variable("REDIS_TLS_ENABLED")) in {"yes", "true"}:
-        return listener_at(tls_port, ONLY_TLS) or Listener(_PORT, ONLY_TLS)
+        return listener_at(tls_port, ONLY_TLS) or Listener(PORT, ONLY_TLS)
     return listener_at(port)
 
 
@@ -103,13 +95,13 @@ STORE = Store(
     title="Redis",
     section=Section.CACHE,
     images=("redis", "redis-stack", "redis-stack-server", "valkey", "keydb"),
-    port=_PORT,
-    schemes={"redis": _PORT},
+    schemes={"redis": PORT},
+    port=PORT,
     port_suffices=True,
-    other_ports=(16379, _SENTINEL_PORT, 8001),
+    other_ports=(16379, SENTINEL_PORT, 8001),
     programs=r"(?:redis|valkey|keydb)-server",
     tools=("redis-cli", "valkey-cli"),
-    is_companion=_is_sentinel,
+    is_companion=is_sentinel,
     operators=(
         Operator(
             "databases.spotahome.com", "RedisFailover", "redis.replicas", "", "redis.storage.persistentVolumeClaim"
@@ -126,6 +118,7 @@ STORE = Store(
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     often_a_cache=True,
+    clustering=CLUSTERING,
     ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),
     image=ImageRecipe("redis", "redis", ("redis",), Path(__file__).with_name("official")),
 )

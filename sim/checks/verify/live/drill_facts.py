@@ -12,7 +12,8 @@ class DrillFacts:
     ``replaces_pod``: the pod is shut down and a new one is created. Otherwise its container crashes and restarts.
     ``all_at_once_fix`` is for a workload that loses all its pods at the same time. With ``stops_all_pods`` that is
     the fault itself, and its downtime is no finding. Without ``judges_recovery``, a check of the drill's own says why
-    a workload did not come back. ``is_routine``: it is part of normal operation, and should cost no request.
+    a workload did not come back, and without ``judges_writes`` what it has lost. ``is_routine``: it is part of normal
+    operation, and should cost no request.
     """
 
     when: str
@@ -22,6 +23,7 @@ class DrillFacts:
     stops_all_pods: bool = False
     judges_recovery: bool = True
     is_routine: bool = False
+    judges_writes: bool = True
 
 
 @dataclass(frozen=True, slots=True)

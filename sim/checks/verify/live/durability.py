@@ -62,7 +62,7 @@ def judge_ledger(
         yield WRITES_LOST.unknown(subject, "One of its pods could not be read.", apart.detail["message"], **details)
     else:
         for drill in drills:
-            found = drill.durability(server.kind) if drill.took_place else None
+            found = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
             # A server that did not come back has a result for that, and needs none for what is therefore not known.
             if found and (found.failures or drill.healed.outcome is Outcome.OK):
                 yield _drill(server, drill, found, details | {"aspect": drill.name}, subjects)

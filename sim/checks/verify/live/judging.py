@@ -11,11 +11,16 @@ from sim.checks.verify.live.cascades import judge_cascades
 from sim.checks.verify.live.cold_start import judge_cold_start
 from sim.checks.verify.live.coverage import coverage_of, without_evidence
 from sim.checks.verify.live.dropped import judge_dropped
+from sim.checks.verify.live.failover import judge_failover
 from sim.checks.verify.live.fast import judge_fast
+from sim.checks.verify.live.full_stop import judge_full_stop
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.left_out import left_out
 from sim.checks.verify.live.needs import judge_needs
+from sim.checks.verify.live.partition import judge_partition
+from sim.checks.verify.live.queues import judge_queues
 from sim.checks.verify.live.reconnects import judge_reconnects
+from sim.checks.verify.live.replica_writes import judge_replica_writes
 from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.stopping import judge_stopping
 from sim.checks.verify.live.subjects import is_shared
@@ -35,6 +40,11 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_reconnects,
     judge_cascades,
     judge_cold_start,
+    judge_failover,
+    judge_full_stop,
+    judge_partition,
+    judge_queues,
+    judge_replica_writes,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 

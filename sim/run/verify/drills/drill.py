@@ -14,6 +14,7 @@ from sim.checks.verify.live.drill_facts import DrillFacts, Reason
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.survey import Survey
+from sim.run.verify.live.causes import Cause
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder
 from sim.topology.object_id import ObjectId
@@ -60,7 +61,8 @@ class Hit:
     """``is_over``: whether the pods that were hit have been replaced or restarted. ``refusal``: why none was hit.
 
     ``stranded``: why a successor could not be scheduled for as long as the fault lasted. ``left_out``: the refusal
-    says that this host or server cannot have the fault, so it is not checked rather than UNKNOWN.
+    says that this host or server cannot have the fault, so it is not checked rather than UNKNOWN. ``gave_up``: the
+    drill has waited itself, and this is why the workload does not come back.
     """
 
     began_s: float
@@ -70,6 +72,7 @@ class Hit:
     by_budget: bool = False
     stranded: str = ""
     left_out: bool = False
+    gave_up: Cause | None = None
 
 
 Hits = Mapping[ObjectId, Hit]

@@ -11,6 +11,7 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.permissions import permissions
 from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.backends.kubernetes.shared.consent import Consent
+from sim.manifests.discover.clusters import Cluster, clusters_of
 from sim.manifests.discover.containers import Sources
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
@@ -65,6 +66,10 @@ class Survey:
     def named(self) -> Mapping[ObjectId, Collection[ObjectId]]:
         """The workloads that each one names; servers too."""
         return dependencies(self.inventory)
+
+    @cached_property
+    def clusters(self) -> Sequence[Cluster]:
+        return clusters_of(self.inventory)
 
     def allows(self, effect: Effect, workload: Workload) -> bool:
         return self.consent is None or self.consent.allows(effect, workload.namespace)

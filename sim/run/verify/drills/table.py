@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.backends.kubernetes.permissions import Disruption
-from sim.run.verify.drills import delete, drain, kill, rollout
+from sim.run.verify.drills import delete, drain, full_stop, kill, partition, rollout
 from sim.run.verify.drills.drill import Drill
 
 DRILLS = (
@@ -13,6 +13,8 @@ DRILLS = (
     drain.DRILL,
     delete.DRILL,
     rollout.DRILL,
+    partition.DRILL,
+    full_stop.DRILL,
 )
 
 

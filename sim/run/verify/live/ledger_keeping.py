@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import re
 import string
+import threading
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
@@ -17,8 +18,10 @@ from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.run.verify.drills.table import chosen_drills
+from sim.run.verify.live.clustered import Clustered
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
+from sim.run.verify.live.queues import imitate_queues
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.stores import backends_of
 from sim.support.waiting import poll
@@ -49,6 +52,8 @@ class Ledgers:
     pool: ThreadPoolExecutor
     usable: dict[ObjectId, Server] = field(default_factory=dict)
     refusing: set[ObjectId] = field(default_factory=set)
+    stopping: threading.Event = field(default_factory=threading.Event)
+    _clustered: dict[ObjectId, Clustered] = field(default_factory=dict)
 
     def name(self, server: Server, drill: str) -> str:
         return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace)
@@ -56,8 +61,11 @@ class Ledgers:
     def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:
         def try_one(server: Server) -> None:
             self.platform.cluster.permit(Effect.ADDS_TEST_DATA, server.workload.namespace)
+            imitate_queues(self.platform, recorder, server)
             if try_ledger(self.platform, recorder, server, self.name(server, _CONTROL)):
                 self.usable[server.workload.id] = server
+                self._clustered[server.workload.id] = clustered = Clustered(self.platform, server, self.stopping)
+                clustered.before_drills(recorder)
                 if self.consent is not None:  # entries of a run that was killed would count as never written
                     with suppress(SimError):  # the control has shown whether a ledger can be emptied
                         self.remove(server)
@@ -69,6 +77,7 @@ class Ledgers:
 
     def take_inventories(self, recorder: Recorder, workloads: Sequence[ObjectId]) -> None:
         def take(server: Server) -> None:
+            self._clustered[server.workload.id].after_drill(recorder)
             with closing(open_ledger(self.platform, server, self.name(server, recorder.part))) as store:
                 take_inventory(recorder, server, store)
             for primary in self.platform.replication.primary(server) or ():
@@ -115,6 +124,7 @@ def keeping_ledgers(platform: Deployed, consent: Consent | None, servers: Sequen
     try:
         yield ledgers
     finally:
+        ledgers.stopping.set()
         with platform.cluster.cleaning_up():
             ledgers.pool.shutdown(wait=consent is not None, cancel_futures=True)
             if consent is not None and servers:

@@ -11,6 +11,7 @@ from sim.checks.verify.live import operations as ops
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
+from sim.run.verify.live.caution import why_spared
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.stores import backends_of, login_to
@@ -25,10 +26,10 @@ _CONTROL = "control"
 
 
 def open_ledger(platform: Deployed, server: Server, name: str, pod: str = "", *, direct: bool = False) -> LedgerStore:
-    return _access(server).open(login_to(platform, server, pod, direct=direct), name)
+    return access_to(server).open(login_to(platform, server, pod, direct=direct), name)
 
 
-def _access(server: Server) -> LedgerAccess:
+def access_to(server: Server) -> LedgerAccess:
     if server.store.ledger is None:
         raise RigError(f"sim has no client for {server.store.title}.")
     return server.store.ledger.access
@@ -86,14 +87,18 @@ def try_ledger(platform: Deployed, recorder: Recorder, server: Server, name: str
 
 
 def _replicas_of(platform: Deployed, server: Server, store: LedgerStore, name: str) -> list[Server]:
-    """The other workloads on which a write to its ledger ``name`` arrives."""
+    """The other workloads on which a write to its ledger ``name`` arrives. Asking takes a login."""
     replication, mark = platform.replication, f"mark-{secrets.token_hex(8)}"
     others = (each for each in platform.real_servers() if each.software == server.software and each is not server)
-    candidates = [each for each in others if not each.obstacle and replication.has_only_replicas(each)]
+    allowed = (each for each in others if not (platform.cluster.shared and why_spared(platform.view, each.workload)))
+    candidates = [each for each in allowed if not each.obstacle and replication.has_only_replicas(each)]
 
     def has_mark(replica: Server) -> bool:
         for backend in replication.ready(replica)[:1]:
-            with suppress(SimError), closing(_access(replica).open(replication.login(replica, backend), name)) as copy:
+            with (
+                suppress(SimError),
+                closing(access_to(replica).open(replication.login(replica, backend), name)) as copy,
+            ):
                 return mark in copy.inventory()
         return False
 
@@ -135,7 +140,7 @@ def take_inventory(recorder: Recorder, server: Server, store: LedgerStore, op: s
         )
     except SimError as error:
         message = f"{error.what} {error.evidence}"
-        damaged = isinstance(error, Refused) and _access(server).shows_damage(error)
+        damaged = isinstance(error, Refused) and access_to(server).shows_damage(error)
         recorder.record(op, subject, Outcome.FAILED, message=message, rig_error=not damaged)
         return
     whole, broken = ([entry for entry, is_whole in found.items() if is_whole is wanted] for wanted in (True, False))

@@ -28,11 +28,15 @@ class _Group:
 
 @dataclass(slots=True)
 class Replication:
-    """Safe to share between threads. A server's roles are read when it is first used, before any fault."""
+    """Safe to share between threads. A server's roles are read when it is first used, before any fault.
+
+    ``queue_types``: for a broker, the type that sim's queues get in order to be like the user's.
+    """
 
     view: View
     connect: Connect
     clock: Clock
+    queue_types: dict[ObjectId, str] = field(default_factory=dict)
     _first_roles: dict[ObjectId, Mapping[str, bool | None]] = field(default_factory=dict)
     _groups: dict[ObjectId, _Group] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
@@ -55,18 +59,33 @@ class Replication:
 
     def primary(self, server: Server) -> list[Backend] | None:
         """One pod, or none while there is no primary. None for a server without replicas."""
-        known = server.workload.id
-        if server.workload.replicas > 1 and set(self._roles_at_first(server).values()) >= {True, False}:
-            self._groups.setdefault(known, _Group([server]))
-        if (group := self._groups.get(known)) is None:
+        if (group := self._group_of(server)) is None:
             return None
-        pods = [(member, each) for member in group.members for each in self.ready(member)]
         # An old primary may come back as one for a moment. Clients stay with the new one, and so does sim.
-        for member, backend in sorted(pods, key=lambda each: each[1].pod != group.primary):
+        for member, backend in sorted(self.pods(server), key=lambda each: each[1].pod != group.primary):
             if self._is_replica(member, backend) is False:
                 group.primary = backend.pod
                 return [backend]
         return []
+
+    def members(self, server: Server) -> list[Server]:
+        """Itself, and the workloads that were seen to replicate it."""
+        group = self._groups.get(server.workload.id)
+        return group.members if group else [server]
+
+    def pods(self, server: Server) -> list[tuple[Server, Backend]]:
+        """The ready pods of its members."""
+        return [(member, each) for member in self.members(server) for each in self.ready(member)]
+
+    def roles(self, server: Server) -> Mapping[str, bool | None]:
+        """Whether each of them is a replica now; None without an answer. Empty for a server without replicas."""
+        pods = self.pods(server) if self._group_of(server) else ()
+        return {backend.pod: self._is_replica(member, backend) for member, backend in pods}
+
+    def _group_of(self, server: Server) -> _Group | None:
+        if server.workload.replicas > 1 and set(self._roles_at_first(server).values()) >= {True, False}:
+            self._groups.setdefault(server.workload.id, _Group([server]))
+        return self._groups.get(server.workload.id)
 
     def _roles_at_first(self, server: Server) -> Mapping[str, bool | None]:
         with self._lock:

@@ -64,5 +64,7 @@ def route_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool 
 
 
 def login_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool = False) -> Login:
+    """A rate, which is measured ``direct``, does not depend on whether step 5 has read the user's queues."""
     route = route_to(platform, server, pod, direct=direct)
-    return Login(server.workload.name, route, server.credentials, platform.recorder.clock)
+    queue_type = "" if direct else platform.replication.queue_types.get(server.workload.id, "")
+    return Login(server.workload.name, route, server.credentials, platform.recorder.clock, queue_type)

@@ -225,7 +225,9 @@ class _Run:
             watch.fault_begins()
             recovery = _Recovery(platform, drill.inject(attempt), answers, others)
             watch.hit = [known for known, hit in recovery.hits.items() if not hit.refusal]
-            causes = platform.wait_for(workloads, recovery.is_done, drill.name, attempt.check)
+            causes = {known: hit.gave_up for known, hit in recovery.hits.items() if hit.gave_up}
+            awaited = [each for each in workloads if each.id not in causes]
+            causes |= platform.wait_for(awaited, recovery.is_done, drill.name, attempt.check)
             platform.cluster.require_leave()
             if blind := next((one.failure for each in answers.values() for one in each[:1] if one.failure), ""):
                 raise RigError(f"Stopped: sim's own measurements have failed. {blind}")

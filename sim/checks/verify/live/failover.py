@@ -1,0 +1,38 @@
+"""Step 5: whether a replica took over while the primary was away, where the manifests set that up."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import Subjects, busy_note
+from sim.checks.verify.predicted.failover import NO_FAILOVER
+from sim.history import Observation, Outcome, only
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Details, Origin, Result, Severity, measured
+
+_RULE = measured(NO_FAILOVER)
+
+
+def judge_failover(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    subjects = Subjects(inventory)
+    for seen in only(observations, ops.FAILOVER):
+        subject, found, waited_s = seen.target, seen.detail, seen.detail["waited_s"]
+        details: Details = {"place": subjects.place(found["watcher"] or subject), "severity": Severity.ERROR}
+        away = f"{found['primary']} was cut off from its replicas and from {found['monitor']} for {waited_s:.0f} s"
+        if seen.outcome is Outcome.OK:
+            details["numbers"] = {"failover_s": waited_s}
+            message = f"{found['successor']} took over {waited_s:.0f} s after {found['primary']} was cut off."
+            yield _RULE.passed(subject, message, **details)
+        elif found["message"]:
+            details["mend"] = found["fix"]
+            said = f"{found['monitor']} cannot fail over: {found['message']}"
+            yield _RULE.failed(subject, "No replica takes over from the primary.", away, said, **details)
+        elif waited_s < found["allowed_s"]:
+            details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+            message = f"No replica took over, but the settings of {found['monitor']} allow {found['allowed_s']:.0f} s."
+            yield _RULE.unknown(subject, message, away, **details)
+        elif busy := busy_note(found):
+            yield _RULE.unknown(subject, f"No replica took over, but {busy}.", away, **details)
+        else:
+            yield _RULE.failed(subject, "No replica takes over from the primary.", away, **details)

@@ -1,0 +1,36 @@
+"""A StatefulSet that starts its pods one by one, although the first waits for the others."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Result, Rule, Severity, Step
+
+START_DEADLOCK = Rule(
+    "restart-deadlock",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A StatefulSet does not come back after all its pods have stopped",
+    "Set podManagementPolicy to Parallel. The field is immutable: recreate the StatefulSet with --cascade=orphan.",
+    "StatefulSets come back after all their pods have stopped",
+)
+
+
+def predict_ordered_start(inventory: Inventory) -> Iterator[Result]:
+    """A member without a PVC has forgotten its peers when it starts."""
+    for cluster in clusters_of(inventory):
+        server, known = cluster.server, cluster.server.workload.id
+        is_ordered = (
+            known.kind == "StatefulSet" and at(inventory.objects[known], "spec", "podManagementPolicy") != "Parallel"
+        )
+        waits = server.store.clustering.waits_for_peers(server.container, cluster.text)
+        if is_ordered and waits and not server.has_no_persistent_volume:
+            yield START_DEADLOCK.failed(
+                known,
+                f"a {server.store.title} that restarts is not Ready before its peers run, and with podManagementPolicy"
+                " OrderedReady they are not created before it is Ready",
+                place=inventory.locate(known, "spec", "podManagementPolicy"),
+            )

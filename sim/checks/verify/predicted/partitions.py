@@ -1,0 +1,29 @@
+"""A cluster that is set to stay split after a partition."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.inventory import Inventory
+from sim.result import Result, Rule, Severity, Step
+
+SPLIT_BRAIN = Rule(
+    "split-brain",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A cluster stays split",
+    promise="Clusters are whole again after a partition",
+)
+
+
+def predict_partitions(inventory: Inventory) -> Iterator[Result]:
+    for cluster in clusters_of(inventory):
+        server, clustering = cluster.server, cluster.server.store.clustering
+        if setting := clustering.stays_split(server.container, cluster.text):
+            yield SPLIT_BRAIN.failed(
+                server.workload.id,
+                f"{setting}: after a network partition its halves go on as separate servers",
+                place=inventory.locate(server.workload.id, *server.container.path),
+                mend=clustering.split_fix,
+            )

@@ -1,0 +1,185 @@
+"""Finds the servers that are clusters: their replicas, what watches them, and the Services that they are written by."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.hosts import resolve
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import HostReference, Server, Service, ServicePort, Workload
+from sim.servers.clustering import Monitor
+from sim.servers.container import Container, parse_image, text_of
+from sim.servers.kinds import OPERANDS
+from sim.topology.object_id import ObjectId
+
+_VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")
+_COMMENT = re.compile(r"^[ \t]*[#%].*", re.MULTILINE)
+_ONE_POD = "statefulset.kubernetes.io/pod-name"
+_READING = re.compile(r"read(?:er|ers|only|s)?|ro|r|replicas?|slaves?|secondary|secondaries|standbys?|followers?")
+_WRITING = re.compile(r"write[rs]?|rw")
+_NO_WRITERS = re.compile(r"exporter|proxy|proxysql|haproxy|router|pgpool|pgcat|maxscale|backup|commander|insight")
+"""Programs that only read, or that tell the primary from its replicas."""
+
+
+@dataclass(frozen=True, slots=True)
+class Watcher:
+    workload: Workload
+    container: Container
+    monitor: Monitor
+
+
+@dataclass(frozen=True, slots=True)
+class Cluster:
+    """``followers``: the other workloads that replicate ``server``. ``text``: see :mod:`sim.servers.clustering`.
+
+    ``has_own_replicas``: some pods of its own workload replicate another.
+    """
+
+    server: Server
+    followers: tuple[Server, ...]
+    watchers: tuple[Watcher, ...]
+    has_own_replicas: bool
+    manages_itself: bool
+    text: str
+
+    @property
+    def members(self) -> tuple[Server, ...]:
+        return (self.server, *self.followers)
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """A Service that applications write through. ``hosts``: where they name it."""
+
+    service: Service
+    port: ServicePort
+    hosts: tuple[HostReference, ...]
+
+    @property
+    def clients(self) -> list[str]:
+        return sorted({f"{each.variable} of {each.workload.name}" for each in self.hosts})
+
+    def without_clients_of(self, to_primary: Sequence[Written]) -> Written:
+        """A client that also names the primary alone uses this Service for reading."""
+        knowing = {host.workload.id for each in to_primary for host in each.hosts}
+        return replace(self, hosts=tuple(each for each in self.hosts if each.workload.id not in knowing))
+
+
+def clusters_of(inventory: Inventory) -> list[Cluster]:
+    """Those with two pods or more, as far as their settings show it."""
+    servers = [each for each in inventory.servers if each.workload.replicas and each.store.ledger]
+    texts = {each.workload.id: _text_of(each.workload, inventory) for each in servers}
+    followed = {each.workload.id: _followed(each, texts[each.workload.id], inventory) for each in servers}
+    found = []
+    for server in servers:
+        known, own, text = server.workload.id, server.store.clustering, texts[server.workload.id]
+        alike = [each for each in servers if each.software == server.software and each is not server]
+        if any(each.workload in (followed[known] or ()) for each in alike):
+            continue
+        followers = tuple(each for each in alike if server.workload in (followed[each.workload.id] or ()))
+        has_own_replicas = server.workload.replicas > 1 and followed[known] is not None
+        has_peers = bool(followers) or server.workload.replicas > 1
+        manages = any(_matches(own.manages_itself, texts[each.workload.id]) for each in (server, *followers))
+        if followers or has_own_replicas or (has_peers and manages):
+            found.append(Cluster(server, followers, (), has_own_replicas, manages, text))
+    return [replace(each, watchers=tuple(_watchers(each, found, inventory))) for each in found]
+
+
+def _matches(pattern: str, text: str) -> list[re.Match[str]]:
+    return list(re.finditer(pattern, text, re.MULTILINE | re.IGNORECASE)) if pattern else []
+
+
+def _text_of(workload: Workload, inventory: Inventory) -> str:
+    """With the variables that are no secrets put in."""
+
+    def of(container: Container) -> str:
+        known = {name: each.text for name, each in container.variables.items() if each.text and not each.from_secret}
+        written = "\n".join((container.command_line, *map(text_of, container.files.values())))
+        expanded = _VARIABLE.sub(lambda found: known.get(found[1] or found[2], found[0]), _COMMENT.sub("", written))
+        return "\n".join((expanded, *(f"{name}={value}" for name, value in known.items())))
+
+    texts = list(map(of, workload.containers))
+    if operand := OPERANDS.get(workload.id.kind):
+        texts.append(_COMMENT.sub("", operand.settings(inventory.objects[workload.id].get("spec"))))
+    return "\n".join(texts)
+
+
+def _followed(server: Server, text: str, inventory: Inventory) -> list[Workload] | None:
+    """The workloads that its settings name as its primary. None if they make no pod a replica."""
+    named = [next(filter(None, each.groups()), "") for each in _matches(server.store.clustering.follows, text)]
+    behind = [each for host in named for each in _behind(host, server.workload.namespace, inventory)]
+    return ([server.workload] if server.workload in behind else behind) if named else None
+
+
+def _behind(host: str, namespace: str, inventory: Inventory) -> list[Workload]:
+    services = {(each.id.created_in, each.id.name): each for each in inventory.services}
+    host = host.strip("\"'\\")
+    if (service := resolve(host, namespace, services)) is None:
+        return []
+    pod = at(inventory.objects.get(service.id), "spec", "selector", _ONE_POD) or host.partition(".")[0]
+    beside = (each for each in inventory.workloads if each.namespace == service.id.created_in)
+    owners = [each for each in beside if re.fullmatch(rf"{re.escape(each.name)}-\d+", str(pod))]
+    return owners or list(service.workloads)
+
+
+def _watchers(cluster: Cluster, clusters: Sequence[Cluster], inventory: Inventory) -> Iterator[Watcher]:
+    """One that learns the address when it starts watches the server beside it, or its namespace's only one."""
+    server, own = cluster.server, [each.workload for each in cluster.members]
+    alike = [each.server.workload.namespace for each in clusters if each.server.software == server.software]
+    for workload in (each for each in inventory.workloads if each.replicas and not each.runs_to_completion):
+        is_only = workload.namespace == server.workload.namespace and alike.count(workload.namespace) == 1
+        text = _text_of(workload, inventory)
+        for container in workload.containers:
+            for monitor in server.store.clustering.monitors(container, text):
+                behind = _behind(monitor.host, workload.namespace, inventory)
+                if any(each in own for each in behind or [workload]) or (is_only and not monitor.host):
+                    yield Watcher(workload, container, monitor)
+                    break
+
+
+def writers_to(server: Server, inventory: Inventory) -> list[Written]:
+    """The Services that may lead to this server, and that an application names without evidently only reading."""
+    no_writers = {each.workload.id for each in inventory.servers if each.software == server.software}
+    # One that names a pod writes to that.
+    no_writers |= {
+        each.workload.id for each in inventory.hosts if _names_a_pod(each) and server.workload in each.targets
+    }
+    found: dict[ObjectId, Written] = {}
+    for host in inventory.hosts:
+        service, client = host.service, host.workload
+        if service is None or client.id in no_writers or client.runs_to_completion or _names_a_pod(host):
+            continue
+        ports = (
+            each for each in service.ports if host.port in {None, server.port if service.headless else each.number}
+        )
+        port = next((each for each in ports if each.target_in(server.workload) == server.port), None)
+        container = next(each for each in client.containers if each.name == host.container)
+        if port and not _only_reads(host, service, container) and not _finds_the_primary(container, server):
+            before = found[service.id].hosts if service.id in found else ()
+            found[service.id] = Written(service, port, (*before, host))
+    return list(found.values())
+
+
+def _names_a_pod(host: HostReference) -> bool:
+    """As ``db-0.db`` does, and ``db.db`` in the namespace db does not."""
+    service = host.service
+    return bool(
+        service and service.headless and re.match(rf"[^.]+-\d+\.{re.escape(service.id.name)}(?:\.|$)", host.host)
+    )
+
+
+def _only_reads(host: HostReference, service: Service, container: Container) -> bool:
+    words = re.split(r"[^a-z0-9]+", f"{service.id.name} {host.variable}".lower())
+    if any(map(_READING.fullmatch, words)) and not any(map(_WRITING.fullmatch, words)):
+        return True
+    named = f"{parse_image(container.image).name} {container.name} {host.workload.name}"
+    return any(map(_NO_WRITERS.fullmatch, re.split(r"[^a-z0-9]+", named.lower())))
+
+
+def _finds_the_primary(container: Container, server: Server) -> bool:
+    variables = "\n".join(f"{name}={text_of(value)}" for name, value in container.variables.items())
+    clustering = server.store.clustering
+    return bool(_matches(clustering.monitor_sign, variables) or clustering.monitors(container, ""))

@@ -1,0 +1,58 @@
+"""Cuts one pod off from some others, by packet rules in their own network namespaces. Everybody else reaches all."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+
+from sim.actions.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.resources import Object, name_of
+from sim.errors import RigError
+
+_TABLE = "sim_partition"
+_RESET = "meta l4proto tcp counter reject with tcp reset"
+
+
+@contextmanager
+def cut_off(
+    cluster: DrilledCluster, pod: Object, others: Sequence[Object], *, resets: bool
+) -> Iterator[Callable[[], int]]:
+    """Yields how many packets have been stopped. Raises RigError.
+
+    Both sides have rules: a packet to a Service's address shows its peer only where it arrives. With ``resets`` their
+    connections end at once, which spares the wait for a keep-alive; where the kernel cannot do that, they just hang.
+    """
+    sides = [(pod, others), *((each, [pod]) for each in others)]
+
+    def stopped() -> int:
+        listings = (cluster.in_network(each, listing_command(_TABLE)) for each, _ in sides)
+        return sum(counted_packets(name_of(pod), listed) for code, listed in listings if not code)
+
+    with ExitStack() as healing:
+        for own, _ in sides:
+            healing.callback(_heal, cluster, own)
+        # First silence everywhere: a member that saw only one of its links reset would blame that peer.
+        for with_resets in (False, True)[: 1 + resets]:
+            for own, peers in sides:
+                code, said = cluster.in_network(own, ("nft", "-f", "-"), _script(peers, resets=with_resets))
+                if code and not with_resets:
+                    raise RigError(f"nft did not take the rules for {name_of(own)}.", evidence=said[-300:])
+        yield stopped
+
+
+def _script(peers: Sequence[Object], *, resets: bool) -> str:
+    addresses = tuple(each["status"]["podIP"] for each in peers)
+    rules = [Rule("input", addresses, 'iifname != "lo" counter drop')]  # a reset arrives there, in the peer's name
+    rules += [Rule("output", addresses, _RESET)] * resets
+    return creation_script(_TABLE, [*rules, Rule("output", addresses)])
+
+
+def _heal(cluster: DrilledCluster, pod: Object) -> None:
+    """The rules of a pod that has been replaced went with it."""
+    try:
+        code, said = cluster.in_network(pod, ("nft", "-f", "-"), deletion_script(_TABLE))
+    except RigError:
+        return
+    if code:
+        raise RigError(f"The partition of {name_of(pod)} could not be healed.", evidence=said[-300:])

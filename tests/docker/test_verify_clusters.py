@@ -1,0 +1,99 @@
+"""``sim verify`` on real replicated servers: each defect is named, and its healthy twin gets no error."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+
+import pytest
+import yaml
+
+from tests.docker.kept import SIM
+from tests.unit.samples.cluster_manifests import PASSWORD, broker, client, redis, sentinels
+
+pytestmark = pytest.mark.xdist_group("verify-clusters")
+
+_QUORUM = {"name": "orders", "arguments": {"x-queue-type": "quorum"}}
+
+
+def _verified(folder, drills, *groups):
+    objects = json.loads(json.dumps([each for group in groups for each in group]))
+    (folder / "all.yaml").write_text(yaml.safe_dump_all(objects))
+    command = [*SIM, "verify", str(folder / "all.yaml"), "--no-topology", "--only", "1,3,5", "--no-server", "--json"]
+    options = ["--drills", drills, "--report", str(folder / "reports")]
+    done = subprocess.run([*command, *options], capture_output=True, text=True, check=False)
+    assert done.stdout, done.stderr
+    assert PASSWORD not in done.stdout + done.stderr
+    return json.loads(done.stdout)["results"]
+
+
+def _of(results, namespace, rule):
+    return [each for each in results if each["rule"] == rule and f" {namespace}/" in each["subject"]]
+
+
+def _errors(results, namespace):
+    failed = (each for each in results if each["status"] == "FAIL" and each["severity"] != "warning")
+    return {each["rule"]: each for each in failed if f" {namespace}/" in each["subject"]}
+
+
+@pytest.fixture(scope="module")
+def of_redis(tmp_path_factory):
+    return _verified(
+        tmp_path_factory.mktemp("redis"),
+        "partition",
+        [*redis("healthy"), *sentinels("healthy")],
+        [*redis("quorum"), *sentinels("quorum", quorum=4), client("quorum", REDIS_HOST="main")],
+        [*redis("pinned"), *sentinels("pinned"), client("pinned", REDIS_HOST="main")],
+        [*redis("locked-out", primary_can_follow=False), *sentinels("locked-out")],
+        [*redis("mixed"), client("mixed", REDIS_HOST="both")],
+    )
+
+
+def test_writes_follow_a_failover_into_a_second_workload(of_redis):
+    assert _errors(of_redis, "healthy") == {}
+    (failover,) = _of(of_redis, "healthy", "no-failover")
+    assert (failover["status"], failover["message"].split()[0]) == ("PASS", "copy-0")
+    assert [each["status"] for each in _of(of_redis, "healthy", "split-brain")] == ["PASS"]
+    (writes,) = (each for each in _of(of_redis, "healthy", "writes-lost") if each["aspect"] == "partition")
+    assert 0 < writes["numbers"]["lost"] < writes["numbers"]["acknowledged"]
+
+
+def test_a_quorum_that_cannot_be_met_is_an_error(of_redis):
+    errors = _errors(of_redis, "quorum")
+    assert errors.keys() == {"no-failover"}
+    assert "NOQUORUM" in str(errors["no-failover"]["evidence"])
+    assert [each["status"] for each in _of(of_redis, "quorum", "writes-reach-replicas")] == ["PASS"]
+
+
+@pytest.mark.parametrize("namespace", ["mixed", "pinned"])
+def test_a_service_that_leads_to_a_replica_is_an_error(of_redis, namespace):
+    errors = _errors(of_redis, namespace)
+    assert errors.keys() == {"writes-reach-replicas"}
+    assert errors["writes-reach-replicas"]["numbers"]["refused"] > 0
+
+
+def test_an_old_primary_that_cannot_follow_the_new_one_is_an_error(of_redis):
+    assert "main-0" in str(_errors(of_redis, "locked-out")["split-brain"]["evidence"])
+
+
+def test_a_broker_with_three_defects_gets_three_errors(tmp_path):
+    queues = ({"name": "tasks"}, {"name": "hints", "durable": False}, _QUORUM)
+    objects = broker(policy="OrderedReady", handling="ignore", queues=queues, waits_for_all=False)
+    results = _verified(tmp_path, "partition,full-stop", objects)
+
+    errors = _errors(results, "shop")
+    assert errors.keys() == {"queue-on-one-node", "split-brain", "restart-deadlock"}
+    assert errors["queue-on-one-node"]["aspect"] == "tasks"
+    assert [each["aspect"] for each in _of(results, "shop", "queue-not-durable")] == ["hints"]
+    assert [each["aspect"] for each in _of(results, "shop", "queue-under-replicated")] == ["orders"]
+
+
+def test_a_healthy_broker_gets_none(tmp_path):
+    mirroring = {"name": "all", "pattern": "^tasks$", "definition": {"ha-mode": "all", "ha-sync-mode": "automatic"}}
+    results = _verified(
+        tmp_path, "partition,full-stop", broker(queues=({"name": "tasks"}, _QUORUM), policies=(mirroring,))
+    )
+
+    assert _errors(results, "shop") == {}
+    for rule in ("queue-on-one-node", "split-brain", "restart-deadlock"):
+        assert {each["status"] for each in _of(results, "shop", rule)} == {"PASS"}
