@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note
+from sim.checks.verify.live.subjects import Subjects, busy_note, fidelity_of
 from sim.checks.verify.predicted.failover import NO_FAILOVER
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -19,6 +19,7 @@ def judge_failover(observations: Sequence[Observation], inventory: Inventory) ->
     for seen in only(observations, ops.FAILOVER):
         subject, found, waited_s = seen.target, seen.detail, seen.detail["waited_s"]
         details: Details = {"place": subjects.place(found["watcher"] or subject), "severity": Severity.ERROR}
+        details["fidelity"] = fidelity_of(subject, observations)
         away = f"{found['primary']} was cut off from its replicas and from {found['monitor']} for {waited_s:.0f} s"
         if seen.outcome is Outcome.OK:
             details["numbers"] = {"failover_s": waited_s}

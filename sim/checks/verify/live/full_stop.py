@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
-from sim.checks.verify.live.subjects import Subjects, busy_note, counted, listed, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, counted, fidelity_of, listed, log_lines
 from sim.checks.verify.live.survives import not_back
 from sim.checks.verify.predicted.ordered_start import START_DEADLOCK
 from sim.history import Observation, Outcome, only
@@ -31,6 +31,7 @@ def judge_full_stop(observations: Sequence[Observation], inventory: Inventory) -
 def _of_workload(subject: str, drill: Drill, subjects: Subjects) -> Result:
     stopped, cause = drill.injected.detail["evidence"], drill.healed.detail
     details: Details = {"place": subjects.place(subject, "spec", "podManagementPolicy"), "severity": Severity.ERROR}
+    details["fidelity"] = fidelity_of(subject, drill.seen)
     if drill.healed.outcome is Outcome.OK:
         return _RULE.passed(subject, "All its pods were Ready again after all had stopped.", stopped, **details)
     held = next((each.detail for each in only(drill.seen, ops.HELD_BACK)), None)
@@ -41,7 +42,7 @@ def _of_workload(subject: str, drill: Drill, subjects: Subjects) -> Result:
         or is_timed_out
         or cause["reason"] not in _MAY_BE_WAITING
     ):
-        other: Details = {"aspect": drill.name, "place": subjects.place(subject)}
+        other: Details = {"aspect": drill.name, "place": subjects.place(subject), "fidelity": details["fidelity"]}
         return not_back(drill.healed, drill.facts.not_back, other, subjects)
     publish = f"et publishNotReadyAddresses on the Service {held['unpublished']}."
     if held["uncreated"]:

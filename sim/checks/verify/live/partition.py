@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import WRITES_LOST
-from sim.checks.verify.live.subjects import Subjects, busy_note
+from sim.checks.verify.live.subjects import Subjects, busy_note, fidelity_of
 from sim.checks.verify.predicted.partitions import SPLIT_BRAIN
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -26,6 +26,7 @@ def judge_partition(observations: Sequence[Observation], inventory: Inventory) -
             continue
         drills = {each.name: each for each in drills_in(seen) if each.took_place}
         details: Details = {"place": subjects.place(subject, *server.container.path)}
+        details["fidelity"] = fidelity_of(subject, seen)
         yield from _rejoined(server, only(seen, ops.REJOINED), drills, details)
         if PARTITION in drills:
             yield from _writes(server, drills[PARTITION], details)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
-from sim.checks.verify.live.subjects import Subjects, counted
+from sim.checks.verify.live.subjects import Subjects, counted, fidelity_of
 from sim.checks.verify.predicted.queues import NOT_DURABLE, ON_ONE_NODE
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
@@ -34,7 +34,7 @@ def judge_queues(observations: Sequence[Observation], inventory: Inventory) -> I
     for subject, seen in by_workload(observations).items():
         if not (reads := only(seen, ops.QUEUES)) or not (kind := subjects.servers[subject].store.clustering.queues):
             continue
-        details: Details = {"place": subjects.place(subject)}
+        details: Details = {"place": subjects.place(subject), "fidelity": fidelity_of(subject, seen)}
         if not (read := [each.detail for each in reads if each.outcome is Outcome.OK]):
             details |= {"origin": Origin.SIM, "beyond_fidelity": True}
             yield _ON_ONE_NODE.unknown(subject, "Its queues were not read.", reads[0].detail["message"], **details)

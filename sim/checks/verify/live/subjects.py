@@ -13,6 +13,7 @@ from sim.manifests.discover.model import Workload
 from sim.result import NOWHERE, Place
 from sim.servers.container import Container
 from sim.topology.policy.kinds import decides_elsewhere
+from sim.verdict import Fidelity
 
 _MOST_NAMES = 4
 
@@ -43,6 +44,12 @@ class Subjects:
 def is_shared(observations: Sequence[Observation]) -> bool:
     """Whether they are of the user's own cluster, which has everything that sim's lacks."""
     return any(each.detail["shared"] for each in only(observations, ops.CLUSTER))
+
+
+def fidelity_of(subject: str, observations: Sequence[Observation]) -> Fidelity:
+    """Of what ran for that workload in step 5."""
+    own = (each for each in only(observations, ops.SUBJECT) if each.target == subject)
+    return next((Fidelity(each.detail["fidelity"]) for each in own), Fidelity.DOCUMENTED)
 
 
 def listed(names: Iterable[str]) -> str:

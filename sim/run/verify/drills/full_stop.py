@@ -34,6 +34,12 @@ _SCHEDULED_S = 60.0
 _READ_LOGS_EVERY_S = 2.0
 
 
+def _suits(survey: Survey, workload: Workload) -> bool:
+    """A stand-in waits for nobody."""
+    runs_itself = workload.id in survey.needs or survey.server_of(workload) is not None
+    return runs_itself and controller_of(workload)[0] == "StatefulSet" and workload.replicas > 1
+
+
 def _all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
     return [Target(each, tuple(map(name_of, survey.view.ready_pods(each)))) for each in workloads]
 
@@ -144,7 +150,7 @@ DRILL = Drill(
         judges_recovery=False,
     ),
     does="Stops all pods before the first starts again",
-    suits=lambda _survey, workload: controller_of(workload)[0] == "StatefulSet" and workload.replicas > 1,
+    suits=_suits,
     aim=_all_pods,
     inject=_stop,
 )

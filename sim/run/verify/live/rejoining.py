@@ -25,6 +25,8 @@ from sim.support.waiting import poll
 _LEDGER = "rejoin"
 _REJOINS_S = 120.0
 """A replica of MySQL tries its source again only after 60 s."""
+_RESTARTS_S = 300.0
+"""Members that are equals heal by a restart of the losing side."""
 _CONFIRMED_S = 10.0
 _POLL_S = 1.0
 
@@ -71,7 +73,7 @@ class Rejoining:
     check: Callable[[], None]
     _marks: set[str] = field(default_factory=set)
 
-    def wait(self, deadline_s: float = _REJOINS_S) -> Split | None:
+    def wait(self, deadline_s: float) -> Split | None:
         """None once they are one server."""
         clock, for_good_s = self.platform.recorder.clock, math.inf
         look = self._by_membership if self.server.store.clustering.membership else self._by_marks
@@ -91,7 +93,7 @@ class Rejoining:
     def record(self, recorder: Recorder) -> Split | None:
         members = [each.workload for each in self.platform.replication.members(self.server)]
         began_s, outside_share = recorder.clock.now_s(), self.platform.measure_outside_load(members)
-        split = self.wait()
+        split = self.wait(_RESTARTS_S if self.server.store.clustering.membership else _REJOINS_S)
         recorder.record(
             ops.REJOINED,
             str(self.server.workload.id),

@@ -126,7 +126,7 @@ def test_the_primary_stays_away_until_the_outcome_is_known(
 
 def test_two_primaries_are_a_split_and_a_primary_with_its_replica_is_none(pair: Pair) -> None:
     platform = tried(Sample(shared=False))
-    assert Rejoining(platform, platform.inventory.servers[0], lambda: None).wait() is None
+    assert Rejoining(platform, platform.inventory.servers[0], lambda: None).wait(5.0) is None
     pair.replicas = set()
     split = Rejoining(platform, platform.inventory.servers[0], lambda: None).wait(5.0)
     assert split is not None
