@@ -122,7 +122,7 @@ class Result:
     ``found`` are the two sides of a difference from the topology. ``beyond_fidelity`` marks an UNKNOWN whose only
     reason is a stand-in, or something that was left out on purpose. ``extent`` says how far each part of a failure is
     from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
-    users have accepted a failure.
+    users have accepted a failure. ``units``: where a folder has several, those that it is about.
     """
 
     rule: Rule
@@ -142,6 +142,7 @@ class Result:
     found: str = ""
     extent: Mapping[str, float] = field(default_factory=dict)
     accepted: str = ""
+    units: tuple[str, ...] = ()
 
     @property
     def key(self) -> tuple[str, str, str]:

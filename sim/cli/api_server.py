@@ -38,6 +38,22 @@ def manifest_options(command: Command) -> Command:
     return command
 
 
+def settings_option(command: Command) -> Command:
+    def checked(_context: click.Context, _option: click.Parameter, given: tuple[str, ...]) -> tuple[str, ...]:
+        if not all(each.partition("=")[0] and "=" in each for each in given):
+            raise click.BadParameter("expected NAME=VALUE")  # not quoted: it may be a password
+        return given
+
+    return click.option(
+        "--set",
+        "settings",
+        multiple=True,
+        metavar="NAME=VALUE",
+        callback=checked,
+        help="A value for Helm charts, or for ${NAME} in manifests; repeatable.",
+    )(command)
+
+
 @contextmanager
 def api_server(*, wanted: bool | None) -> Iterator[tuple[KubernetesApi | None, str]]:
     """A server, or the reason why there is none. Raises RigError only if ``wanted`` is True."""

@@ -11,15 +11,14 @@ from pathlib import Path
 import click
 
 from sim.cli import options
-from sim.cli.api_server import api_server, manifest_options
+from sim.cli.api_server import api_server, manifest_options, settings_option
 from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
-from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
-from sim.manifests.audit.audit import Audit, audit_manifests, audit_variants, with_findings
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.manifests.audit.audit import Audit, audit_manifests, audit_units, with_findings
 from sim.manifests.audit.model import Severity
 from sim.manifests.read.charts import ChartOptions
-from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.read.paths import read_paths
+from sim.manifests.units.finding import Unit, find_units, has_manifests
 from sim.report.audit import WRITERS, audit_text
 from sim.topology.load import PACKAGED
 from sim.topology.model import EnvironmentName
@@ -31,6 +30,7 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 @click.command()
 @click.argument("paths", metavar="[PATH]...", type=click.Path(path_type=Path), nargs=-1)
 @manifest_options
+@settings_option
 @options.topology_option
 @options.environment_option
 @click.option("--strict", is_flag=True, help="Warnings fail, too.")
@@ -43,6 +43,7 @@ def audit(
     paths: Sequence[Path],
     values: Sequence[Path],
     release: str,
+    settings: Sequence[str],
     namespace: str,
     server: bool | None,
     topology_path: Path | None,
@@ -56,16 +57,18 @@ def audit(
     """Look for what breaks clusters: objects that an API server refuses, budgets that block every drain, and the like.
 
     A PATH is a kustomization, a Helm chart, a folder of manifests or a file; several are deployed together. Without
-    PATH it is the documented platform, as 'sim render kustomize' writes it. Exit code 1 means that errors were found.
-    'sim docs audit-rules' explains each rule.
+    PATH it is this folder if that has manifests, and else the documented platform as 'sim render kustomize' writes it.
+    Exit code 1 means that errors were found. 'sim docs audit-rules' explains each rule.
     """
     if paths and options.names_topology():
         raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")
+    if not paths and not options.names_topology() and not environment and has_manifests(Path()):
+        paths = [Path()]
     if values and not paths:
         raise BadInput("Values are given, but no Helm chart.", next_step="name the chart's folder")
     if paths:
-        manifests = read_paths(paths, ChartOptions(values, release), namespace=namespace)
-        found = audit_with_server(manifests, Path.cwd(), server=server)
+        charts = ChartOptions(values, release, settings=settings)
+        found = audit_with_server(find_units(paths, charts, namespace, Path.cwd()), server=server)
     else:
         found = _audit_topology(topology_path, environment, server=server)
     for form, path in (("sarif", sarif), ("junit", junit)):
@@ -76,17 +79,19 @@ def audit(
     else:
         echo_text(audit_text(found, whole=whole, columns=text_columns()))
     failed = found.findings if strict else found.count(Severity.ERROR)
-    return EXIT_PLATFORM_FAILED if failed else EXIT_PASS
+    if failed:
+        return EXIT_PLATFORM_FAILED
+    return EXIT_UNKNOWN if not found.objects or (strict and found.unavailable) else EXIT_PASS
 
 
-def audit_with_server(manifests: ManifestSet, base: Path, *, server: bool | None) -> Audit:
+def audit_with_server(units: Sequence[Unit], *, server: bool | None) -> Audit:
     """With None, an API server is asked if its image is present."""
-    with api_server(wanted=server if manifests.read else False) as (api, why_not):
+    with api_server(wanted=server if any(each.manifests.read for each in units) else False) as (api, why_not):
         if api is None:
-            return audit_variants(manifests, base, None, why_not)
+            return audit_units(units, None, why_not)
         from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415 - slow to load
 
-        return audit_variants(manifests, base, partial(dry_run, api))
+        return audit_units(units, partial(dry_run, api))
 
 
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:
@@ -100,7 +105,7 @@ def _audit_topology(topology_path: Path | None, environment: EnvironmentName, *,
     from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
 
     with _rendered(topology_path, environment) as (root, overlay, _):
-        found = audit_with_server(read_paths([overlay]), root, server=server)
+        found = audit_with_server(find_units([overlay], ChartOptions(), "", root), server=server)
     file = read_topology_file(topology_path)
     chosen = file.topology.environments[chosen_environment(file.topology, environment)]
     return with_findings(found, list(budget_findings(file.topology, chosen, file.text, str(topology_path or PACKAGED))))

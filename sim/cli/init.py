@@ -19,7 +19,7 @@ from sim.manifests.first_topology.drafting import Drafted, draft_topology
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
-from sim.manifests.read.paths import read_paths
+from sim.manifests.units.finding import chosen, find_units
 from sim.result import Place
 from sim.support import project
 from sim.support.wrapping import wrapped
@@ -77,7 +77,7 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
 
 
 def _from_manifests(paths: Sequence[Path], values: tuple[Path, ...]) -> list[Part]:
-    found = read_paths(paths, ChartOptions(values))
+    found = chosen(find_units(paths, ChartOptions(values), "", Path.cwd()), ())[0].manifests
     for unread in found.unread:
         say(wrapped(f"not read: {unread.location.relative_to(Path.cwd())}: {unread.message}", "", "  "))
 

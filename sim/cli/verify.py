@@ -4,48 +4,44 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import cache
 from pathlib import Path
 from typing import Any
 
 import click
 
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
-from sim.backends.preparing import read_topology_file
 from sim.checks.verify import acceptance
 from sim.cli import context_options, options
+from sim.cli.api_server import settings_option
 from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
-from sim.cli.render import kustomize_files
 from sim.cli.spinner import is_animated, say, spinner
 from sim.cli.verify_baseline import baseline_of
+from sim.cli.verify_topology import compared_with
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.manifests.discover.inventory import Inventory
-from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.units.finding import Unit
 from sim.report.printable import one_line
 from sim.report.verify import write
-from sim.report.verify.model import Report
+from sim.report.verify.model import Report, unit_rows
 from sim.report.verify.terminal import View
 from sim.report.write import new_run_directory, point_latest
 from sim.result import Step
 from sim.run.verify.context import LiveOptions, Verification
-from sim.run.verify.sources import Sources, likely_environment, read_rendered
+from sim.run.verify.sources import Sources
 from sim.run.verify.verification import verify
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import find_project
-from sim.topology.model import Topology
-from sim.topology.names import chosen_environment
+from sim.support.wrapping import wrapped
 from sim.topology.problems import suggest
 from sim.verdict import Status
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
+_LISTED_UNITS = 25
 _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
 
 
@@ -54,9 +50,18 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
 @click.option("-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable.")
 @click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release.")
 @click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace of objects that name none.")
+@settings_option
+@click.option(
+    "--unit",
+    "units",
+    multiple=True,
+    metavar="NAME",
+    help="Of the units in a folder, verify only this one; repeatable. The live steps run on the first.",
+)
+@click.option("--pull", is_flag=True, help="Download the dependencies of charts.")
 @options.topology_option
 @options.server_versions_option
-@click.option("--no-topology", is_flag=True, help="Any other platform: skip step 2 and the topology's rules.")
+@click.option("--no-topology", is_flag=True, help="Never compare with a topology: no step 2, and none of its rules.")
 @click.option(
     "--env",
     "environment",
@@ -128,7 +133,9 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
 @click.option("--sarif", type=_FILE, metavar="FILE", help="Write the SARIF here, too.")
 @click.option("--markdown", type=_FILE, metavar="FILE", help="Write the Markdown for a pull request here, too.")
 def verify_manifests(**given: Any) -> int:
-    """Verify your own manifests: kustomizations, Helm charts, folders and files, deployed together.
+    """Verify your own manifests: a repository, or kustomizations, Helm charts, folders and files.
+
+    In one folder sim finds the units, such as overlays and what Argo CD or Flux deploys. Several paths are one unit.
 
     \b
     1 accepted    the audit's rules, and a real API server's answers
@@ -142,14 +149,13 @@ def verify_manifests(**given: Any) -> int:
     Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
     something got worse. See 'sim docs verify'.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    given["paths"] = given["paths"] or find_project().verify
+    if not given["paths"]:
+        given["paths"], given["units"] = find_project().verify, given["units"] or find_project().units
     if not given["paths"]:
         raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     _refuse_contradictions(given, steps)
     acceptances = _acceptances(given["accepted"])
-    document = None if given["no_topology"] else read_topology_file(given["topology_path"])
-    topology = document.topology if document else None
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
     live = LiveOptions(
         seed,
@@ -163,35 +169,31 @@ def verify_manifests(**given: Any) -> int:
         urls=find_project().urls if Step.SURVIVES in steps else (),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
+    sources = replace(sources, units=given["units"], settings=given["settings"], pull=given["pull"])
     with _progress() as progress:
-        manifests, inventory = sources.read()
-        _refuse_unusable(sources, manifests, inventory, live.url)
+        units = sources.read()
+        _refuse_unusable(sources, units[0], live.url)
+        compared = compared_with(given, units, steps)
+        topology, environment = compared.topology, compared.environment
+        steps = tuple(each for each in steps if topology or each is not Step.DOCUMENTED)
+        _say_units(units, steps)
         if given["print_role"] or given["context_name"]:
             from sim.cli.verify_on_context import remit_for  # noqa: PLC0415 - slow to load
 
-            shared = remit_for(given, inventory, steps, live)
+            shared = remit_for(given, units[0].inventory, steps, live)
             if shared is None:
                 return EXIT_PASS
             live = replace(live, shared=shared)
-        environment = ""
-        if topology is not None:
-            environment = chosen_environment(
-                topology, given["environment"] or likely_environment(topology, sources, inventory)
-            )
         with (
             baseline_of(given["against"], sources, deploys=live.shared is None) as baseline,
             _report_folder(given["reports"]) as folder,
         ):
-            context = Verification(inventory, topology, environment, steps, folder, progress, live)
-            context.manifests, context.values, context.server = manifests, sources.values, given["server"]
-            context.topology_text = document.text if document else ""
+            context = Verification(units, topology, environment, steps, folder, progress, live)
+            context.server, context.secrets = given["server"], sources.secrets(units)
+            context.topology_text, context.documented = compared.text, compared.documented
             context.local_command = sources.command() + " --no-topology" * (topology is None)
             context.notes += [f"on {live.shared.consent}"] if live.shared else []
             context.notes += [f"step 5 ran only these drills: {', '.join(live.drills)}"] * bool(live.drills)
-            if topology is not None:
-                context.documented = _documented(
-                    given["topology_path"], topology, environment, soon=Step.DOCUMENTED in steps
-                )
             heading = Report(
                 tuple(map(str, sources.paths)),
                 datetime.now(UTC).isoformat(timespec="seconds"),
@@ -199,6 +201,7 @@ def verify_manifests(**given: Any) -> int:
                 environment,
                 seed,
                 given["strict"],
+                why_no_topology=compared.why_not,
             )
             report = verify(context, heading, acceptances, baseline)
             files = write.write_report(report, folder)
@@ -215,7 +218,8 @@ def verify_manifests(**given: Any) -> int:
     return _EXIT_CODES[report.status]
 
 
-def _refuse_unusable(sources: Sources, manifests: ManifestSet, inventory: Inventory, url: str) -> None:
+def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
+    manifests = unit.manifests
     if not manifests.objects and not manifests.unread:
         raise BadInput(
             f"{', '.join(map(str, sources.paths))}: no Kubernetes objects.",
@@ -225,7 +229,7 @@ def _refuse_unusable(sources: Sources, manifests: ManifestSet, inventory: Invent
     if url:
         from sim.run.verify.live.http_load import target_of  # noqa: PLC0415 - slow to load
 
-        target_of(url, inventory)  # refused now, not after the drills
+        target_of(url, unit.inventory)  # refused now, not after the drills
 
 
 def chosen_steps(only: Sequence[str], skip: Sequence[str], *, has_topology: bool) -> tuple[Step, ...]:
@@ -303,13 +307,15 @@ def _acceptances(path: Path | None) -> list[acceptance.Acceptance]:
         raise BadInput(f"{file}:{error.line}: {error.message}.", next_step=error.next_step) from error
 
 
-def _documented(path: Path | None, topology: Topology, environment: str, *, soon: bool) -> Callable[[], ManifestSet]:
-    """What is needed ``soon`` is rendered while step 1 waits for its API server."""
-
-    def rendered() -> ManifestSet:
-        return read_rendered(kustomize_files(path)[0], Layout.of(topology).overlays[environment])
-
-    return ThreadPoolExecutor(1).submit(rendered).result if soon else cache(rendered)
+def _say_units(units: Sequence[Unit], steps: Sequence[Step]) -> None:
+    if len(units) > 1:
+        first = ", and the others on the first" * (steps[-1].number > Step.DOCUMENTED.number)
+        rows = unit_rows(units)
+        say(f"{len(units)} units. Steps 1 and 2 run on each{first}:")
+        for row in rows[:_LISTED_UNITS]:
+            say(wrapped(one_line(str(row))))
+        if len(rows) > _LISTED_UNITS:
+            say(f"  and {len(rows) - _LISTED_UNITS} more, which the report lists")
 
 
 @contextmanager

@@ -10,6 +10,7 @@ from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.budgets import Budget, budget_over, fewest_replicas
 from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.manifest_set import Beyond
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels, mapping, selector
 from sim.topology.marked_yaml import Plain
@@ -39,8 +40,8 @@ _INSTALLED_INTO = {
 class Pods:
     """``workloads`` are the given ones, and custom resources with a pod template, such as Argo's Rollout."""
 
-    def __init__(self, objects: Objects, workloads: Sequence[Workload]) -> None:
-        self._objects = objects
+    def __init__(self, objects: Objects, workloads: Sequence[Workload], beyond: Beyond | None = None) -> None:
+        self._objects, self._beyond = objects, beyond or Beyond()
         self.workloads = (*workloads, *_custom_workloads(objects, {each.id for each in workloads}))
         self._index = LabelIndex((each.namespace, pod_labels(each), each) for each in self.workloads)
         self._operated: dict[str, set[str]] = defaultdict(set)
@@ -48,7 +49,8 @@ class Pods:
         known_pods = {each.id for each in self.workloads[len(workloads) :]}
         for known, data in objects.items():
             if is_custom(known) and known.kind in _INSTALLED_INTO:
-                self._filled.add(str(at(data, *_INSTALLED_INTO[known.kind]) or known.created_in))
+                if known not in self._beyond.followed:
+                    self._filled.add(str(at(data, *_INSTALLED_INTO[known.kind]) or known.created_in))
             elif is_custom(known) and known not in known_pods and not _WITHOUT_PODS.fullmatch(known.kind):
                 self._operated[known.created_in] |= {known.name, known.kind.lower()}
 
@@ -60,13 +62,20 @@ class Pods:
         """Whether something in the manifests may make such pods without showing them."""
         values = [value for _, value in wanted.match_labels]
         values += [value for each in wanted.match_expressions for value in each.values]
-        return namespace in self._filled or any(self.named_by_operator(namespace, value) for value in values)
+        return self.named_by_operator(namespace, "") or any(self.named_by_operator(namespace, each) for each in values)
 
     def named_by_operator(self, namespace: str, name: str) -> bool:
         """Operators name what they make after their resource or its kind: ``orders-rw``, ``prometheus-operated``."""
         operated = self._operated[namespace]
         ends = [at for at, character in enumerate(f"{name}-") if character in "-."]
-        return namespace in self._filled or any(name[:end] in operated or name[end + 1 :] in operated for end in ends)
+        if namespace in self._filled or self._beyond.anything or name in self._beyond.names:
+            return True
+        named = {part for end in ends for part in (name[:end], name[end + 1 :])}
+        return not operated.isdisjoint(named) or not self._beyond.charts.isdisjoint({*named, *name.split("-")})
+
+    def is_operated(self, namespace: str, name: str) -> bool:
+        """Whether a custom resource has exactly that name."""
+        return name in self._operated[namespace]
 
     def under_budgets(self) -> Iterator[tuple[ObjectId, Mapping[str, Plain], Sequence[Workload]]]:
         """Each PodDisruptionBudget with its spec and its workloads. Unlike an empty selector, none selects nothing."""

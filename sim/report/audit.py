@@ -13,6 +13,7 @@ from sim.report.printable import one_line
 from sim.report.sarif import sarif_result, write_sarif
 from sim.report.verify.groups import grouped
 from sim.report.verify.model import counted
+from sim.report.verify.words import with_place
 from sim.result import Result, Rule, Severity
 
 _NAMED_RULES = 4
@@ -23,7 +24,7 @@ def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
     text = FindingsText(columns, everything=whole)
     for group in grouped(audit.findings):
         text.group(group, group.word)
-    text.listing("Not checked", list(_not_checked(audit)))
+    text.listing("Not checked", [*map(with_place, audit.unavailable), *_not_checked(audit)])
     text.listing("Notes", audit.notes)
     text.add(_summary(audit))
     if text.is_shortened:
@@ -75,6 +76,9 @@ def _sarif(audit: Audit) -> str:
         {"level": "note", "message": {"text": f"not checked: {why}"}, "associatedRule": {"id": rule.name}}
         for rule, why in audit.not_checked.items()
     ]
+    not_checked += (
+        {"level": "note", "message": {"text": f"not checked: {with_place(each)}"}} for each in audit.unavailable
+    )
     return write_sarif("sim audit", (*audit.judged, *audit.not_checked), results, not_checked)
 
 
@@ -87,6 +91,7 @@ def _json(found: Audit) -> str:
             "file": each.place.file,
             "line": each.place.line,
             "severity": each.severity,
+            **({"units": each.units} if each.units else {}),
         }
         for each in found.findings
     ]
@@ -97,7 +102,7 @@ def _json(found: Audit) -> str:
         "not_checked": {rule.name: why for rule, why in found.not_checked.items()},
         "server": found.server or None,
         "findings": findings,
-        "notes": found.notes,
+        "notes": [*found.notes, *(f"not checked: {with_place(each)}" for each in found.unavailable)],
     }
     return json.dumps(document, indent=2, ensure_ascii=False)
 

@@ -13,7 +13,7 @@ from typing import Literal
 from sim.errors import RigError
 from sim.support import conda_forge
 
-Program = Literal["kubectl", "helm", "micromamba"]
+Program = Literal["kubectl", "kustomize", "helm", "micromamba"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +31,15 @@ _PACKAGES: Mapping[Program, _Package] = {
         {
             "linux-64/kubernetes-client-1.34.3-h6950dcc_0.conda": (
                 "1d64241b9bc5bd6513094543b98e19ce80918b9df392cee6e001aebaafadcc8e"
+            ),
+        },
+    ),
+    "kustomize": _Package(
+        "kustomize",
+        "5.8.1",
+        {
+            "linux-64/kustomize-5.8.1-ha8f183a_0.conda": (
+                "be2209a7226f840c39efa6a794706dbabcea5638fa4c31c658b513a95d3c8856"
             ),
         },
     ),
@@ -66,6 +75,11 @@ def program_path(name: Program) -> Path:
     """
     if found := shutil.which(name):
         return Path(found).absolute()
+    return pinned_program(name)
+
+
+def pinned_program(name: Program) -> Path:
+    """The copy that sim keeps, whatever is in PATH. Raises RigError when it cannot be fetched."""
     package = _PACKAGES[name]
     path = conda_forge.cache_folder() / "programs" / f"{name}-{package.version}-{conda_forge.this_platform()}" / name
     if not path.is_file():

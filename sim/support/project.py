@@ -26,6 +26,7 @@ _EXAMPLES = {
     "objectives": OBJECTIVES_EXAMPLE,
     "services": '["gateway", "products"]',
     "ports": "{gateway = 8080}",
+    "units": '["k8s/overlays/production", "k8s/overlays/staging"]',
     "verify": '["k8s/overlays/production"]',
     "urls": '["http://web.shop/products?page=2"]',
 }
@@ -41,6 +42,7 @@ class Project:
     services: tuple[str, ...] = ()
     ports: Mapping[str, int] = field(default_factory=dict)
     verify: tuple[Path, ...] = ()
+    units: tuple[str, ...] = ()
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     urls: tuple[str, ...] = ()
 
@@ -94,6 +96,10 @@ def _project(file: Path, settings: Any) -> Project:
     def beside(path: str) -> Path:
         return Path(os.path.relpath(file.parent / path))
 
+    def unit_beside(name: str) -> str:
+        path, colon, variant = name.partition(":")
+        return f"{beside(path)}{colon}{variant}"
+
     return Project(
         file=file,
         topology=beside(settings["topology"]) if "topology" in settings else None,
@@ -101,6 +107,7 @@ def _project(file: Path, settings: Any) -> Project:
         objectives={name: Objective(**each) for name, each in settings.get("objectives", {}).items()},
         services=tuple(settings.get("services", ())),
         ports=settings.get("ports", {}),
+        units=tuple(map(unit_beside, settings.get("units", ()))),
         verify=tuple(map(beside, settings.get("verify", ()))),
         urls=tuple(settings.get("urls", ())),
     )
@@ -113,7 +120,7 @@ def _is_valid(key: str, value: object) -> bool:
         return isinstance(value, dict) and all(type(port) is int for port in value.values())
     if key == "urls":
         return isinstance(value, list) and all(_is_text(each) and each.startswith("http://") for each in value)
-    if key in {"services", "verify"}:
+    if key in {"services", "verify", "units"}:
         return isinstance(value, list) and all(map(_is_text, value))
     return _is_text(value)
 

@@ -21,6 +21,7 @@ from tests.bench import (
     policies,
     protocols,
     release,
+    repositories,
     resets,
     restoring,
     services,
@@ -31,6 +32,7 @@ from tests.bench import (
 _KINDS = ("initialising", "golden")
 _WITHOUT_ENGINE = {
     "audit": auditing.measure,
+    "repositories": repositories.measure,
     "policies": policies.measure,
     "load": load.measure,
     "judging": judging.measure,

@@ -7,12 +7,12 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, ManifestSet
 from sim.manifests.read.values import entries, mapping
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
-from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
+from sim.topology.marked_yaml import Plain
 
 WITHOUT_EFFECT = Rule(
     "helm-value-without-effect",
@@ -35,11 +35,11 @@ def chart_value_results(manifests: ManifestSet, values: Sequence[Path], base: Pa
     for chart in sorted(charts):
         sources = [each for each in (chart / "templates").rglob("*") if each.is_file()]
         output = json.dumps([each.data for each in manifests.read if each.part == chart])
-        words = set(_READ_KEY.findall("\n".join(map(_text, sources))))
+        words = set(_READ_KEY.findall("\n".join(map(text_of, sources))))
         subcharts = set(_subcharts(chart))
         switches: dict[_Path, tuple[bool, Location]] = {}
         for file in (chart / "values.yaml", *(values if len(charts) == 1 else ())):
-            document = _document(file)
+            document = document_of(file)
             for path, enabled in _switches(document.data, ()):
                 switches[path] = enabled, Location(file.resolve(), document.position((*path, "enabled")).key.line)
         for path, (enabled, location) in switches.items():
@@ -74,15 +74,6 @@ def _subcharts(chart: Path) -> Iterator[str]:
     """Their values are read by templates that are not this chart's; so are the keys of their conditions."""
     yield from (re.sub(r"-v?\d.*", "", each.name) for each in chart.glob("charts/*"))
     for file in (CHART_FILE, "requirements.yaml"):
-        for each in map(mapping, entries(mapping(_document(chart / file).data).get("dependencies"))):
+        for each in map(mapping, entries(mapping(document_of(chart / file).data).get("dependencies"))):
             yield from (str(each.get("name")), str(each.get("alias")))
             yield from (path.strip().partition(".")[0] for path in str(each.get("condition")).split(","))
-
-
-def _document(file: Path) -> MarkedDocument:
-    documents = read_marked_documents(_text(file), max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True)
-    return next(documents, MarkedDocument())
-
-
-def _text(file: Path) -> str:
-    return read_text(file, ManifestErrors(file)) or ""

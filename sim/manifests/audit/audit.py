@@ -15,46 +15,51 @@ from sim.manifests.audit.model import Audit, Remark, Rule, Severity
 from sim.manifests.audit.refusals import with_answers
 from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
 from sim.manifests.audit.rules.table import RULES
-from sim.manifests.read.manifest_set import ManifestSet, Unread
-from sim.manifests.read.paths import read_paths
-from sim.manifests.read.variants import variants
-from sim.result import Place, Result
+from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.manifest_set import Cause, ManifestSet, Unread
+from sim.manifests.units.finding import Unit, find_units
+from sim.manifests.units.results import across
+from sim.result import Origin, Place, Result
+from sim.verdict import Status
 
-__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_variants", "with_findings"]
+__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_units", "with_findings"]
 
 NOT_ASKED = "no API server was asked"
 _RANKS = {rule.name: rank for rank, rule in enumerate(RULES)}
 
 
 def audit_manifests(root: Path, base: Path) -> Audit:
-    """Audit one path without an API server. Raises BadInput as ``audit_variants`` does."""
-    return audit_variants(read_paths([root]), base)
+    """Audit one path without an API server. Raises BadInput as ``audit_units`` does."""
+    return audit_units(find_units([root], ChartOptions(), "", base))
 
 
-def audit_variants(
-    found: ManifestSet, base: Path, ask: Callable[[ManifestSet], ServerAnswers] | None = None, why_not: str = NOT_ASKED
+def audit_units(
+    units: Sequence[Unit], ask: Callable[[ManifestSet], ServerAnswers] | None = None, why_not: str = NOT_ASKED
 ) -> Audit:
-    """Like ``audit_set``, but overlays and charts in a folder that exclude each other are audited one by one.
-
-    Raises BadInput if there is nothing to audit, or if plain folders exclude each other.
-    """
-    if not found.read and not found.unread:
+    """Like ``audit_set``, for each on its own. Raises BadInput if there is nothing to audit."""
+    sets, base = [each.manifests for each in units], units[0].base
+    if not any(each.read or each.unread for each in sets):
         raise BadInput(
-            f"{', '.join(map(str, found.paths))}: no Kubernetes objects.",
-            evidence="; ".join(found.notes),
+            f"{', '.join(map(str, sets[0].paths))}: no Kubernetes objects.",
+            evidence="; ".join(sets[0].notes),
             next_step="name a folder of manifests",
         )
-    audits = [audit_set(each, base, ask(each) if ask and each.read else None, why_not) for each in variants(found)]
-    findings = _in_order(finding for each in audits for finding in each.findings)
+    audits = [audit_set(each, base, ask(each) if ask and each.read else None, why_not) for each in sets]
+    results = across([(unit, (*each.findings, *each.unavailable)) for unit, each in zip(units, audits, strict=True)])
+    findings = _in_order(each for each in results if each.status is Status.FAIL)
     failed = {finding.rule for finding in findings}
-    not_checked = {rule: why for each in audits for rule, why in each.not_checked.items() if rule not in failed}
+    read = [each for each in audits if each.objects] or audits
+    not_checked = {rule: why for each in read for rule, why in each.not_checked.items() if rule not in failed}
+    notes = [f"audited one by one: {', '.join(each.name for each in units)}"] * (len(units) > 1)
     return replace(
         audits[0],
-        kinds=Counter(known.kind for known in found.objects),
+        kinds=Counter(known.kind for known in {known for each in sets for known in each.objects}),
         judged=tuple(rule for rule in RULES if rule not in not_checked),
         findings=findings,
-        notes=tuple(dict.fromkeys(note for each in audits for note in each.notes)),
+        notes=tuple(dict.fromkeys((*notes, *(note for each in audits for note in each.notes)))),
         not_checked=not_checked,
+        server=next(filter(None, (each.server for each in audits)), ""),
+        unavailable=[each for each in results if each.status is Status.UNKNOWN],
     )
 
 
@@ -64,7 +69,8 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
     remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
     if answers is not None:
         remarks = with_answers(remarks, answers, audited)
-    findings = [_unread(each, base) for each in (*found.unread, *found.ignored)]
+    unread = [_unread(each, base) for each in (*found.unread, *found.ignored)]
+    findings = [each for each in unread if each.status is Status.FAIL]
     findings += (_located(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
     failed = {finding.rule for finding in findings}
     not_checked: dict[result.Rule, str] = {
@@ -75,8 +81,6 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
         notes.append(f"an API server may refuse more: {why_not}")
     if answers is not None and answers.unchecked and REFUSED in failed:
         notes.append(answers.gaps)
-    if found.failures and found.read:
-        notes.append("the other rules saw only what could be read: what they call missing may be in the rest")
     return Audit(
         found.paths[0],
         base,
@@ -86,6 +90,7 @@ def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = No
         notes,
         not_checked,
         answers.version if answers else "",
+        [each for each in unread if each.status is Status.UNKNOWN],
     )
 
 
@@ -105,7 +110,10 @@ def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str
 def _unread(unread: Unread, base: Path) -> Result:
     rule, place = RULE_OF_CAUSE[unread.cause], Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
-    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend)
+    if unread.cause is Cause.UNAVAILABLE:
+        return rule.unknown("", message, place=place, mend=unread.next_step, origin=Origin.SIM, beyond_fidelity=True)
+    severity = Severity.WARNING if unread.doubtful else rule.severity
+    return rule.failed("", message, place=place, mend=unread.next_step or rule.mend, severity=severity)
 
 
 def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
@@ -119,7 +127,7 @@ def _located(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Resu
 
 def _in_order(findings: Iterable[Result]) -> list[Result]:
     """Each once, and errors first."""
-    distinct = {(*each.key, each.message, each.mend, each.place): each for each in findings}
+    distinct = {(*each.key, each.message, each.mend, each.place, each.units): each for each in findings}
     return sorted(
         distinct.values(),
         key=lambda each: (each.severity.rank, _RANKS[each.rule.name], each.place.file, each.place.line),

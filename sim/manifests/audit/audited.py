@@ -19,6 +19,7 @@ from sim.servers.container import Container
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.objects import LabelSelector, Namespace
+from sim.topology.problems import near
 
 Data = Mapping[str, Plain]
 
@@ -32,7 +33,7 @@ class Audited:
     def __init__(self, found: ManifestSet) -> None:
         self.found, self.objects = found, found.objects
         self.inventory = discover(self.objects)
-        self.pods = Pods(self.objects, self.inventory.workloads)
+        self.pods = Pods(self.objects, self.inventory.workloads, found.beyond)
         self._by_kind: dict[str, list[tuple[ObjectId, Data]]] = defaultdict(list)
         self._named: dict[tuple[str, str], dict[str, ObjectId]] = defaultdict(dict)
         for known, data in self.objects.items():
@@ -54,6 +55,15 @@ class Audited:
             if other
             else f"{kind} {name} is not in these manifests"
         )
+
+    def may_be_for_another(self, known: ObjectId, name: str) -> bool:
+        """Whether an object that refers to an absent workload may be an add-on to something that is installed apart."""
+        part, own = self.found.manifests[known].part, self.pods.workloads
+        beside = (
+            each for each in own if each.namespace == known.created_in and self.found.manifests[each.id].part == part
+        )
+        is_alone = self.found.assembled and not any(beside)
+        return is_alone and not near(name, [each.name for each in own])
 
     @cached_property
     def templates(self) -> Sequence[Workload]:

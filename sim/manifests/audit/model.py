@@ -41,7 +41,7 @@ class Audit:
     """``kinds`` counts the objects. ``server`` is the version of the API server, if one was asked.
 
     A rule is either in ``judged``, or in ``not_checked`` with the reason. Only one in ``judged`` has findings.
-    Their files are relative to ``base`` if they are below it.
+    Their files are relative to ``base`` if they are below it. ``unavailable``: what is deployed, but could not be read.
     """
 
     root: Path
@@ -52,6 +52,7 @@ class Audit:
     notes: Sequence[str]
     not_checked: Mapping[result.Rule, str] = field(default_factory=dict)
     server: str = ""
+    unavailable: Sequence[Result] = ()
 
     @property
     def objects(self) -> int:

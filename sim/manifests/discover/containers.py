@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from posixpath import join
 
-from sim.manifests.read.objects import Objects
+from sim.manifests.read.objects import Objects, generated_keys
 from sim.manifests.read.values import amount, entries, mapping, texts
 from sim.servers.container import Container, FieldPath, Mount, Value
 from sim.topology.marked_yaml import Plain
@@ -39,7 +39,8 @@ class Sources:
         self._sizes: dict[tuple[str, str], int | None] = {}
         for known, data in objects.items():
             if known.kind in {"Secret", "ConfigMap"}:
-                content = {key: Value(text, known, key) for key, text in content_of(known.kind, data).items()}
+                written, unknown = content_of(known.kind, data), generated_keys(data)
+                content = {key: Value(None if key in unknown else text, known, key) for key, text in written.items()}
                 self._contents[known.created_in, known.kind, known.name] = content
             elif known.kind == "PersistentVolumeClaim":
                 self._sizes[known.created_in, known.name] = requested_bytes(data)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import host_references
@@ -13,6 +13,7 @@ from sim.manifests.discover.operated import operated_servers
 from sim.manifests.discover.secrets import secret_values
 from sim.manifests.discover.servers import servers_of
 from sim.manifests.discover.workloads import read_services, read_workloads
+from sim.manifests.read.manifest_set import Beyond
 from sim.manifests.read.objects import Objects
 from sim.result import NOWHERE, Place
 from sim.servers.container import FieldPath
@@ -34,6 +35,7 @@ class Inventory:
     secrets: frozenset[str] = field(repr=False)
     locator: Locator
     operated: tuple[Server, ...] = ()
+    beyond: Beyond = field(default_factory=Beyond)
 
     @property
     def stateful(self) -> tuple[Server, ...]:
@@ -56,7 +58,7 @@ class Inventory:
             ): each
             for each in more
         }
-        return discover(self.objects | added, self.locator)
+        return replace(discover(self.objects | added, self.locator), beyond=self.beyond)
 
 
 def discover(objects: Objects, locator: Locator = lambda _known, _path: NOWHERE) -> Inventory:

@@ -11,6 +11,7 @@ from sim.servers.login import Credentials
 from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at, entries
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +99,14 @@ class Server:
     @property
     def store(self) -> Store:
         return STORES[self.software]
+
+    @property
+    def shares_data_directory(self) -> bool:
+        """Whether its pods all have one directory of one PVC for their data."""
+        data, volumes = self.data, (at(each, "name") for each in entries(self.workload.spec.get("volumes")))
+        if not data or not data.claim or data.volume not in volumes or self.data_path_is_guess or "$(" in data.sub_path:
+            return False
+        return self.workload.replicas > 1 and self.store.is_database
 
     @property
     def has_no_persistent_volume(self) -> bool:

@@ -5,17 +5,25 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 
 from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.partial_builds import build_without
+from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
 from sim.topology.marked_yaml import Plain
 from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
 from sim.topology.policy.kustomizations import BuildInputs
-from sim.topology.policy.kustomize import ORIGIN, Build, build_all, origin_file
+from sim.topology.policy.kustomize import CRASHED, ORIGIN, OUTSIDE_ITS_FOLDER, Build, Recipe, build, origin_file
 
+AT_ONCE = 4
+_NO_TARGET = re.compile(
+    r"no matches for|failed to find|nothing selected|does not exist; cannot merge|no resource matches|is empty"
+)
 _NAMESPACE = re.compile(r"^  namespace:[ \t]*[\"']?([a-z0-9-]+)", re.MULTILINE)
 _NAMESPACE_OBJECT = re.compile(r"^kind:[ \t]*[\"']?Namespace\b", re.MULTILINE)
 _MERGE_KEYS = ("name", "containerPort", "port", "mountPath")  # by which patches find the entries of a list
@@ -26,22 +34,51 @@ _MISSING = re.compile(r"lstat (/[^:]+): no such file")
 _HASH = re.compile(r"-[a-z0-9]{10}\Z")
 
 
-def read_builds(builds: Mapping[Path, BuildInputs], prepare: Prepare = str) -> Iterator[ManifestSet]:
-    """One set for each folder. One that refers to something missing or remote is not given to kustomize."""
-    folders = [folder for folder, inputs in builds.items() if not inputs.problems]
-    built = {each.folder: each for each in build_all(folders, origins=True)}
-    files = _Files()
-    for folder, inputs in builds.items():
-        if inputs.problems:
-            failures = [
-                Unread(Cause.NOT_BUILT, Location(file, problem.mark.line), problem.message, inputs.next_step)
-                for file, problem in inputs.problems
-            ]
-            yield ManifestSet([folder], (), failures)
-        elif built[folder].error:
-            yield ManifestSet([folder], (), [_failure(built[folder], inputs, files)])
-        else:
-            yield _read(built[folder], inputs, files, prepare)
+def read_builds(builds: Mapping[Path, BuildInputs], prepare: Prepare = str) -> list[ManifestSet]:
+    """One set for each folder. They are built side by side."""
+    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="kustomize") as pool:
+        files = _Files()
+        return list(pool.map(lambda each: read_build(Recipe(each, (each,)), builds[each], prepare, files), builds))
+
+
+def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, files: _Files | None = None) -> ManifestSet:
+    """What cannot be had here is left out, and the rest is built. Raises RigError when kubectl cannot be had."""
+    folder, files = recipe.folder, files or _Files()
+    entries = frozenset((*inputs.kustomizations, *inputs.files))
+    if problems := [*_problems(inputs), *(_outside(recipe, inputs) if recipe.unrestricted else ())]:
+        return ManifestSet([folder], (), problems, entries=entries)
+    built = build_without(recipe, inputs) if inputs.absent else build(recipe)
+    if OUTSIDE_ITS_FOLDER in built.error and not recipe.unrestricted and not any(_outside(recipe, inputs)):
+        # Flux allows that, and Argo CD often does.
+        found = read_build(replace(recipe, unrestricted=True), inputs, prepare, files)
+        refusal = replace(_failure(built, inputs, files), doubtful=True, names=frozenset())
+        return replace(found, failures=[refusal, *found.failures])
+    absent = [
+        Unread(Cause.UNAVAILABLE, Location(each.file, each.line), each.why, inputs.next_step, names=each.names)
+        for each in inputs.absent
+    ]
+    if not built.error:
+        found = _read(built, inputs, files, prepare)
+        return replace(found, failures=[*found.failures, *absent], entries=entries)
+    failure = _failure(built, inputs, files)
+    if built.error == CRASHED:
+        failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
+    elif absent and _NO_TARGET.search(built.error):  # a patch for what is absent
+        failure = replace(absent[0], message=f"{absent[0].message}, and the rest does not build without it", names=None)
+        absent = absent[1:]
+    return ManifestSet([folder], (), [failure, *absent], entries=entries)
+
+
+def _problems(inputs: BuildInputs) -> Iterator[Unread]:
+    for file, problem in inputs.problems:
+        yield Unread(Cause.NOT_BUILT, Location(file, problem.mark.line), problem.message, inputs.next_step)
+
+
+def _outside(recipe: Recipe, inputs: BuildInputs) -> Iterator[Unread]:
+    root = Repository.around(recipe.folder).root
+    for file in (each for each in inputs.files if not each.is_relative_to(root)):
+        message = f"{file.name} is outside the repository, and is not read"
+        yield Unread(Cause.NOT_BUILT, Location(inputs.first), message, "move it into the repository")
 
 
 class _Files:
@@ -59,15 +96,15 @@ class _Files:
         return self._parsed[file]
 
 
-def _read(build: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
-    parsed = parse_objects(build.text, prepare)
+def _read(output: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
+    parsed = parse_objects(output.text, prepare)
     origins = [_pop_origin(each) for each in parsed.objects]
     tracer = _Tracer(inputs, files, frozenset(filter(None, origins)))
     manifests = [
-        Manifest(each.id, each.data, build.folder, each.top, partial(tracer.locate, each, origin))
+        Manifest(each.id, each.data, output.folder, each.top, partial(tracer.locate, each, origin), file=origin)
         for each, origin in zip(parsed.objects, origins, strict=True)
     ]
-    own = Location(inputs.kustomizations[0])
+    own = Location(inputs.first)
     failures = [Unread(Cause.INVALID, own, f"in what kustomize builds: {each.message}") for each in parsed.errors]
     namespaces: set[str] = set()
     for file in inputs.files:
@@ -75,7 +112,7 @@ def _read(build: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) ->
         namespaces.update(_NAMESPACE.findall(text))
         if _NAMESPACE_OBJECT.search(text):
             namespaces.update(each.id.name for each in files.parsed(file).objects if each.id.kind == "Namespace")
-    return ManifestSet([build.folder], manifests, failures, written_namespaces=frozenset(namespaces))
+    return ManifestSet([output.folder], manifests, failures, written_namespaces=frozenset(namespaces))
 
 
 def _pop_origin(built: Parsed) -> Path | None:
@@ -89,14 +126,14 @@ def _pop_origin(built: Parsed) -> Path | None:
     return origin_file(str(origin))
 
 
-def _failure(build: Build, inputs: BuildInputs, files: _Files) -> Unread:
+def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
     """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
-    missing = _MISSING.search(build.error)
-    reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", build.error)
-    message = f"kustomize: {reason}".replace(f"{build.folder}/", "")
-    if _YAML_ERROR.search(build.error):
+    missing = _MISSING.search(output.error)
+    reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", output.error)
+    message = f"kustomize: {reason}".replace(f"{output.folder}/", "")
+    if _YAML_ERROR.search(output.error):
         for file in (*inputs.files, *inputs.kustomizations):
-            if file.suffix in SUFFIXES and (file.name in build.error or file in inputs.kustomizations):
+            if file.suffix in SUFFIXES and (file.name in output.error or file in inputs.kustomizations):
                 errors = [each for each in files.parsed(file).errors if not each.message.endswith(": required")]
                 if errors:
                     return Unread(Cause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
@@ -105,8 +142,8 @@ def _failure(build: Build, inputs: BuildInputs, files: _Files) -> Unread:
     culprits = {
         file.name
         for file in inputs.files
-        if file.name in build.error
-        or ("patch" in build.error.lower() and any(each.id.name in named for each in files.parsed(file).objects))
+        if file.name in output.error
+        or ("patch" in output.error.lower() and any(each.id.name in named for each in files.parsed(file).objects))
     }
     file_names = {word for word in named if word.endswith((*SUFFIXES, ".env"))}
     for words in (
@@ -118,8 +155,8 @@ def _failure(build: Build, inputs: BuildInputs, files: _Files) -> Unread:
             for number, line in enumerate(files.text(file).split("\n"), 1):
                 written = {word.rpartition("/")[2] for word in _WORD.findall(line.partition("#")[0])}
                 if written & words and not line.startswith("apiVersion"):
-                    return Unread(Cause.NOT_BUILT, Location(file, number), message, build.next_step)
-    return Unread(Cause.NOT_BUILT, Location(inputs.kustomizations[0]), message, build.next_step)
+                    return Unread(Cause.NOT_BUILT, Location(file, number), message, output.next_step)
+    return Unread(Cause.NOT_BUILT, Location(inputs.first), message, output.next_step)
 
 
 class _Tracer:
@@ -130,7 +167,7 @@ class _Tracer:
         self._named: dict[Path, dict[tuple[str, str], list[Parsed]]] = {}
 
     def locate(self, built: Parsed, origin: Path | None, path: FieldPath) -> Location:
-        origin = origin or self._inputs.kustomizations[0]
+        origin = origin or self._inputs.first
         written = self._written(built, origin)
         if written is None:
             return self._generator(built, origin)

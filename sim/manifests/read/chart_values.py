@@ -8,7 +8,7 @@ from pathlib import Path
 
 from sim.manifests.read.manifest_set import Cause, Location, Unread
 from sim.manifests.read.values import mapping
-from sim.topology.marked_yaml import read_marked_documents
+from sim.topology.marked_yaml import MarkedDocument, read_marked_documents
 from sim.topology.policy.files import MAX_DEPTH, MAX_VALUES, ManifestErrors, read_text
 from sim.topology.problems import spell_path
 
@@ -35,6 +35,16 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line
                     yield Unread(Cause.IGNORED, Location(file, line), f"no template of chart {folder.name} reads {key}")
+
+
+def document_of(file: Path) -> MarkedDocument:
+    """The first one; empty for a file that cannot be read."""
+    return document_in(text_of(file))
+
+
+def document_in(text: str) -> MarkedDocument:
+    documents = read_marked_documents(text, max_values=MAX_VALUES, max_depth=MAX_DEPTH, extended=True)
+    return next(documents, MarkedDocument())
 
 
 def text_of(file: Path) -> str:

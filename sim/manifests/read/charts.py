@@ -6,18 +6,20 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.read.chart_dependencies import with_dependencies
 from sim.manifests.read.chart_values import ignored_values, text_of
 from sim.manifests.read.documents import Parsed, parse_objects
-from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.placeholders import made_up
+from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.support.programs import program_path
 
-CHART_FILE = "Chart.yaml"
 TIMEOUT_S = 120
 _SHOWN_ERROR = 700
 _SOURCE = re.compile(r"^# Source: [^/\n]+/(.+?)\r?$", re.MULTILINE)
@@ -25,31 +27,52 @@ _LIBRARY = re.compile(r"^type:\s*[\"']?library", re.MULTILINE)
 _TEMPLATE_PLACE = re.compile(r"[\w.-]+/((?:charts|templates)/[^\s:\"')]+)(?::(\d+))?")
 _YAML_LINE = re.compile(r"\bline (\d+)")
 _OUTPUT_LINE = re.compile(r": already given at line \d+")
+_DEMANDED = re.compile(r"execution error at|values don't meet the spec.*(?:required|missing propert|minLength)")
+_REQUIRED_VALUE = re.compile(r"\brequired\b.*?\.Values\.([\w.]+)|\.Values\.([\w.]+)\s*\|\s*required\b")
+_MOST_MADE_UP = 20
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
 
 @dataclass(frozen=True, slots=True)
 class ChartOptions:
-    """``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart."""
+    """``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart.
+
+    ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
+    setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
+    downloaded.
+    """
 
     values: Sequence[Path] = ()
     release: str = "release-name"
     helm: Callable[[], str | Path] = partial(program_path, "helm")  # noqa: RUF009 - a function, no value
+    settings: Sequence[str] = ()
+    inline: Sequence[tuple[str, str]] = ()
+    is_complete: bool = False
+    pull: bool = False
 
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
     own = Location(folder / CHART_FILE)
     if _LIBRARY.search(text_of(own.file)):
-        return ManifestSet([folder], (), notes=[f"left out, for it is a library chart: {folder.name}"])
+        note = f"left out, for it is a library chart: {folder.name}"
+        return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     try:
-        rendered = _run(folder, options, namespace)
+        with with_dependencies(folder, options.values, options.helm if options.pull else None) as chart:
+            rendered, demanded = _rendered(folder, chart.folder, options, namespace)
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
-        return ManifestSet([folder], (), [Unread(Cause.NOT_BUILT, own, message, error.next_step)])
+        failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
+        return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
+    entries = frozenset(each / CHART_FILE for each in (folder, *chart.local.values()))
     if rendered.returncode:
-        return ManifestSet([folder], (), [_failure(folder, options, rendered.stderr)])
+        failure = _failure(folder, options, rendered.stderr.replace(str(chart.folder), str(folder)))
+        if chart.absent and ("no template" in failure.message or "nil pointer" in failure.message):
+            failure = replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
+        elif _DEMANDED.search(failure.message) and not options.is_complete:
+            failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="give the value with --set or --values")
+        return ManifestSet([folder], (), [failure], entries=entries)
     parsed = parse_objects(rendered.stdout)
-    templates = _Templates(folder, rendered.stdout)
+    templates = _Templates(folder, rendered.stdout, chart.local)
     manifests = [
         Manifest(each.id, each.data, folder, each.top, partial(templates.locate, each)) for each in parsed.objects
     ]
@@ -61,11 +84,37 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         )
         for each in parsed.errors
     ]
-    failures = [each for each in errors if each.cause is Cause.INVALID]
-    ignored = [*(each for each in errors if each.cause is Cause.IGNORED), *ignored_values(folder, options.values)]
-    given = ", ".join(each.name for each in options.values) or "its default values"
+    failures = [*(each for each in errors if each.cause is Cause.INVALID), *chart.absent]
+    ignored = [
+        *(each for each in errors if each.cause is Cause.IGNORED),
+        *ignored_values(folder, options.values),
+        *demanded,
+    ]
+    around = Beyond(charts=frozenset(name for each in chart.absent for name in each.names or ()))
+    given = ", ".join(each.name for each in options.values) or (
+        "its release's values" if options.inline else "its default values"
+    )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
-    return ManifestSet([folder], manifests, failures, [note], ignored=ignored)
+    return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+
+
+def _rendered(
+    folder: Path, copy: Path, options: ChartOptions, namespace: str
+) -> tuple[subprocess.CompletedProcess[str], list[Unread]]:
+    """With a made-up text for each value that the chart requires at its installation."""
+    demanded: dict[str, Unread] = {}
+    while True:
+        inline = [*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in demanded)]
+        rendered = _run(copy, replace(options, inline=inline), namespace)
+        if not rendered.returncode or options.is_complete or not _DEMANDED.search(rendered.stderr):
+            return rendered, list(demanded.values())
+        place = _failure(folder, options, rendered.stderr).location
+        found = _REQUIRED_VALUE.search("".join(text_of(place.file).split("\n")[place.line - 1 : place.line]))
+        name = (found[1] or found[2]) if found else ""
+        if not name or name in demanded or len(demanded) >= _MOST_MADE_UP:
+            return rendered, list(demanded.values())
+        message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
+        demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
 
 
 def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:
@@ -80,6 +129,10 @@ def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.Comp
     # helm reads the names as one line of CSV.
     command += ['--values="{}"'.format(str(each.resolve()).replace('"', '""')) for each in options.values]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:
+        for number, (flag, text) in enumerate((*options.inline, *(("--set", each) for each in options.settings))):
+            if not flag:
+                Path(home, f"{number}.yaml").write_text(text, encoding="utf-8", errors="replace")
+            command.append(f"{flag}={text}" if flag else f"--values={home}/{number}.yaml")
         try:
             return subprocess.run(
                 [*command, "--", options.release, str(folder)],
@@ -121,8 +174,8 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
 class _Templates:
     """Helm names the template of each document. The line is found by looking for the field's parents in turn."""
 
-    def __init__(self, folder: Path, rendered: str) -> None:
-        self._folder = folder
+    def __init__(self, folder: Path, rendered: str, local: Mapping[str, Path]) -> None:
+        self._folder, self._local = folder, local
         self._lines: dict[Path, list[str]] = {}
         self._sources: list[str] = []  # for each line of the output
         source = CHART_FILE
@@ -135,7 +188,9 @@ class _Templates:
 
     def file(self, offset: int) -> Path:
         """The chart's own file for a template of a packed subchart."""
-        file = self._folder / self._sources[min(offset, len(self._sources) - 1)]
+        source = Path(self._sources[min(offset, len(self._sources) - 1)])
+        inner = self._local.get(source.parts[1]) if source.parts[0] == "charts" and len(source.parts) > 1 else None
+        file = inner.joinpath(*source.parts[2:]) if inner else self._folder / source
         return file if file.is_file() else self._folder / CHART_FILE
 
     def locate(self, rendered: Parsed, path: FieldPath) -> Location:

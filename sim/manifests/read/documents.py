@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.recognising import is_meant_as_object
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.fields import Field
@@ -18,7 +19,6 @@ from sim.topology.problems import Problem, spell_path
 
 Prepare = Callable[[str], str]
 """Takes what the caller does not need out of a document's text, and keeps its number of lines."""
-_LIKE_AN_OBJECT = frozenset({"apiVersion", "kind"})
 _DUPLICATE_KEY = re.compile(r"duplicate key: already given at line (\d+).*")
 _MAYBE_NO_TEXT = frozenset("+-.0123456789yYnN")
 _TOO_MANY = "once aliases are expanded"
@@ -91,7 +91,7 @@ def _take_objects(marked: MarkedDocument, text: str, offset: int, found: ParsedT
     if f"{KEY}:" in text:
         merge_keys(marked)
     for item in _items(Field(marked, (), marked.data)):
-        if isinstance(item.data, dict) and (item.data.keys() & _LIKE_AN_OBJECT or {"metadata", "spec"} <= {*item.data}):
+        if isinstance(item.data, dict) and is_meant_as_object(item.data):
             known = _identify(item)
             if known is not None:
                 found.objects.append(Parsed(known, item.data, item, offset, text, found.documents))

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cached_property
+from functools import cached_property, reduce
+from operator import or_
 from pathlib import Path
 
 from sim.manifests.read.objects import Objects
@@ -40,16 +41,52 @@ class Cause(StrEnum):
     """Two different objects have one name; the later one counts, as with ``kubectl apply``."""
     IGNORED = "ignored"
     """A value or a key that has no effect on what helm renders."""
+    UNAVAILABLE = "unavailable"
+    """It is not in the repository, or only known when it is deployed. That is no fault of the manifests."""
+    OVERLAP = "overlap"
+    """Two GitOps objects deploy one object."""
+    CONTRADICTION = "contradiction"
+    """A GitOps object says otherwise than what it deploys."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unread:
-    """Something that was not read, or not whole."""
+    """Something that was not read, or not whole. ``doubtful``: it may well be deployed without a fault.
+
+    ``names``: the words of which the names and labels of its objects consist; None if they can be any.
+    """
 
     cause: Cause
     location: Location
     message: str
     next_step: str = ""
+    doubtful: bool = False
+    names: frozenset[str] | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Beyond:
+    """What is known of the objects that are deployed with these, but are not among them.
+
+    ``anything``: they may be any. ``names``: their names and label values. ``charts``: parts of those.
+    ``followed``: the GitOps objects that deploy nothing but what was read. ``guessed``: the objects in which sim has
+    made values up, each with those fields.
+    """
+
+    anything: bool = False
+    names: frozenset[str] = frozenset()
+    charts: frozenset[str] = frozenset()
+    followed: frozenset[ObjectId] = frozenset()
+    guessed: Mapping[ObjectId, tuple[FieldPath, ...]] = field(default_factory=dict)
+
+    def __or__(self, other: Beyond) -> Beyond:
+        return Beyond(
+            self.anything or other.anything,
+            self.names | other.names,
+            self.charts | other.charts,
+            self.followed | other.followed,
+            {**self.guessed, **other.guessed},
+        )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,7 +94,7 @@ class Manifest:
     """One object. ``data`` is the JSON that kubectl would send; do not change it.
 
     ``part`` is the kustomization's or the chart's folder, or the folder of a plain file. ``top`` gives checked access
-    to the data. ``number`` counts the documents of a plain file from one.
+    to the data. ``number`` counts the documents of a plain file from one. ``file`` has it before any patch.
     """
 
     id: ObjectId
@@ -66,6 +103,7 @@ class Manifest:
     top: Field = field(repr=False)
     origin: Callable[[FieldPath], Location] = field(repr=False)
     number: int = 1
+    file: Path | None = None
 
     def locate(self, *path: str | int) -> Location:
         """Where the field is written: in a file, a patch or a template. For a missing one, where its parent is."""
@@ -78,6 +116,8 @@ class ManifestSet:
 
     ``notes`` say what was left out on purpose. ``written_namespaces`` are the namespaces that the source files of
     kustomizations name, before kustomize renamed any. ``used`` are the files that they are built from.
+    ``entries`` are the kustomizations, ``Chart.yaml`` and plain files that were read. ``ignored`` is remarked on, and
+    hides no object. ``assembled``: sim has chosen what belongs together, not the user.
     """
 
     paths: Sequence[Path]
@@ -87,11 +127,20 @@ class ManifestSet:
     written_namespaces: frozenset[str] = frozenset()
     ignored: Sequence[Unread] = ()
     used: frozenset[Path] = frozenset()
+    entries: frozenset[Path] = frozenset()
+    around: Beyond = field(default_factory=Beyond)
+    assembled: bool = False
+
+    @cached_property
+    def beyond(self) -> Beyond:
+        """With what could not be read."""
+        names = [each.names for each in self.failures]
+        return self.around | Beyond(None in names, frozenset(name for each in names for name in each or ()))
 
     @cached_property
     def manifests(self) -> Mapping[ObjectId, Manifest]:
         """The objects that a cluster would have."""
-        return {each.id: each for each in {_in_cluster(each.id): each for each in self.read}.values()}
+        return {each.id: each for each in {in_cluster(each.id): each for each in self.read}.values()}
 
     @cached_property
     def objects(self) -> Objects:
@@ -103,19 +152,42 @@ class ManifestSet:
         alike: dict[ObjectId, Manifest] = {}
         found = []
         for each in self.read:
-            earlier = alike.get(_in_cluster(each.id))
+            earlier = alike.get(in_cluster(each.id))
             if earlier is not None and earlier.data != each.data and not _has_generated_name(each):
                 found.append((earlier, each))
-            alike[_in_cluster(each.id)] = each
+            alike[in_cluster(each.id)] = each
         return found
 
     @cached_property
     def unread(self) -> Sequence[Unread]:
         """Everything that keeps ``manifests`` from being all that the paths hold."""
-        return [*self.failures, *(_duplicate(earlier, later) for earlier, later in self.conflicts)]
+        twice = (_duplicate(earlier, later, doubtful=self.assembled) for earlier, later in self.conflicts)
+        return [*self.failures, *twice]
+
+    @property
+    def is_whole(self) -> bool:
+        """But for what is known to have none of the user's workloads, such as a chart from a chart repository."""
+        return all(each.cause is not Cause.INVALID and each.names == frozenset() for each in self.failures)
 
     def locate(self, known: ObjectId, *path: str | int) -> Location:
         return self.manifests[known].locate(*path)
+
+
+def joined(paths: Sequence[Path], sets: Sequence[ManifestSet]) -> ManifestSet:
+    """As one deployment."""
+    around = [each.around for each in sets]
+    return ManifestSet(
+        paths,
+        [each for part in sets for each in part.read],
+        list(dict.fromkeys(each for part in sets for each in part.failures)),
+        list(dict.fromkeys(each for part in sets for each in part.notes)),
+        frozenset(each for part in sets for each in part.written_namespaces),
+        list(dict.fromkeys(each for part in sets for each in part.ignored)),
+        frozenset(each for part in sets for each in part.used),
+        frozenset(each for part in sets for each in part.entries),
+        reduce(or_, (each for each in around if each != Beyond()), Beyond()),
+        any(part.assembled for part in sets),
+    )
 
 
 def errors_of(found: ManifestSet, unread: Sequence[Unread]) -> ManifestErrors:
@@ -127,7 +199,7 @@ def errors_of(found: ManifestSet, unread: Sequence[Unread]) -> ManifestErrors:
     return errors
 
 
-def _in_cluster(known: ObjectId) -> ObjectId:
+def in_cluster(known: ObjectId) -> ObjectId:
     return known if known.namespace else ObjectId(known.created_in, known.kind, known.name, known.group)
 
 
@@ -135,11 +207,13 @@ def _has_generated_name(manifest: Manifest) -> bool:
     return not manifest.top.child("metadata").child("name").given
 
 
-def _duplicate(earlier: Manifest, later: Manifest) -> Unread:
+def _duplicate(earlier: Manifest, later: Manifest, *, doubtful: bool) -> Unread:
     first, second = earlier.locate(), later.locate("metadata", "name")
     if first.file == second.file and earlier.part != later.part:
         where = f"that {earlier.part.name}/ builds"
     else:
         where = f"in {'/'.join(first.file.parts[-2:])}:{first.line}"
     message = f"a second {later.id}, unlike the first {where}"
-    return Unread(Cause.DUPLICATE, second, message, "remove one of them, or name only what is deployed together")
+    return Unread(
+        Cause.DUPLICATE, second, message, "remove one of them, or name only what is deployed together", doubtful
+    )

@@ -1,8 +1,17 @@
-"""What identifies an object."""
+"""Objects by what identifies them."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
 
 Objects = dict[ObjectId, dict[str, Plain]]
+GENERATED = "sim.local/generated"
+"""A Secret's annotation: the keys, with commas between them, whose real values sim does not know."""
+
+
+def generated_keys(secret: Mapping[str, Plain]) -> list[str]:
+    return str(at(secret, "metadata", "annotations", GENERATED) or "").split(",")

@@ -4,21 +4,27 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.builds import read_builds
+from sim.manifests.read.chart_dependencies import local_dependencies
 from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
 from sim.manifests.read.kinds import is_cluster_wide
-from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, joined
+from sim.manifests.read.recognising import is_patch, may_be_manifest
 from sim.topology.policy.files import ManifestErrors, read_text
-from sim.topology.policy.kustomizations import kustomization_in, sources_of
+from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
 
 _ACTION = re.compile(r"\{\{-?\s*(?:\.[A-Z]|\$|(?:if|range|with|include|define|template|end|toYaml|tpl)\b)")
+_VARIABLE = re.compile(r"\{\{|\$\{\w+|<%|#\{")
+_APPLICATION_SET = re.compile(r"^kind:\s*[\"']?ApplicationSet\b", re.MULTILINE)
+_CONTENT = re.compile(r"^[ \t]*[^#\s-]", re.MULTILINE)
+_WORD = re.compile(r"[\w.-]+")
 _LISTED_FILES = 10
 
 
@@ -32,22 +38,27 @@ def read_paths(
     RigError when kubectl or helm is needed and cannot be had.
     """
     charts = charts or ChartOptions()
+    roots = existing(paths, charts)
+    parts = [part for root in roots for part in read_found(search(root, charts), charts, namespace, prepare)]
+    return deployed_together(roots, parts, charts)
+
+
+def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
+    """Each once, resolved. Raises BadInput."""
     for path in (*paths, *charts.values):
         if not path.exists():
-            raise BadInput(f"{path}: no such file or folder.", next_step="name Kubernetes manifests or a Helm chart")
-    roots = list(dict.fromkeys(path.resolve() for path in paths))
-    parts = [part for root in roots for part in _read_root(root, charts, namespace, prepare)]
-    if charts.values and not any((part.paths[0] / CHART_FILE).is_file() for part in parts):
+            what = "a loop of symbolic links, or a link to nothing" if path.is_symlink() else "no such file or folder"
+            raise BadInput(f"{path}: {what}.", next_step="name Kubernetes manifests or a Helm chart")
+    return list(dict.fromkeys(path.resolve() for path in paths))
+
+
+def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
+    """Raises BadInput if there are values but no chart."""
+    rendered = [part for part in parts if any(each.name == CHART_FILE for each in part.entries)]
+    if charts.values and not rendered:
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
-    return ManifestSet(
-        roots,
-        [_in_namespace(each, namespace) for part in parts for each in part.read],
-        list(dict.fromkeys(each for part in parts for each in part.failures)),
-        list(dict.fromkeys(each for part in parts for each in part.notes)),
-        frozenset(each for part in parts for each in part.written_namespaces),
-        _ignored([part for part in parts if (part.paths[0] / CHART_FILE).is_file()], charts),
-        frozenset(each for part in parts for each in part.used),
-    )
+    others = (each for part in parts if not any(part is chart for chart in rendered) for each in part.ignored)
+    return replace(joined(roots, parts), ignored=[*_ignored(rendered, charts), *others])
 
 
 def _ignored(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unread]:
@@ -58,63 +69,103 @@ def _ignored(charts: Sequence[ManifestSet], options: ChartOptions) -> list[Unrea
     return [each for each in found if each.location.file not in given or ignoring[each.location] >= len(charts)]
 
 
-def _read_root(root: Path, options: ChartOptions, namespace: str, prepare: Prepare) -> Iterator[ManifestSet]:
+@dataclass(frozen=True, slots=True)
+class Found:
+    """What is under ``root``, before it is read. ``charts`` are without those that others of them depend on."""
+
+    root: Path
+    builds: Mapping[Path, BuildInputs] = field(default_factory=dict)
+    charts: Sequence[Path] = ()
+    files: Sequence[Path] = ()
+    notes: Sequence[str] = ()
+    used: Sequence[Path] = ()
+
+
+def search(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
+    """Raises BadInput."""
     folder = root.parent if root.name == CHART_FILE else root
     if (folder / CHART_FILE).is_file() and (folder != root or kustomization_in(folder) is None):
-        yield read_chart(folder, options, namespace)
-        return
-    errors = ManifestErrors(root)  # each build has its own again
-    sources = sources_of(root, errors)
+        return Found(root, charts=[folder])
+    sources = sources_of(root, ManifestErrors(root), skip)
     charts = {file.parent for file in sources.files if file.name == CHART_FILE}
-    builds = {folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)}
-    yield from read_builds(builds, prepare)
-    yield from (read_chart(each, options, namespace) for each in sorted(charts) if charts.isdisjoint(each.parents))
+    inner = {each for chart in charts for each in local_dependencies(chart) if each != chart}
+    inner = inner if inner < charts or not charts <= inner else set()  # a circle is reported when it is rendered
     values = {each.resolve() for each in options.values}
+    return Found(
+        root,
+        {folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)},
+        [each for each in sorted(charts - inner) if charts.isdisjoint(each.parents)],
+        [file for file in sources.files if charts.isdisjoint(file.parents) and file not in values],
+        sources.notes,
+        sources.used,
+    )
+
+
+def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
+    """A set for each build, chart and file, and a last one with the notes."""
+    parts = [*read_builds(found.builds, prepare), *(read_chart(each, options, namespace) for each in found.charts)]
     others: list[str] = []
-    for file in sources.files:
-        if charts.isdisjoint(file.parents) and file not in values:
-            found = _read_file(file, prepare)
-            others += [errors.shown(file)] * len(found.notes)
-            yield replace(found, notes=())
+    for file in found.files:
+        read = read_file(file, prepare, named=found.root)
+        others += [ManifestErrors(found.root).shown(file)] * len(read.notes)
+        parts.append(replace(read, notes=()))
     more = f" and {len(others) - _LISTED_FILES} more" if len(others) > _LISTED_FILES else ""
     note = f"left out, for they are no Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
-    yield ManifestSet([root], (), notes=[*sources.notes, *([note] if others else [])], used=frozenset(sources.used))
+    parts.append(
+        ManifestSet([found.root], (), notes=[*found.notes, *[note] * bool(others)], used=frozenset(found.used))
+    )
+    return [in_namespace(each, namespace) for each in parts]
 
 
-def _read_file(file: Path, prepare: Prepare) -> ManifestSet:
-    """It has a note if it has documents that are no objects."""
-    errors = ManifestErrors(file)
+def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) -> ManifestSet:
+    """It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file."""
+    errors, entries = ManifestErrors(file), frozenset({file})
     text = read_text(file, errors)
     if text is None:
-        return ManifestSet(
-            [file], (), [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
-        )
+        failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
+        return ManifestSet([file], (), failures, entries=entries)
+    if file != named and (not may_be_manifest(text) or is_patch(file, text)):
+        return ManifestSet([file], (), notes=["other documents"] * bool(_CONTENT.search(text)))
     parsed = parse_objects(text, prepare)
     manifests = [
-        Manifest(each.id, each.data, file.parent, each.top, partial(_locate, file, each), each.number)
+        Manifest(each.id, each.data, file.parent, each.top, partial(_locate, file, each), each.number, file)
         for each in parsed.objects
     ]
-    failures = [_failure(file, each) for each in parsed.errors]
-    failures = [each for each in failures if each.cause is Cause.NOT_BUILT][:1] or failures  # once for a template
-    return ManifestSet([file], manifests, failures, ["other documents"] if parsed.others else [])
+    failures = [_failure(file, each, is_named=named in {file, file.parent}) for each in parsed.errors]
+    failures = [each for each in failures if each.cause is not Cause.INVALID][:1] or failures  # once for a template
+    return ManifestSet([file], manifests, failures, ["other documents"] * bool(parsed.others), entries=entries)
 
 
 def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
     return Location(file, written.line(path))
 
 
-def _failure(file: Path, error: ParseError) -> Unread:
-    action = None if error.repeated_key else _ACTION.search(error.text)
-    if action is None:
-        return Unread(Cause.INVALID, Location(file, error.line), error.message)
-    line = error.offset + error.text.count("\n", 0, action.start()) + 1
-    next_step = f"name the folder that has {CHART_FILE}, or the output of 'helm template'"
-    return Unread(Cause.NOT_BUILT, Location(file, line), "a Helm template, which must be rendered first", next_step)
+def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
+    place, names = Location(file, error.line), frozenset(() if error.repeated_key else _WORD.findall(error.text))
+    # An ApplicationSet's templates work only inside strings.
+    if error.repeated_key or _APPLICATION_SET.search(error.text):
+        return Unread(Cause.INVALID, place, error.message, names=names)
+    action = _ACTION.search(error.text)
+    if action:
+        place = Location(file, error.offset + error.text.count("\n", 0, action.start()) + 1)
+        next_step = f"name the folder that has {CHART_FILE}, or the output of 'helm template'"
+        cause = Cause.NOT_BUILT if is_named else Cause.UNAVAILABLE
+        return Unread(cause, place, "a Helm template, which must be rendered first", next_step, names=names)
+    written = "".join(error.text.split("\n")[error.line - error.offset - 1 : error.line - error.offset])
+    if _VARIABLE.search(written) or "{%" in error.text:
+        message = "a template, which is no manifest until it is rendered"
+        return Unread(Cause.UNAVAILABLE, place, message, "name the rendered file", names=names)
+    return Unread(Cause.INVALID, place, error.message, names=names)
+
+
+def in_namespace(found: ManifestSet, namespace: str) -> ManifestSet:
+    """Objects without a namespace get that one."""
+    return replace(found, read=[_in_namespace(each, namespace) for each in found.read]) if namespace else found
 
 
 def _in_namespace(manifest: Manifest, namespace: str) -> Manifest:
     metadata = manifest.data["metadata"]
-    if not namespace or manifest.id.namespace or is_cluster_wide(manifest.id.kind) or not isinstance(metadata, dict):
+    if manifest.id.namespace or is_cluster_wide(manifest.id.kind) or not isinstance(metadata, dict):
         return manifest
     metadata["namespace"] = namespace
     return replace(manifest, id=replace(manifest.id, namespace=namespace))

@@ -48,7 +48,7 @@ def _decides_nothing(unread: Unread) -> bool:
     file = unread.location.file
     if unread.message.startswith(_OF_NO_KIND) or file == kustomization_in(file.parent):
         return False
-    is_plain = unread.cause is Cause.INVALID or unread.message.startswith("a Helm template")
+    is_plain = unread.cause is Cause.INVALID or unread.message.startswith(("a Helm template", "a template"))
     return is_plain and read_text(file, ManifestErrors(file)) is not None and not holds_deciding_kind(file)
 
 

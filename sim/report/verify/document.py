@@ -36,6 +36,7 @@ def render_json(report: Report, folder: Path) -> str:
         "strict": report.strict,
         "objects": report.objects,
         "workloads": report.workloads,
+        "units": [asdict(each) for each in report.units],
         "servers": [asdict(each) for each in report.servers],
         "steps": [
             {"step": line.step, "outcome": line.word, "summary": line.text, "duration_s": round(line.duration_s, 2)}

@@ -12,7 +12,7 @@ from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_po
 
 MOST_CHARACTERS = 60_000
 """GitHub refuses a comment of more than 65,536."""
-_ROWS = 5
+_ROWS, _UNITS = 5, 30
 _EVIDENCE_LINES = 3
 _LONGEST_TEXT = 400
 _SPECIAL = re.compile(r"([\\`*_\[\]<>|~&$#!])")
@@ -34,6 +34,9 @@ def _blocks(report: Report) -> Iterator[str]:
         (f"{each.step.number} {each.step.question}", f"{SYMBOLS[each.word]} {each.text}") for each in report.step_lines
     ]
     yield _table(("Step", "Result"), steps)
+    if len(report.units) > 1:
+        yield "\n".join(f"- {_text(str(each))}" for each in report.units[:_UNITS])
+        yield from [_text(report.on_units)] * bool(report.on_units)
     if names := single_points(report):
         yield f"Single points of failure: {_text(some(names, 12))}"
     findings, differences = split_findings(report.failures)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from sim.checks.verify.against import Changes
 from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.units.finding import Unit
 from sim.result import Place, Replacement, Result, Severity, Step, StepRun
 from sim.verdict import Status
 
@@ -22,6 +24,20 @@ class ServerRow:
     storage: str
     recognized_by: str
     place: Place
+
+
+@dataclass(frozen=True, slots=True)
+class UnitRow:
+    """``parts``: what sim has put with that which it is named after."""
+
+    name: str
+    objects: int
+    workloads: int
+    parts: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        others = f", with {', '.join(self.parts[:2])}{' and more' * (len(self.parts) > 2)}" * bool(self.parts)
+        return f"{self.name}: {counted(self.workloads, 'workload')}{others}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +58,10 @@ class StepLine:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """``topology`` and ``environment`` are empty for a platform without a topology."""
+    """``topology`` and ``environment`` are empty for a platform without a topology.
+
+    ``objects``, ``workloads`` and ``servers`` are those of the first of ``units``, which the live steps are about.
+    """
 
     paths: tuple[str, ...]
     started_at: str
@@ -59,6 +78,8 @@ class Report:
     against: Against | None = None
     interrupted: bool = False
     coverage: Coverage | None = None
+    units: tuple[UnitRow, ...] = ()
+    why_no_topology: str = "no topology"
 
     @property
     def results(self) -> list[Result]:
@@ -116,12 +137,21 @@ class Report:
             counted(len(self.servers), "server"),
         ]
         topology = f"topology {self.topology}, {self.environment}" if self.topology else "no topology"
-        return f"{', '.join(found)}; {topology}"
+        unit = f"{self.units[0].name}, one of {len(self.units)} units: " if len(self.units) > 1 else ""
+        return f"{unit}{', '.join(found)}; {topology}"
+
+    @property
+    def on_units(self) -> str:
+        """Which one the live steps ran on, and how to choose another. Empty if there was no choice."""
+        if len(self.units) < 2 or all(each.step.number <= Step.DOCUMENTED.number for each in self.steps):
+            return ""
+        other = shlex.quote(max(self.units[1:], key=lambda each: each.workloads).name)
+        return f"Steps 3 to 6 are about {self.units[0].name} alone. For another: --unit {other}"
 
     @property
     def step_lines(self) -> list[StepLine]:
         runs = {run.step: run for run in self.steps}
-        why = {Step.DOCUMENTED: "not run" if self.topology else "no topology"}
+        why = {Step.DOCUMENTED: "not run" if self.topology else self.why_no_topology}
         return [
             self._line(runs[step]) if step in runs else StepLine(step, "skipped", why.get(step, "not run"), 0)
             for step in Step
@@ -158,6 +188,12 @@ def _tally(results: Sequence[Result]) -> str:
         f"{passed} passed": passed,
     }
     return ", ".join(text for text, count in parts.items() if count) or "no results"
+
+
+def unit_rows(units: Sequence[Unit]) -> tuple[UnitRow, ...]:
+    return tuple(
+        UnitRow(each.name, len(each.inventory.objects), len(each.inventory.workloads), each.others) for each in units
+    )
 
 
 def server_rows(inventory: Inventory) -> tuple[ServerRow, ...]:

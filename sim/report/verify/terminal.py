@@ -13,7 +13,7 @@ from sim.report.findings_text import FindingsText, styled
 from sim.report.printable import one_line, printable
 from sim.report.verify.groups import Alike, Group, grouped, short_name, split_findings, what_differs
 from sim.report.verify.model import Report
-from sim.report.verify.words import SYMBOLS, replacement_rows, single_points, some
+from sim.report.verify.words import SYMBOLS, replacement_rows, single_points, some, with_place
 from sim.result import Step
 from sim.verdict import Status
 
@@ -86,7 +86,7 @@ class View(FindingsText):
 
     def _not_checked(self, report: Report) -> None:
         rows = (row for group in grouped(report.beyond) for row in group.rows)
-        self.listing("Not checked", [f"{row.subjects or row.first.rule.name}: {row.first.message}" for row in rows])
+        self.listing("Not checked", list(map(_not_checked, rows)))
 
     def _measurements(self, report: Report) -> None:
         fast = (each for each in report.results if each.rule.step is Step.FAST and each.status is Status.PASS)
@@ -103,9 +103,17 @@ class View(FindingsText):
             self._lines.append("")
         self.add(report.sentence, styled(report.status, report.status.lower()) + "  ")
         self.add(report.scope, " " * (len(report.status) + 2), dim=True)
+        if report.on_units:
+            self.add(report.on_units, " " * (len(report.status) + 2), dim=True)
         self._lines.append(f"Report: {printable(str(page))}")
         if self._shortened:
             self.add("The page has every finding in full; --all prints them here.", dim=True)
+
+
+def _not_checked(row: Alike) -> str:
+    if row.first.place.file and not row.first.subject:
+        return with_place(row.first)
+    return f"{row.subjects or row.first.rule.name}: {row.first.message}"
 
 
 def _widths(rows: Sequence[Sequence[str]], room: int) -> list[int]:

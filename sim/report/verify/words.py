@@ -7,6 +7,7 @@ from collections import defaultdict
 from sim.checks.verify.live.survives import SINGLE_POINT
 from sim.report.verify.groups import short_name
 from sim.report.verify.model import Report
+from sim.result import Result
 from sim.verdict import Fidelity, Status
 
 SYMBOLS = {
@@ -49,3 +50,8 @@ def single_points(report: Report) -> list[str]:
 def some(names: list[str], most: int = _NAMED) -> str:
     more = len(names) - most
     return ", ".join(names) if more <= 1 else f"{', '.join(names[:most])} and {more} more"
+
+
+def with_place(result: Result) -> str:
+    """In one line, for a result that has no subject."""
+    return f"{result.place}: {result.message}" + f". Try: {result.mend}" * bool(result.mend)

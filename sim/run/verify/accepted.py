@@ -2,57 +2,83 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
 from sim.checks.verify.jobs import job_results
+from sim.checks.verify.outcome import no_evidence
 from sim.checks.verify.predicted.table import PREDICTIONS
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import audit_set
+from sim.manifests.pods import Pods
+from sim.manifests.units.finding import Unit
+from sim.manifests.units.results import across
 from sim.result import Origin, Result, Step
 from sim.run.verify.context import Verification
 
+_REASONS = 3
+
 
 def accepted(context: Verification) -> Iterator[Result]:
-    answers, why_not, needed = None, "no API server was asked (--no-server)", False
+    answers, why_not, needed = dict[str, ServerAnswers](), "no API server was asked (--no-server)", False
     live = context.steps[-1].number > Step.DOCUMENTED.number and context.options.shared is None
-    if context.server is not False and context.manifests.read:
+    if context.server is not False:
         try:
-            answers = _ask(context, live=live)
+            _ask(context, answers, live=live)
         except SimError as error:
             needed = live or context.server is True
             why_not = f"no API server was asked: {error.what}"
-    found = audit_set(context.manifests, context.base, answers, why_not)
-    yield from found.findings
+    results = across([(each, _results(context, each, answers, why_not, needed=needed)) for each in context.units])
+    yield from results
+    if not any(map(_has_workloads, context.units)):
+        unread = [each.message for unit in context.units for each in unit.manifests.failures]
+        yield no_evidence(Step.ACCEPTED).unknown(
+            "", "No workload was found.", *unread[:_REASONS], mend="name the folder or repository that has them"
+        )
+
+
+def _has_workloads(unit: Unit) -> bool:
+    return bool(unit.inventory.operated or Pods(unit.inventory.objects, unit.inventory.workloads).workloads)
+
+
+def _results(
+    context: Verification, unit: Unit, answers: Mapping[str, ServerAnswers], why_not: str, *, needed: bool
+) -> Iterator[Result]:
+    found = audit_set(unit.manifests, unit.base, answers.get(unit.name), why_not)
+    yield from (*found.findings, *found.unavailable)
+    context.notes += found.notes
+    if not unit.manifests.read and any(each.manifests.read for each in context.units):
+        return
     failed = {each.rule for each in found.findings}
     for rule in found.judged:
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
     for rule, why in found.not_checked.items():
-        mend = "sim doctor" if needed else "--server" if answers is None else ""
+        mend = "sim doctor" if needed else "" if unit.name in answers else "--server"
         yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
-    context.notes += found.notes
-    yield from account_results(context.inventory)
-    yield from job_results(context.inventory)
-    yield from (result for predict in PREDICTIONS for result in predict(context.inventory))
-    yield from chart_value_results(context.manifests, context.values, context.base)
+    yield from account_results(unit.inventory)
+    yield from job_results(unit.inventory)
+    yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
+    yield from chart_value_results(unit.manifests, unit.values, unit.base)
 
 
-def _ask(context: Verification, *, live: bool) -> ServerAnswers:
-    """On the new cluster that later steps need anyway, else on an API server alone: a dry run creates namespaces.
+def _ask(context: Verification, answers: dict[str, ServerAnswers], *, live: bool) -> None:
+    """A dry run creates namespaces, so only the unit that is deployed later is tried on that cluster.
 
-    Raises SimError.
+    The others get an API server alone. Raises SimError.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
     from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
     from sim.run.verify.cluster import drilled_cluster  # noqa: PLC0415
 
-    if live:
+    if live and context.manifests.read:
         api = context.once(drilled_cluster).api
         context.say("asking the API server about every object")
-        return dry_run(api, context.manifests)
-    with bare_api_server(connect(), context.say if context.server else None) as api:
-        return dry_run(api, context.manifests)
+        answers[context.units[0].name] = dry_run(api, context.manifests)
+    if others := [each for each in context.units if each.manifests.read and each.name not in answers]:
+        with bare_api_server(connect(), context.say if context.server else None) as api:
+            for unit in others:
+                answers[unit.name] = dry_run(api, unit.manifests)

@@ -10,8 +10,11 @@ from sim.checks.verify.documented.rules import MISSING, Sides
 from sim.errors import RigError
 from sim.manifests.discover.inventory import discover
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.units.finding import Unit
+from sim.manifests.units.results import across
 from sim.result import Result
 from sim.run.verify.context import Verification
+from sim.topology.model import Topology
 from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
 from sim.topology.policy.manifests import read_policy
 from sim.topology.policy.objects import NetworkPolicy
@@ -19,20 +22,24 @@ from sim.verdict import Status
 
 
 def as_documented(context: Verification) -> Iterator[Result]:
-    if context.topology is None or context.documented is None:
+    if context.topology is None:
         return
-    documented = context.documented()
+    compared = [(each, documented) for each in context.units if (documented := context.documented(each))]
+    yield from across([(unit, _compared(context, context.topology, unit, documented)) for unit, documented in compared])
+
+
+def _compared(context: Verification, topology: Topology, unit: Unit, documented: ManifestSet) -> Iterator[Result]:
     for unread in documented.unread:
         raise RigError(
             "The topology's own manifests were not built.", evidence=unread.message, next_step=unread.next_step
         )
-    sides = Sides(discover(documented.objects), context.inventory, context.topology)
-    policies = _policies(documented), _policies(context.manifests)
-    results = list(differences(sides, policies, whole=not context.manifests.failures))
+    sides = Sides(discover(documented.objects), unit.inventory, topology)
+    policies = _policies(documented), _policies(unit.manifests)
+    results = list(differences(sides, policies, whole=unit.manifests.is_whole))
     deployed = Counter(each.status for each in results if each.rule is MISSING)
     if deployed[Status.FAIL] > 2 * deployed[Status.PASS]:
         context.notes.append(
-            f"most of the topology {context.topology.name} is not in these paths. For another platform, give"
+            f"most of the topology {topology.name} is not in these paths. For another platform, give"
             " --no-topology, or a --topology of its own; for a part of this one, name the other paths too"
         )
     yield from results

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Step
 from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
@@ -47,10 +48,12 @@ class LiveOptions:
 class Verification:
     """``topology`` is None for a platform without one. ``folder`` is the report's.
 
+    Steps 1 and 2 are about all ``units``, and the others about the first.
+
     Steps add to ``secrets`` what they generate or read, and to ``replacements`` what ran in place of something else.
     """
 
-    inventory: Inventory
+    units: Sequence[Unit]
     topology: Topology | None
     environment: EnvironmentName
     steps: tuple[Step, ...]
@@ -61,12 +64,8 @@ class Verification:
     replacements: list[Replacement] = field(default_factory=list)
     resources: ExitStack = field(default_factory=ExitStack)
     notes: list[str] = field(default_factory=list)
-    manifests: ManifestSet = field(default_factory=lambda: ManifestSet((), ()))
-    """What the inventory is made from. Files are named relative to ``base``."""
-    base: Path = field(default_factory=Path.cwd)
-    values: tuple[Path, ...] = ()
-    documented: Callable[[], ManifestSet] | None = None
-    """The manifests that sim renders from the topology for the environment."""
+    documented: Callable[[Unit], ManifestSet | None] = lambda _: None
+    """What sim renders from the topology for that unit's environment; None if the unit is not that platform."""
     server: bool | None = None
     """Whether step 1 asks an API server. None: if a later step needs a cluster, or the server's image is present."""
     topology_text: str = ""
@@ -76,6 +75,14 @@ class Verification:
     evidence: Callable[[], Evidence] | None = None
     """What the live steps have seen so far; None until one of them has a cluster."""
     _opened: dict[object, object] = field(default_factory=dict)
+
+    @property
+    def inventory(self) -> Inventory:
+        return self.units[0].inventory
+
+    @property
+    def manifests(self) -> ManifestSet:
+        return self.units[0].manifests
 
     def once(self, opener: Callable[[Verification], AbstractContextManager[T]]) -> T:
         """What ``opener`` yields. It is entered at the first call and left after the last step.

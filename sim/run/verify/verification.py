@@ -10,7 +10,7 @@ from sim.checks.verify.acceptance import Acceptance, notes_on
 from sim.checks.verify.live.judging import LIVE_STEPS
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput, RigError
-from sim.report.verify.model import Report, server_rows
+from sim.report.verify.model import Report, server_rows, unit_rows
 from sim.report.verify.redaction import Redactor
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.run.verify.context import Verification
@@ -46,25 +46,32 @@ def verify(
     finally:
         sides = [context, old] if old else [context]
         redactor = Redactor.of(
-            [each.inventory for each in sides], {secret for each in sides for secret in each.secrets}
+            [unit.inventory for each in sides for unit in each.units],
+            {secret for each in sides for secret in each.secrets},
         )
         redactor.clean_folder(context.folder)
     runs = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
     today, old_side = datetime.now().astimezone().date(), None
-    notes = [*context.manifests.notes, *context.notes]
+    notes = [*(note for each in context.units for note in each.manifests.notes), *context.notes]
     all_steps = len(context.steps) == len(Step) and not interrupted and not context.options.drills
     notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps)
     if baseline and not interrupted:
         old_side = OldSide(
-            baseline.name, tuple(redactor.results(_results(settled(before)))), not context.manifests.failures
+            baseline.name,
+            tuple(redactor.results(_results(settled(before)))),
+            all(each.manifests.is_whole for each in context.units),
         )
         notes += (
-            f"{baseline.name} was not read whole: {each.message}" for each in (old.manifests.failures if old else ())
+            f"{baseline.name} was not read whole: {each.message}"
+            for unit in (old.units if old else ())
+            if not unit.manifests.is_whole
+            for each in unit.manifests.failures
         )
     heading = replace(
         heading,
         objects=len(context.inventory.objects),
         workloads=len(context.inventory.workloads),
+        units=unit_rows(context.units),
         servers=server_rows(context.inventory),
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
@@ -99,21 +106,19 @@ def _results(runs: Sequence[StepRun]) -> list[Result]:
 
 def _old_context(context: Verification, sources: Sources) -> Verification:
     try:
-        manifests, inventory = sources.read()
+        units = sources.read_like(context.units)
     except BadInput as error:
         raise BadInput(f"--against: {error.what}", next_step=error.next_step) from error
     return Verification(
-        inventory,
+        units,
         context.topology,
         context.environment,
         context.steps,
         context.folder / _OLD_FOLDER,
         lambda text: context.say(f"old side: {text}"),
         replace(context.options, keep=False),
-        manifests=manifests,
-        base=sources.base,
-        values=sources.values,
-        documented=context.documented,
+        secrets=sources.secrets(units),
+        documented=lambda unit: context.documented(context.units[0] if unit is units[0] else unit),
         server=context.server,
     )
 
@@ -126,7 +131,12 @@ def _old_runs(
         return [stored.get(step) or _not_run(step, "Not run.") for step in context.steps]
     if not old.inventory.objects and not old.manifests.unread:
         return ()
-    if old.inventory.objects == context.inventory.objects and not (old.manifests.unread or context.manifests.unread):
+    was, now = ([(unit.inventory.objects, unit.manifests.is_whole) for unit in each.units] for each in (old, context))
+    if (
+        was == now
+        and all(is_whole for _, is_whole in now)
+        and not (old.manifests.conflicts or context.manifests.conflicts)
+    ):
         return runs  # the same objects: a second cluster could differ only by chance
     old.folder.mkdir()
     return list(run_steps(old))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -64,8 +65,8 @@ class ManifestErrors:
         )
 
 
-def found_files(root: Path, *, bounded: bool = True) -> list[Path]:
-    """Every manifest file under ``root``, sorted; hidden folders are skipped.
+def found_files(root: Path, *, bounded: bool = True, skip: Callable[[Path], bool] = lambda _: False) -> list[Path]:
+    """Every manifest file under ``root``, sorted; hidden folders, ``node_modules`` and ``skip`` are left out.
 
     Raises BadInput. With more than MAX_FILES files it raises if ``bounded``, and otherwise skips the rest.
     """
@@ -75,7 +76,9 @@ def found_files(root: Path, *, bounded: bool = True) -> list[Path]:
         raise BadInput(f"{root}: no such folder.", next_step="name a folder of Kubernetes manifests")
     files: list[Path] = []
     for folder, names, members in os.walk(root, onerror=_unreadable):
-        names[:] = sorted(name for name in names if not name.startswith("."))
+        names[:] = sorted(
+            name for name in names if not (name.startswith(".") or name == "node_modules" or skip(Path(folder, name)))
+        )
         files += (Path(folder, name) for name in sorted(members) if _is_manifest(name))
         if len(files) > MAX_FILES and not bounded:
             break

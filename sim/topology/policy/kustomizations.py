@@ -3,14 +3,16 @@
 A folder with a kustomization is one build, as for ``kubectl apply -k``. In any other folder, each kustomization that no
 other one refers to is a separate build (a Component never is), and manifests under no kustomization are read as by
 ``kubectl apply -R -f``. The kustomizations themselves are interpreted by kustomize. Here only their references are
-read, to find those that cannot be built without network access.
+read, to find what cannot be built without network access or without running the repository's code.
 """
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from sim.errors import BadInput
@@ -26,11 +28,25 @@ _RESOURCES = ("resources", "bases", "components")
 _LISTS = ("crds", "configurations", "generators", "transformers", "validators", "patchesStrategicMerge")
 _WITH_PATH = ("patches", "patchesJson6902", "replacements")
 _GENERATORS = ("configMapGenerator", "secretGenerator")
+_PLUG_INS = ("generators", "transformers", "validators")
+_BUILT_IN = re.compile(r"^apiVersion:\s*[\"']?builtin\b", re.MULTILINE)
 _CHARTS = ("helmCharts", "helmChartInflationGenerator")
 _REMOTE = re.compile(
     r"[a-z0-9+.-]+://|[a-z]+::|[\w.-]+@[\w.-]+:|gh:|github\.com[/:]|[^\n]*\?(?:ref|version)=", re.IGNORECASE
 )
 _LISTED_FILES = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Absent:
+    """An entry of a kustomization that cannot be had here. ``path`` leads to what a build has to leave out."""
+
+    file: Path
+    line: int
+    path: tuple[str | int, ...]
+    why: str
+    names: frozenset[str] | None = None
+    """Of the objects that it would give; None if they can be any."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +57,12 @@ class BuildInputs:
     files: tuple[Path, ...]
     problems: tuple[tuple[Path, Problem], ...]
     next_step: str
+    absent: tuple[Absent, ...] = ()
+
+    @property
+    def first(self) -> Path:
+        """The file to name where no other can be."""
+        return (*self.kustomizations, *self.files)[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,20 +83,29 @@ class _Kustomization:
     files: set[Path] = field(default_factory=set)
     charts: bool = False
     remote: bool = False
-    wide: bool = False  # has a UTF-16 or UTF-32 file, which kustomize would misread
     problems: list[Problem] = field(default_factory=list)
+    absent: list[Absent] = field(default_factory=list)
 
 
 def kustomization_in(folder: Path) -> Path | None:
     return next((folder / name for name in NAMES if (folder / name).is_file()), None)
 
 
-def sources_of(root: Path, errors: ManifestErrors) -> Sources:
-    """What to build and read under ``root``. Reports what cannot be built in ``errors``. Raises BadInput."""
+def inputs_of(folders: Sequence[Path], files: Sequence[Path] = ()) -> BuildInputs:
+    """Of one build of these kustomizations and plain files."""
+    reader = _Reader()
+    for folder in folders:
+        reader.read(folder)
+    inputs = reader.inputs(*folders)
+    return replace(inputs, files=(*inputs.files, *files))
+
+
+def sources_of(root: Path, errors: ManifestErrors, skip: Callable[[Path], bool] = lambda _: False) -> Sources:
+    """What to build and read under ``root``, outside the folders to ``skip``. Raises BadInput."""
     if root.is_file():
         return Sources({}, (root,)) if root.name not in NAMES else sources_of(root.parent, errors)
     own = kustomization_in(root) if root.is_dir() else None
-    files = found_files(root, bounded=own is None)
+    files = found_files(root, bounded=own is None, skip=skip)
     reader = _Reader()
     for file in files:
         if file.name in NAMES:
@@ -85,12 +116,6 @@ def sources_of(root: Path, errors: ManifestErrors) -> Sources:
             next_step="name the folder whose kustomization lists it under 'components'",
         )
     builds = [root] if own is not None else reader.builds()
-    for folder in reader.reached(builds):
-        kustomization = reader.known[folder]
-        errors.add_document(kustomization.file, "kustomization", kustomization.problems)
-        if (kustomization.remote or kustomization.charts) and not kustomization.wide:
-            charts = any(reader.known[each].charts for each in reader.reached(builds))
-            errors.next_step = build_yourself(builds[0], " --enable-helm" if charts else "")
     governed = dict.fromkeys(file for file in files if _is_governed(file, root, reader.known))
     plain = () if own is not None else tuple(file for file in files if file not in governed)
     used = {file for folder in reader.reached(builds) for file in reader.known[folder].files}
@@ -144,14 +169,15 @@ class _Reader:
                 reached.update(self.reached([folder]))
         return builds
 
-    def inputs(self, folder: Path) -> BuildInputs:
-        reached = [self.known[each] for each in self.reached([folder])]
+    def inputs(self, *folders: Path) -> BuildInputs:
+        reached = [self.known[each] for each in self.reached(reversed(folders))]
         charts, remote = any(each.charts for each in reached), any(each.remote for each in reached)
         return BuildInputs(
             tuple(each.file for each in reached),
             tuple(file for each in reached for file in sorted(each.files)),
             tuple((each.file, problem) for each in reached for problem in each.problems),
-            build_yourself(folder, " --enable-helm" if charts else "") if charts or remote else "",
+            build_yourself(folders[0], " --enable-helm" if charts else "") if charts or remote else "",
+            tuple(entry for each in reached for entry in each.absent),
         )
 
     def reached(self, folders: Iterable[Path]) -> list[Path]:
@@ -184,7 +210,7 @@ def _read(file: Path) -> _Kustomization:
         for key in _CHARTS:
             if root.child(key).data:
                 found.charts = True
-                root.child(key).refuse("Helm charts are not rendered here", at_key=True)
+                _leave_out(found, root.child(key), f"{key}: Helm charts are not rendered here")
         found.problems += marked.problems
     return found
 
@@ -213,10 +239,11 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
         return
     name = text if resource else text.rpartition("=")[2]
     path = _existing(kustomization.file.parent, text) or _existing(kustomization.file.parent, name)
-    if path is not None and path.is_file():
+    if path is not None and path.is_file() and entry.path[0] in _PLUG_INS and not _is_built_in(path):
+        _leave_out(kustomization, entry, f"{shown(text)} is a plug-in: none is run")
+    elif path is not None and path.is_file():
         kustomization.files.add(path)
         if resource and _is_wide(path):
-            kustomization.wide = True
             entry.refuse(
                 f"{shown(text)} is in UTF-16, and kubectl would read its first document alone: save it as UTF-8"
             )
@@ -224,9 +251,41 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
         kustomization.folders.append(path)
     elif _REMOTE.match(text) or _REMOTE.match(name):
         kustomization.remote = True
-        entry.refuse(f"{shown(text, width=200)} is remote: nothing is fetched")
+        _leave_out(kustomization, entry, f"{shown(text, width=200)} is remote: nothing is fetched")
+    elif entry.path[0] == "secretGenerator":
+        _leave_out(kustomization, entry, f"{shown(name)} is not there, as is usual for secrets", is_secret=True)
+    elif why := _why_made_elsewhere(kustomization.file.parent, name):
+        is_secret = "secret" in name or entry.path[0] in _GENERATORS
+        _leave_out(kustomization, entry, f"{shown(name)} is not there: {why}", is_secret=is_secret)
     elif resource:
         entry.refuse(f"{shown(text)}: no such file or folder")
+
+
+def _leave_out(kustomization: _Kustomization, entry: Field, why: str, *, is_secret: bool = False) -> None:
+    line = entry.document.position(entry.path).value.line
+    names = frozenset[str]() if is_secret else None
+    kustomization.absent.append(Absent(kustomization.file, line, entry.path[:2], why, names))
+
+
+def _why_made_elsewhere(folder: Path, text: str) -> str:
+    if Path(text).name == ".env":
+        return "such a file is seldom committed"
+    if (folder / "Chart.yaml").is_file():
+        return "it is probably what Helm renders"
+    for above in (folder, *folder.parents):
+        lines = (read_text(above / ".gitignore", ManifestErrors(above)) or "").split()
+        path = os.path.relpath(folder / text, above) if "\0" not in text else ""
+        if any(
+            fnmatchcase(name, line.removeprefix("**/").strip("/")) for line in lines for name in (path, Path(path).name)
+        ):
+            return "Git ignores it"
+        if (above / ".git").exists():
+            break
+    return ""
+
+
+def _is_built_in(configuration: Path) -> bool:
+    return bool(_BUILT_IN.search(read_text(configuration, ManifestErrors(configuration)) or ""))
 
 
 def _is_wide(file: Path) -> bool:

@@ -13,18 +13,20 @@ import shlex
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.support.programs import program_path
+from sim.errors import RigError
+from sim.support.programs import pinned_program, program_path
 
 TIMEOUT_S = 600  # quadratic in the number of objects: seconds for a thousand, minutes for ten thousand
 ORIGIN = "config.kubernetes.io/origin"
 _ORIGIN_FILE = re.compile(r"^(?:path|configuredIn): ['\"]?(.*?)['\"]?$", re.MULTILINE)
 _TOO_LONG = f"not done after {TIMEOUT_S} s"
-_PARALLEL = 4
+_CRASH = re.compile(r"^(?:panic: |goroutine \d+ )", re.MULTILINE)
+CRASHED = "it crashed"
+OUTSIDE_ITS_FOLDER = "is not in or below"
 _SHOWN_ERROR = 700
 _NO_PROXY_LISTENS = "http://127.0.0.1:0"
 _ENVIRONMENT = {
@@ -33,6 +35,21 @@ _ENVIRONMENT = {
     "HTTP_PROXY": _NO_PROXY_LISTENS,
     "HTTPS_PROXY": _NO_PROXY_LISTENS,
 }
+
+
+@dataclass(frozen=True, slots=True)
+class Recipe:
+    """A kustomization of sim's around the user's, which is not ours to change.
+
+    ``resources`` are files and folders; ``fields`` are those that a GitOps tool adds. ``unrestricted``: a
+    kustomization may list files outside its folder.
+    """
+
+    folder: Path
+    resources: tuple[Path, ...]
+    components: tuple[Path, ...] = ()
+    fields: Mapping[str, object] = field(default_factory=dict)
+    unrestricted: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +66,7 @@ class Build:
 
         Many deployments override a rule of ``kubectl apply -k`` that forbids files outside the folder.
         """
-        flag = " --load-restrictor LoadRestrictionsNone" if "is not in or below" in self.error else ""
+        flag = " --load-restrictor LoadRestrictionsNone" if OUTSIDE_ITS_FOLDER in self.error else ""
         return build_yourself(self.folder, flag) if flag or self.error == _TOO_LONG else ""
 
 
@@ -58,16 +75,15 @@ def build_yourself(folder: Path, flags: str = "") -> str:
     return f"kubectl kustomize{flags} {shlex.quote(str(folder))} > built.yaml, then name that file"
 
 
-def build_all(folders: Sequence[Path], *, origins: bool = False) -> list[Build]:
-    """Build the folders in parallel; results are in order. Raises RigError when kubectl cannot be had.
-
-    With ``origins`` each object has the annotation ``ORIGIN``; see ``origin_file``.
-    """
-    if not folders:
-        return []
-    command = _command()
-    with ThreadPoolExecutor(_PARALLEL, thread_name_prefix="kustomize") as pool:
-        return list(pool.map(lambda folder: (_build_with_origins if origins else _build)(command, folder), folders))
+def build(recipe: Recipe) -> Build:
+    """Each object has the annotation ``ORIGIN``; see ``origin_file``. Raises RigError when kubectl cannot be had."""
+    built = _build_with_origins(_command(), recipe)
+    if built.error != CRASHED:
+        return built
+    try:
+        return _build_with_origins((str(pinned_program("kustomize")), "build"), recipe)
+    except RigError:
+        return built
 
 
 def origin_file(annotation: str) -> Path | None:
@@ -81,17 +97,27 @@ def _command() -> tuple[str, ...]:
     return (str(Path(kustomize).absolute()), "build") if kustomize else (str(program_path("kubectl")), "kustomize")
 
 
-def _build_with_origins(command: Sequence[str], folder: Path) -> Build:
-    """Only a kustomization can ask for origins, and the user's is not ours to change: another one includes it."""
+def _build_with_origins(command: Sequence[str], recipe: Recipe) -> Build:
+    command = (*command, *["--load-restrictor=LoadRestrictionsNone"] * recipe.unrestricted)
     with tempfile.TemporaryDirectory(prefix="sim-kustomize-") as name:
         outer = Path(name).resolve()
-        included = "../" * (len(outer.parts) - 1) + str(folder.relative_to(folder.anchor))
-        kustomization = {"resources": [included], "buildMetadata": ["originAnnotations"]}
+
+        def included(paths: Sequence[Path]) -> list[str]:
+            return ["../" * (len(outer.parts) - 1) + str(each.relative_to(each.anchor)) for each in paths]
+
+        kustomization = {
+            **recipe.fields,
+            "resources": included(recipe.resources),
+            "components": included(recipe.components),
+            "buildMetadata": ["originAnnotations"],
+        }
         (outer / "kustomization.yaml").write_text(json.dumps(kustomization, ensure_ascii=False), encoding="utf-8")
         built = _build(command, outer)
-    if built.error and built.error != _TOO_LONG:
-        return _build(command, folder)  # for a message that does not speak of the outer kustomization
-    return Build(folder, built.text, built.error)
+    if built.error and built.error not in {_TOO_LONG, CRASHED} and recipe.resources == (recipe.folder,):
+        alone = _build(command, recipe.folder)  # for a message that does not speak of the outer kustomization
+        if alone.error or not (recipe.fields or recipe.components):
+            return alone
+    return Build(recipe.folder, built.text, built.error)
 
 
 def _build(command: Sequence[str], folder: Path) -> Build:
@@ -115,6 +141,8 @@ def _build(command: Sequence[str], folder: Path) -> Build:
 
 def _reason(stderr: str) -> str:
     """The last error in ``stderr`` on one line, without the log prefix."""
+    if _CRASH.search(stderr):
+        return CRASHED
     flat = " ".join(stderr.split())
-    reason = flat.rpartition("error: ")[2] or "no reason given"
+    reason = flat.rpartition("error: ")[2].rpartition('"command failed" err=')[2].strip("<> ") or "no reason given"
     return reason if len(reason) <= _SHOWN_ERROR else f"{reason[:_SHOWN_ERROR]}…"

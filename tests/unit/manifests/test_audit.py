@@ -185,9 +185,12 @@ def test_each_rule_finds_its_mistake(tmp_path: Path, rule: str, where: str, valu
 
 
 def test_every_rule_has_a_mistake_in_the_table_above() -> None:
-    """Or in ``MISTAKES``; except those that need a kustomization, an API server or a chart."""
+    """Or in ``MISTAKES``; except those that need an API server, a chart or a repository: see ``units/``."""
     tried = next(mark.args[1] for mark in test_each_rule_finds_its_mistake.pytestmark if mark.name == "parametrize")
     assert {rule.name for rule in RULES} == {rule for rule, *_ in (*tried, *MISTAKES)} | {
+        "data-directory-shared",
+        "gitops-contradiction",
+        "gitops-overlap",
         "namespace-renamed",
         "server-warning",
         "value-ignored",
@@ -211,15 +214,14 @@ def test_policy_that_selects_a_namespace_renamed_by_an_overlay_is_reported(tmp_p
     assert "shop" in line
 
 
-def test_folder_with_manifests_of_two_environments_is_refused(tmp_path: Path) -> None:
-    """Each may be valid by itself, so the error asks for one of them."""
+def test_folder_with_manifests_of_two_environments_is_audited_one_by_one(tmp_path: Path) -> None:
+    """Each is valid by itself."""
     for name, value in (("staging", "a"), ("production", "b")):
         folder = tmp_path / name
         folder.mkdir()
         (folder / "a.yaml").write_text(yaml.safe_dump(_object("v1", "ConfigMap", "settings", data={"a": value})))
-    with pytest.raises(BadInput, match="a second ConfigMap shop/settings") as refused:
-        audit_manifests(tmp_path, tmp_path)
-    assert "deployed as one" in refused.value.next_step
+    found = audit_manifests(tmp_path, tmp_path)
+    assert (found.findings, found.notes) == ([], ("audited one by one: production, staging",))
 
 
 def test_service_that_selects_pods_created_by_an_operator_is_no_finding(tmp_path: Path) -> None:

@@ -116,7 +116,7 @@ def test_rule_is_not_passed_without_evidence(tmp_path: Path) -> None:
         "1 Deployment (why)"
         in _audit(tmp_path, workload("web"), ServerAnswers("v1", unchecked={_WEB: "why"})).not_checked[REFUSED]
     )
-    (tmp_path / "app.yaml").write_text("[")
+    (tmp_path / "app.yaml").write_text("apiVersion: v1\nkind: Service\nspec: [")
     assert audit_manifests(tmp_path, tmp_path).judged == (REFUSED,)
 
 

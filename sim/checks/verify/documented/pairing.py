@@ -96,7 +96,7 @@ def _paired(wanted: Sequence[Part], given: Sequence[Part]) -> Iterator[Pair]:
     images: dict[str, list[int]] = defaultdict(list)
     for at, each in enumerate(wanted):
         images[parse_image(each.container.image).repository].append(at)
-    own_words = [_words(each.workload.name) for each in wanted]
+    own_words = [words_of(each.workload.name) for each in wanted]
     names = _names(given, frozenset().union(*own_words))
     scored = []
     for at, documented in enumerate(wanted):
@@ -122,14 +122,14 @@ def _names(parts: Sequence[Part], documented: frozenset[str]) -> list[list[froze
         database = part.server.credentials.database if part.server else None
         texts = [part.workload.name, *(part.workload.labels.get(key, "") for key in _NAMING_LABELS)]
         texts.append((database.text or "") if database else parse_image(part.container.image).name)
-        names.append([_words(text) for text in texts])
+        names.append([words_of(text) for text in texts])
     counts = Counter(word for own in names for word in frozenset().union(*own))
     most = max(_FEWEST_FOR_COMMON_WORDS - 1, len(parts) / 2)
     common = {word for word, count in counts.items() if count > most} - documented
     return [[words - common for words in own] for own in names]
 
 
-def _words(name: str) -> frozenset[str]:
+def words_of(name: str) -> frozenset[str]:
     words = (word for word in re.split(r"[^a-z0-9]+", name.lower()) if word and word not in _GENERIC)
     return frozenset(re.sub(r"(?:ies|es|[esy])$", "", word) or word for word in words)  # order, orders; delivery, -ies
 

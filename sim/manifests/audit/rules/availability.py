@@ -48,8 +48,9 @@ def _rollout(audited: Audited) -> Iterator[Remark]:
 
 def _single_writer(audited: Audited) -> Iterator[Remark]:
     """A rolling update starts the new pod first; on another node it waits for the volume that the old pod holds."""
+    told = {each.workload.id for each in audited.inventory.servers if each.shares_data_directory}
     for workload in (each for each in audited.templates if each.id.kind in {"Deployment", "StatefulSet"}):
-        for path, volume in members(workload.spec, workload.path, "volumes"):
+        for path, volume in members(workload.spec, workload.path, "volumes") if workload.id not in told else ():
             name = at(volume, "persistentVolumeClaim", "claimName")
             claim = audited.named("PersistentVolumeClaim", name).get(workload.namespace)
             modes = set(texts(at(audited.objects[claim], "spec", "accessModes"))) if claim else set()
@@ -72,7 +73,8 @@ def _autoscalers(audited: Audited, *kinds: str) -> Iterator[tuple[ObjectId, Data
 def _scale_target(audited: Audited) -> Iterator[Remark]:
     for known, _, (namespace, kind, name) in _autoscalers(audited):
         if namespace not in audited.named(kind, name) and not audited.pods.named_by_operator(namespace, name):
-            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"))
+            doubtful = audited.may_be_for_another(known, name)
+            yield Remark(known, audited.absence(kind, name), (*_TARGET, "name"), doubtful=doubtful)
 
 
 def _scaled_twice(audited: Audited) -> Iterator[Remark]:

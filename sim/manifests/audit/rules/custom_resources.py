@@ -26,6 +26,7 @@ _REFERENCES = {
     "Kustomization": (("spec", "sourceRef"), "GitRepository"),
     "IngressRoute": (("spec", "tls", "options"), "TLSOption"),
 }
+_OF_FLUX_BOOTSTRAP = ("GitRepository", "flux-system")
 _ISSUERS = {"cert-manager.io/cluster-issuer": "ClusterIssuer", "cert-manager.io/issuer": "Issuer"}
 
 
@@ -49,7 +50,7 @@ def _missing(audited: Audited) -> Iterator[Remark]:
     for known, path, usual, reference in _references(audited):
         kind, name = str(reference.get("kind") or usual), reference.get("name")
         found = audited.named(kind, name)
-        if not name or "@" in str(name) or (found and is_cluster_wide(kind)):
+        if (kind, name) == _OF_FLUX_BOOTSTRAP or not name or "@" in str(name) or (found and is_cluster_wide(kind)):
             continue
         if str(reference.get("namespace") or known.created_in) not in found:
             other = kind.removeprefix("Cluster") if is_cluster_wide(kind) else f"Cluster{kind}"

@@ -10,6 +10,7 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.secrets import names_a_secret, passwords_in
 from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.values import mapping
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
@@ -48,9 +49,20 @@ def _not_persistent(audited: Audited) -> Iterator[Remark]:
 def _diverging(audited: Audited) -> Iterator[Remark]:
     for server in audited.inventory.servers:
         workload = server.workload
-        if workload.id.kind == "Deployment" and workload.replicas > 1 and server.store.is_database:
+        if (
+            workload.id.kind == "Deployment"
+            and workload.replicas > 1
+            and server.store.is_database
+            and not server.shares_data_directory
+        ):
             message = f"{workload.replicas} replicas of {server.store.title}, each with data of its own"
             yield Remark(workload.id, message, ("spec", "replicas"))
+
+
+def _shared_directory(audited: Audited) -> Iterator[Remark]:
+    for server in (each for each in audited.inventory.servers if each.shares_data_directory):
+        message = f"{server.workload.replicas} {server.store.title} servers use one data directory, {server.data_path}"
+        yield Remark(server.workload.id, message, ("spec", "replicas"))
 
 
 def _lost_and_found(audited: Audited) -> Iterator[Remark]:
@@ -67,7 +79,9 @@ def _lost_and_found(audited: Audited) -> Iterator[Remark]:
 
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
     for secret, data in audited.of("Secret"):
-        key = next((key for key in ("data", "stringData") if any(mapping(data.get(key)).values())), None)
+        unknown = generated_keys(data)
+        values = ((field, *each) for field in ("data", "stringData") for each in mapping(data.get(field)).items())
+        key = next((field for field, name, value in values if value and name not in unknown), None)
         if key is not None:
             yield Remark(secret, "anyone who can read this manifest can read the secret's values", (key,))
 
@@ -123,6 +137,14 @@ RULES = (
         "counts as a cache. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
         "Mount a PersistentVolumeClaim there; in a StatefulSet, use volumeClaimTemplates.",
         _not_persistent,
+    ),
+    Rule(
+        "data-directory-shared",
+        Severity.ERROR,
+        "Several database servers use one data directory",
+        "Their pods mount the same PVC. On one node they can corrupt it; on two, the second never starts.",
+        "Run one replica. For more, use a StatefulSet with volumeClaimTemplates, and set up replication.",
+        _shared_directory,
     ),
     Rule(
         "database-replicas-diverge",

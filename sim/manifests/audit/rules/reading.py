@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
+from sim import result
 from sim.manifests.audit.model import Rule, Severity
 from sim.manifests.read.manifest_set import Cause
 
@@ -10,7 +13,7 @@ NOT_BUILT = Rule(
     Severity.ERROR,
     "A kustomization or a chart does not build",
     "kustomize or helm stops, or a template was named without its chart. None of its objects can be deployed, and "
-    "none was audited. Remote bases and a chart's dependencies are never fetched.",
+    "none was audited. So does a GitOps object whose path is not in the repository.",
     "Correct the named line, or build it yourself and name the result.",
 )
 REFUSED = Rule(
@@ -45,10 +48,31 @@ VALUE_IGNORED = Rule(
     "Or a key is given twice, and only the later one counts.",
     "Correct the key, write the template, or remove the value.",
 )
-RULE_OF_CAUSE = {
+OVERLAP = Rule(
+    "gitops-overlap",
+    Severity.WARNING,
+    "Two GitOps objects deploy the same object",
+    "Each takes it from the other at every sync, and one that prunes deletes it for both.",
+    "Let only one of them deploy it.",
+)
+CONTRADICTION = Rule(
+    "gitops-contradiction",
+    Severity.WARNING,
+    "A GitOps object contradicts what it deploys",
+    "A namespace in a manifest wins over an Application's destination. Whoever looks for them there finds none.",
+    "Name the namespace that the manifests have.",
+)
+UNAVAILABLE = result.Rule(
+    "source-unavailable", result.Step.ACCEPTED, Severity.WARNING, "All that is deployed could be read"
+)
+"""It never fails."""
+RULE_OF_CAUSE: Mapping[Cause, result.Rule] = {
+    Cause.UNAVAILABLE: UNAVAILABLE,
+    Cause.OVERLAP: OVERLAP,
+    Cause.CONTRADICTION: CONTRADICTION,
     Cause.IGNORED: VALUE_IGNORED,
     Cause.NOT_BUILT: NOT_BUILT,
     Cause.INVALID: REFUSED,
     Cause.DUPLICATE: DUPLICATED,
 }
-RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED)
+RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED, OVERLAP, CONTRADICTION)

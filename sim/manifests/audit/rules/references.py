@@ -18,7 +18,10 @@ from sim.topology.object_id import ObjectId
 from sim.topology.problems import near
 
 _ALWAYS_THERE = frozenset({("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")})
-_BUILT_IN_NAMESPACES = frozenset({"", "default", "kube-system", "kube-public", "kube-node-lease"})
+# A GitOps controller is there before what it deploys.
+_BUILT_IN_NAMESPACES = frozenset(
+    {"", "default", "kube-system", "kube-public", "kube-node-lease", "flux-system", "argocd"}
+)
 _MOST_SUGGESTED = 200  # keys among which a similar one is looked for
 Contents = Mapping[tuple[str, str, str], frozenset[str] | None]
 """Namespace, kind and name of each Secret and ConfigMap → its keys; None if only a cluster knows them."""

@@ -76,8 +76,12 @@ def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[Objec
 
 def _without_pods(audited: Audited) -> Iterator[Remark]:
     for known, (wanted, selected) in audited.selecting.items():
-        if not selected and not audited.pods.made_elsewhere(known.created_in, wanted):
-            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR)
+        # Whatever else is deployed, it was written for the workload of its name.
+        named = (audited.workloads.get((known.created_in, kind, known.name)) for kind in ("Deployment", "StatefulSet"))
+        is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)
+        if not selected and (is_plain or not audited.pods.made_elsewhere(known.created_in, wanted)):
+            doubtful = audited.may_be_for_another(known, known.name)
+            yield Remark(known, f"no workload here has the labels {wanted}", _SELECTOR, doubtful=doubtful)
 
 
 def _selects_job(audited: Audited) -> Iterator[Remark]:

@@ -14,6 +14,7 @@ from sim.checks.verify.live.subjects import listed
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.objects import GENERATED
 from sim.manifests.read.values import entries
 from sim.result import Replacement
 from sim.servers.container import Container
@@ -27,6 +28,9 @@ _NOT_APPLIED = {
     "CronJob": "it would start at a time of its own",
     "Application": "it would deploy what Git has, not these files",
     "ApplicationSet": "it would deploy what Git has, not these files",
+    "Kustomization": "it would deploy what Git has, not these files",
+    "HelmRelease": "it would deploy a chart from elsewhere, not these files",
+    "SealedSecret": "a Secret with generated values stands in for it",
     "ValidatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
     "MutatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
     "APIService": "a stand-in may run in place of its server",
@@ -93,16 +97,22 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         else:
             adapted.objects[known] = copy.deepcopy(dict(data))
     for known, found in adapted.objects.items():
-        templates = at(found, "spec", "volumeClaimTemplates")
-        claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
-        for claim in claims:
-            _on_default_class(adapted, known, _below(claim, "spec"))
-        if known.kind in OPERANDS and (change := OPERANDS[known.kind].adapt(found)):
-            adapted.note(known, change)
+        _adapt_object(adapted, known, found)
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
     return adapted
+
+
+def _adapt_object(adapted: Adapted, known: ObjectId, found: Object) -> None:
+    if known.kind == "Secret" and _below(found, "metadata", "annotations").pop(GENERATED, None):
+        adapted.note(known, "values generated: the real ones are encrypted, or not in the manifests")
+    templates = at(found, "spec", "volumeClaimTemplates")
+    claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
+    for claim in claims:
+        _on_default_class(adapted, known, _below(claim, "spec"))
+    if known.kind in OPERANDS and (change := OPERANDS[known.kind].adapt(found)):
+        adapted.note(known, change)
 
 
 def _why_not_run(job: Mapping[str, Any]) -> str:

@@ -81,9 +81,9 @@ class _Ends:
 
 
 def _parts(context: Verification) -> dict[str, str]:
-    if context.documented is None:
+    if (documented := context.documented(context.units[0])) is None:
         return {}
-    pairs = pair_workloads(discover(context.documented().objects), context.inventory).pairs
+    pairs = pair_workloads(discover(documented.objects), context.inventory).pairs
     return {str(pair.found.workload.id): pair.documented.workload.name for pair in pairs}
 
 

@@ -45,7 +45,7 @@ def try_host_names(
             asked.append((number, host, name.reach, edges))
     distinct = sorted({edge for *_, edges in asked for edge in edges})
     reached = {edge: answer.reach for edge, answer in zip(distinct, probe_twice(prober, distinct), strict=True)}
-    made = Pods(platform.inventory.objects, platform.inventory.workloads)
+    made = Pods(platform.inventory.objects, platform.inventory.workloads, platform.inventory.beyond)
     for number, host, resolved, edges in asked:
         best = min((reached[edge] for edge in edges), key=_BEST_FIRST.index, default=None)
         recorder.record(

@@ -15,7 +15,7 @@ _NOT_FOUND = re.compile(
 
 def made_by_operators(inventory: Inventory, workload: Workload, message: str) -> dict[str, object]:
     """For a workload that did not start: the missing object that Kubernetes' ``message`` names, and its variables."""
-    pods = Pods(inventory.objects, inventory.workloads)
+    pods = Pods(inventory.objects, inventory.workloads, inventory.beyond)
     missing = (name for name in _NOT_FOUND.findall(message) if pods.named_by_operator(workload.namespace, name))
     hosts = (each for each in inventory.hosts if each.workload.id == workload.id and is_operators_host(pods, each))
     return {"operators_object": next(missing, ""), "operators_hosts": [each.variable for each in hosts]}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -24,7 +25,8 @@ from sim.servers.planning.pods import build_plan
 from sim.servers.vault.entries import vault_places
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
-from sim.topology.policy.kustomize import build_all
+from sim.topology.policy.kustomize import Recipe
+from sim.topology.policy.kustomize import build as build_recipe
 from sim.topology.policy.loading import Manifests
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.table import expected_table
@@ -35,6 +37,11 @@ from tests.unit.samples.topology_variants import other_environments, variant, wi
 SUBNET = "10.0.0.0/24"
 ENVIRONMENTS = ("development", "staging", "production")
 _AVAILABILITY_KINDS = {"HorizontalPodAutoscaler", "PodDisruptionBudget"}
+
+
+def build_all(folders):
+    with ThreadPoolExecutor(2) as pool:
+        return list(pool.map(build_recipe, (Recipe(each, (each,)) for each in folders)))
 
 
 def _render(folder: Path, *options: str) -> Result:

@@ -237,7 +237,9 @@ def test_invalid_or_empty_manifests_are_refused_with_the_reason(
 
 def test_unreadable_files_without_relevant_objects_are_skipped_and_named(tmp_path: Path) -> None:
     folder(tmp_path, {"a.yaml": _POD, "mkdocs.yml": "a: !!python/name:x.y\n", "t.yaml": "{{ x }}: {{ y }}\n"})
-    assert load_manifests(tmp_path).notes == ("no YAML, and nothing that matters here: mkdocs.yml, t.yaml",)
+    assert load_manifests(tmp_path).notes == (
+        "left out, for they are no Kubernetes objects: documents of mkdocs.yml, t.yaml",
+    )
 
 
 def test_missing_oversized_irregular_and_too_many_files_are_refused(

@@ -1,0 +1,154 @@
+"""Gives a chart its dependencies in a copy: from the repository, and with ``--pull`` from chart repositories."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.manifests.read.chart_values import document_of
+from sim.manifests.read.manifest_set import Cause, Location, Unread
+from sim.manifests.read.repository import CHART_FILE, Repository
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries, mapping
+
+Helm = Callable[[], str | Path]
+_LISTS = (CHART_FILE, "requirements.yaml")
+_PULL_S = 60
+_DEEPEST = 8
+
+
+@dataclass(slots=True)
+class Chart:
+    """``folder`` can be rendered. ``local``: by name or alias, the dependencies that are folders of the repository."""
+
+    folder: Path
+    local: dict[str, Path] = field(default_factory=dict)
+    absent: list[Unread] = field(default_factory=list)
+
+
+@contextmanager
+def with_dependencies(folder: Path, values: Sequence[Path], helm: Helm | None) -> Iterator[Chart]:
+    """Without ``helm`` nothing is downloaded. Raises BadInput."""
+    if not any(_missing(folder)):
+        yield Chart(folder)
+        return
+    with tempfile.TemporaryDirectory(prefix="sim-chart-") as name:
+        chart = Chart(Path(name, folder.name))
+        given = [document_of(each).data for each in (folder / "values.yaml", *values)]
+        _Copy(chart, Repository.around(folder), helm, given).add(folder, chart.folder)
+        yield chart
+
+
+def local_dependencies(folder: Path) -> Iterator[Path]:
+    for _, _, dependency in _listed(folder):
+        if (source := str(dependency.get("repository"))).startswith("file://"):
+            yield Path(os.path.realpath(folder / source.removeprefix("file://")))
+
+
+def _listed(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
+    for file in (folder / name for name in _LISTS):
+        document = document_of(file)
+        for index, each in enumerate(entries(at(document.data, "dependencies"))):
+            yield file, document.position(("dependencies", index)).value.line, mapping(each)
+
+
+def _missing(folder: Path) -> Iterator[tuple[Path, int, Mapping[str, Plain]]]:
+    kept = list(folder.glob("charts/*"))
+    names = {re.sub(r"-v?\d+\.\d.*\.tgz$", "", each.name) for each in kept}
+    names |= {str(at(document_of(each / CHART_FILE).data, "name")) for each in kept if each.is_dir()}
+    return (each for each in _listed(folder) if str(each[2].get("name")) not in names)
+
+
+@dataclass(frozen=True, slots=True)
+class _Copy:
+    chart: Chart
+    repository: Repository
+    helm: Helm | None
+    values: Sequence[Plain]
+
+    def add(self, source: Path, target: Path, depth: int = 0) -> None:
+        if depth > _DEEPEST:
+            raise BadInput(f"{source.name} depends on itself.", next_step="remove the circle from the dependencies")
+        try:
+            shutil.copytree(source, target, ignore=self._not_copied, dirs_exist_ok=True)
+        except OSError as error:
+            raise BadInput(f"{source.name} cannot be copied: {str(error)[:200]}.") from error
+        dropped: dict[Path, set[str]] = {}
+        for file, line, dependency in _missing(source):
+            name, alias = str(dependency.get("name")), str(dependency.get("alias") or dependency.get("name"))
+            why = self._supply(source, target / "charts", dependency, depth)
+            if why:
+                dropped.setdefault(file, set()).add(name)
+            if why and (depth or self._is_enabled(dependency)):
+                next_step = "" if self.helm else f"--pull, or helm dependency build {source.name}"
+                message, names = f"the dependency {name} {why}", frozenset({name, alias})
+                self.chart.absent.append(
+                    Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names)
+                )
+        for file, gone in dropped.items():
+            data = dict(mapping(document_of(file).data))
+            data["dependencies"] = [each for each in entries(data["dependencies"]) if str(at(each, "name")) not in gone]
+            (target / file.name).write_text(json.dumps(data), encoding="utf-8")
+
+    def _not_copied(self, folder: str, names: list[str]) -> list[str]:
+        """Nothing from outside the repository, and no link to a folder above, which would be copied without end."""
+
+        def is_safe(name: str) -> bool:
+            path = self.repository.inside(Path(folder), name)
+            return path is not None and (path.is_file() or (path.is_dir() and not Path(folder).is_relative_to(path)))
+
+        return [name for name in names if name in {".git", "node_modules"} or not is_safe(name)]
+
+    def _supply(self, source: Path, charts: Path, dependency: Mapping[str, Plain], depth: int) -> str:
+        """Why it could not be; else empty."""
+        name, origin = str(dependency.get("name")), str(dependency.get("repository") or "")
+        if not origin.startswith("file://"):
+            return _pull(self.helm, dependency, charts) if self.helm and origin else "is not downloaded"
+        folder = self.repository.inside(source, os.path.relpath(source / origin.removeprefix("file://"), source))
+        if folder is None:
+            return f"is outside the repository ({origin})"
+        if not (folder / CHART_FILE).is_file():
+            raise BadInput(f"its dependency {name} is not at {origin}.", next_step="correct its repository")
+        if not depth:
+            self.chart.local[str(dependency.get("alias") or name)] = folder
+        self.add(folder, charts / re.sub(r"[^\w-]", "-", name), depth + 1)
+        return ""
+
+    def _is_enabled(self, dependency: Mapping[str, Plain]) -> bool:
+        paths = (each.strip().split(".") for each in str(dependency.get("condition") or "").split(","))
+        switches = (at(values, *path) for path in paths for values in reversed(self.values))
+        return next((each for each in switches if isinstance(each, bool)), True)
+
+
+def _pull(helm: Helm, dependency: Mapping[str, Plain], charts: Path) -> str:
+    """With the user's own helm settings, which have the logins."""
+    name, origin = str(dependency.get("name")), str(dependency.get("repository"))
+    alias = re.fullmatch(r"(?:@|alias:)(.+)", origin)
+    if alias or origin.startswith("oci://"):
+        source = ["--", f"{alias[1] if alias else origin.rstrip('/')}/{name}"]
+    else:
+        source = [f"--repo={origin}", "--", name]
+    charts.mkdir(exist_ok=True)
+    version = [f"--version={dependency['version']}"] if dependency.get("version") else []
+    try:
+        ended = subprocess.run(
+            [str(helm()), "pull", f"--destination={charts}", *version, *source],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            encoding="utf-8",
+            errors="replace",
+            timeout=_PULL_S,
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return f"was not downloaded within {_PULL_S} s"
+    return f"was not downloaded: {' '.join(ended.stderr.split())[:300]}" if ended.returncode else ""

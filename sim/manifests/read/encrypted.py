@@ -1,0 +1,72 @@
+"""Secrets whose values are not in the repository: SOPS, sealed, or placeholders. Their keys are known."""
+
+from __future__ import annotations
+
+import base64
+import secrets
+from dataclasses import replace
+from functools import cache
+
+from sim.manifests.read.documents import parse_objects
+from sim.manifests.read.manifest_set import Manifest, ManifestSet, in_cluster
+from sim.manifests.read.objects import GENERATED
+from sim.manifests.read.placeholders import PLACEHOLDER
+from sim.topology.marked_yaml import Plain, plain_yaml
+from sim.topology.plain import at, mapping
+
+_CIPHERTEXT = "ENC["
+_IN_BASE64 = base64.b64encode(b"ENC[AES25").decode()
+_BY_KEY = {".dockerconfigjson": '{"auths":{}}', ".dockercfg": "{}"}
+"""An API server parses these."""
+
+
+@cache
+def _password() -> str:
+    """One for all keys: a client and its server then agree, in whichever Secrets they have it."""
+    return f"g{secrets.token_hex(10)}"
+
+
+def with_generated_values(found: ManifestSet) -> ManifestSet:
+    """Changes the objects' data. A Secret's annotation lists the keys whose values are generated."""
+    read = [each for each in found.read if not each.id.kind.startswith(_CIPHERTEXT)]
+    written = {in_cluster(each.id) for each in read}
+    for sealed in [each for each in read if each.id.kind == "SealedSecret"]:
+        read += (each for each in _unsealed(sealed) if in_cluster(each.id) not in written)
+    for each in read:
+        if isinstance(each.data.get("sops"), dict):
+            del each.data["sops"]
+        if each.id.kind == "Secret" and not each.id.group:
+            _generate(each.data)
+    return replace(found, read=read)
+
+
+def _unsealed(sealed: Manifest) -> list[Manifest]:
+    template = mapping(at(sealed.data, "spec", "template"))
+    keys = [*mapping(at(sealed.data, "spec", "encryptedData")), *mapping(template.get("data"))]
+    metadata: Plain = {"name": sealed.id.name, **({"namespace": sealed.id.namespace} if sealed.id.namespace else {})}
+    secret: Plain = {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": metadata,
+        "type": template.get("type") or "Opaque",
+    }
+    made = parse_objects(plain_yaml({**mapping(secret), "stringData": dict.fromkeys(keys, _CIPHERTEXT)})).objects
+    return [replace(sealed, id=each.id, data=each.data, top=each.top) for each in made]
+
+
+def _generate(secret: dict[str, Plain]) -> None:
+    generated = []
+    for field in ("data", "stringData"):
+        values = secret.get(field)
+        for key, value in values.items() if isinstance(values, dict) else ():
+            if isinstance(values, dict) and isinstance(value, str) and _is_unknown(value):
+                text = _BY_KEY.get(key, _password())
+                values[key] = base64.b64encode(text.encode()).decode() if field == "data" else text
+                generated.append(key)
+    if generated and isinstance(metadata := secret["metadata"], dict):
+        metadata["annotations"] = {**mapping(metadata.get("annotations")), GENERATED: ",".join(generated)}
+
+
+def _is_unknown(value: str) -> bool:
+    placeholder = PLACEHOLDER.fullmatch(value.strip())
+    return value.startswith((_CIPHERTEXT, _IN_BASE64)) or bool(placeholder and placeholder[1])

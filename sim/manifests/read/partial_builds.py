@@ -1,0 +1,46 @@
+"""Builds a kustomization without the entries that cannot be had here. The user's files stay as they are."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import tempfile
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from sim.manifests.read.chart_values import document_of
+from sim.topology.plain import entries, mapping
+from sim.topology.policy.files import SUFFIXES
+from sim.topology.policy.kustomizations import Absent, BuildInputs
+from sim.topology.policy.kustomize import Build, Recipe, build
+
+
+def build_without(recipe: Recipe, inputs: BuildInputs) -> Build:
+    """In a copy that has the files at their whole paths, so that origins and messages lead back to them."""
+    with tempfile.TemporaryDirectory(prefix="sim-partial-") as name:
+        copy = Path(name).resolve()
+
+        def moved(path: Path) -> Path:
+            return copy / path.relative_to(path.anchor)
+
+        # A transformer's configuration may name the files beside it.
+        beside = (file for each in inputs.kustomizations for file in each.parent.iterdir() if file.suffix in SUFFIXES)
+        for file in filter(Path.is_file, {*inputs.kustomizations, *inputs.files, *beside}):
+            with suppress(OSError):  # kustomize says so if it needs the file
+                moved(file).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(file, moved(file))
+        for file in {each.file for each in inputs.absent}:
+            moved(file).write_text(_without(file, [each for each in inputs.absent if each.file == file]), "utf-8")
+        resources, components = (tuple(map(moved, each)) for each in (recipe.resources, recipe.components))
+        built = build(replace(recipe, folder=moved(recipe.folder), resources=resources, components=components))
+    return Build(recipe.folder, built.text.replace(str(copy), ""), built.error.replace(str(copy), ""))
+
+
+def _without(file: Path, absent: list[Absent]) -> str:
+    paths, kept = {each.path for each in absent}, {}
+    for key, value in mapping(document_of(file).data).items():
+        if (key,) not in paths and (key, "path") not in paths:
+            rest = [each for index, each in enumerate(entries(value)) if (key, index) not in paths]
+            kept[key] = rest if isinstance(value, list) else value
+    return json.dumps({"resources": [], **kept}, ensure_ascii=False)

@@ -1,0 +1,82 @@
+"""Tells manifests from the other YAML and JSON of a repository, and its deployments from its tests and examples."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at
+
+_OF_TOOLS = re.compile(
+    r"(?:skaffold|backstage\.io|k3d\.io|eksctl\.io|kuttl\.dev|kpt\.dev|audit\.k8s\.io|kops\.k8s\.io|ctlptl\.dev"
+    r"|(?:kind|kwok|config\.kwok)\.x-k8s\.io|(?:chainsaw|cli)\.kyverno\.io|deploy\.cloud\.google\.com"
+    r"|kubeadm\.k8s\.io|[\w.]*config\.k8s\.io|score\.dev)/|builtin$"
+)
+"""The API groups of files that a program reads, and no API server."""
+_SIGNS = tuple(
+    re.compile(rf"""(?:^|[{{,])[\s-]*["']?{key}""", re.MULTILINE)
+    for key in (r"""kind["']?\s*:""", r"""apiVersion["']?\s*:""", r"""metadata["']?\s*:""")
+)
+_BODIES = frozenset({"spec", "data", "stringData", "rules", "subjects", "items"})
+_USUAL_KIND = re.compile(
+    "Pod|Deployment|StatefulSet|DaemonSet|ReplicaSet|Job|CronJob|Service|Ingress|NetworkPolicy|ConfigMap|Secret|Namespace"
+)
+_HAS_USUAL_KIND = re.compile(rf"""(?:^|[{{,] *)["']?kind["']?\s*:\s*["']?(?:{_USUAL_KIND.pattern})\b""", re.MULTILINE)
+_PATCH = re.compile(r"(?:^|[-_.])patch(?:es)?(?:$|[-_.])")
+_NEVER_DEPLOYED = frozenset(
+    {"tests", "__tests__", "testdata", "test-data", "fixtures", "fixture", "e2e", "vendor", "third_party", "ci"}
+    | {"golden", "__snapshots__", "site-packages", "patches"}
+)
+_SELDOM_DEPLOYED = frozenset({"examples", "example", "samples", "docs", "doc", "hack", "test"})
+OF_ENVIRONMENTS = frozenset({"overlays", "overlay", "envs", "env", "environments", "clusters", "stages"})
+"""Each folder in one of these is an environment, whatever its name."""
+_ENVIRONMENTS = {
+    **dict.fromkeys(("production", "prod", "prd"), "production"),
+    **dict.fromkeys(("staging", "stage", "stg"), "staging"),
+    **dict.fromkeys(("development", "dev"), "development"),
+    **dict.fromkeys(("test", "testing"), "test"),
+    **{name: name for name in ("local", "qa", "uat", "preprod", "sandbox", "preview", "minikube")},
+}
+
+
+def is_meant_as_object(data: dict[str, Plain]) -> bool:
+    """Also one that lacks its kind, version or name, which is an error."""
+    version, has_body = data.get("apiVersion"), bool(data.keys() & {"metadata", "spec"})
+    is_local = at(data, "metadata", "annotations", "config.kubernetes.io/local-config") in ("true", True)
+    if is_local or _OF_TOOLS.match(str(version)) or (version, data.get("kind")) == ("v1", "Config"):
+        return False
+    if _USUAL_KIND.fullmatch(str(data.get("kind"))) or (version == "v1" and not isinstance(data.get("kind", ""), str)):
+        return True
+    if "kind" in data and "apiVersion" in data:
+        is_built_in = version == "v1" or ("/" in str(version) and "." not in str(version)) or ".k8s.io/" in str(version)
+        return "metadata" in data or (is_built_in and bool(data.keys() & _BODIES))
+    return (bool(data.keys() & {"kind", "apiVersion"}) and has_body) or {"metadata", "spec"} <= data.keys()
+
+
+def may_be_manifest(text: str) -> bool:
+    """For a file that was found by searching, whether it parses or not."""
+    kind, version, metadata = (bool(sign.search(text)) for sign in _SIGNS)
+    return kind + version + metadata > 1 or bool(_HAS_USUAL_KIND.search(text)) or ((kind or version) and "spec" in text)
+
+
+def is_patch(file: Path, text: str) -> bool:
+    """Outside of any kustomization, as for ``kubectl patch``."""
+    return "$patch:" in text or bool(_PATCH.search(file.stem) and "selector" not in text and "kind: Job" not in text)
+
+
+def is_never_deployed(folder: Path) -> bool:
+    return folder.name in _NEVER_DEPLOYED and folder.parent.name not in OF_ENVIRONMENTS
+
+
+def is_seldom_deployed(folder: Path) -> bool:
+    """``test`` beside ``production`` is an environment."""
+    if folder.name not in _SELDOM_DEPLOYED or folder.parent.name in OF_ENVIRONMENTS:
+        return False
+    others = (name for name in _ENVIRONMENTS if name != folder.name)
+    return folder.name not in _ENVIRONMENTS or not any((folder.parent / name).is_dir() for name in others)
+
+
+def environment_named(word: str) -> str:
+    """``production`` for ``prod``; empty for a word that names none."""
+    return _ENVIRONMENTS.get(word.lower(), "")

@@ -1,0 +1,85 @@
+"""The repository that manifests are in: where it ends, and whether a URL means it. Git itself is not run."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.recognising import is_never_deployed
+from sim.topology.plain import at
+from sim.topology.policy.files import found_files
+
+CHART_FILE = "Chart.yaml"
+_REMOTE = re.compile(r"^\s*url\s*=\s*(\S+)", re.MULTILINE)
+_HEAD = re.compile(r"ref: refs/heads/(\S+)")
+_USUAL_BRANCHES = frozenset({"", "HEAD", "main", "master"})
+
+
+@dataclass(frozen=True)
+class Repository:
+    """``git`` is the folder with its configuration; None outside of Git."""
+
+    root: Path
+    git: Path | None = None
+
+    @classmethod
+    def around(cls, path: Path) -> Repository:
+        """Outside of Git it is the current folder if that has ``path``, and else ``path`` itself."""
+        folder, here = path if path.is_dir() else path.parent, Path.cwd().resolve()
+        for root in (folder, *folder.parents):
+            if (root / ".git").exists():
+                return cls(root, _git_folder(root / ".git"))
+        return cls(here if folder.is_relative_to(here) else folder)
+
+    def inside(self, folder: Path, relative: str) -> Path | None:
+        """None for a path that leaves the repository, also through a symbolic link or a loop of them."""
+        try:
+            path = (folder / relative.lstrip("/")).resolve()
+        except (OSError, RuntimeError, ValueError):
+            return None
+        return path if path.is_relative_to(self.root) else None
+
+    def is_named_by(self, url: str) -> bool | None:
+        """By the last part of its name, which a fork and a mirror keep. None if the repository has no remote."""
+        if not self._names:
+            return None
+        return _last_part(url) in self._names
+
+    def is_checked_out(self, revision: str) -> bool:
+        """Whether these files are probably what that revision has or is about to have."""
+        head = _HEAD.match(text_of(self.git / "HEAD")) if self.git else None
+        return revision in _USUAL_BRANCHES or (head is not None and head[1] == revision)
+
+    @cached_property
+    def _names(self) -> frozenset[str]:
+        return frozenset(map(_last_part, _REMOTE.findall(text_of(self.git / "config") if self.git else "")))
+
+    @cached_property
+    def charts(self) -> Mapping[str, Sequence[Path]]:
+        """The folders of its charts, by name; not of those that other charts keep as dependencies."""
+        found = defaultdict(list)
+        with suppress(BadInput):
+            files = found_files(self.root, bounded=False, skip=is_never_deployed)
+            folders = {each.parent for each in files if each.name == CHART_FILE}
+            for folder in sorted(each for each in folders if folders.isdisjoint(each.parents)):
+                found[str(at(document_of(folder / CHART_FILE).data, "name"))].append(folder)
+        return dict(found)
+
+
+def _git_folder(entry: Path) -> Path:
+    """In a linked work tree, ``.git`` is a file that leads to it."""
+    if entry.is_dir():
+        return entry
+    linked = entry.parent / text_of(entry).removeprefix("gitdir:").strip()
+    return linked / text_of(linked / "commondir").strip()
+
+
+def _last_part(url: str) -> str:
+    return re.split(r"[/:]", url.rstrip("/"))[-1].removesuffix(".git").lower()

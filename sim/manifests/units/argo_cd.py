@@ -1,0 +1,160 @@
+"""What an Argo CD Application deploys from this repository."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from fnmatch import fnmatchcase
+from functools import partial
+from pathlib import Path
+
+from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread
+from sim.manifests.read.paths import in_namespace
+from sim.manifests.read.placeholders import substituted
+from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries, mapping, texts
+from sim.topology.policy.files import found_files
+from sim.topology.policy.kustomizations import kustomization_in
+from sim.topology.policy.kustomize import Recipe
+
+Source = Mapping[str, Plain]
+_AS_IN_KUSTOMIZE = ("namePrefix", "nameSuffix", "namespace", "commonLabels", "commonAnnotations", "patches", "replicas")
+_IMAGE = re.compile(r"(?:([^=]+)=)?([^@=]+?)(?::([\w.-]+))?(?:@(.+))?")
+_THIS_CLUSTER = frozenset({"https://kubernetes.default.svc", "in-cluster"})
+
+
+def _sources(application: Manifest) -> list[tuple[FieldPath, Source]]:
+    if several := entries(at(application.data, "spec", "sources")):
+        return [(("spec", "sources", index), mapping(each)) for index, each in enumerate(several)]
+    return [(("spec", "source"), mapping(at(application.data, "spec", "source")))]
+
+
+def _namespace(application: Manifest) -> str:
+    return str(at(application.data, "spec", "destination", "namespace") or "")
+
+
+def _targets(application: Manifest, scope: Scope) -> list[Target | Unread]:
+    sources = ((path, each) for path, each in _sources(application) if "path" in each or not each.get("ref"))
+    return [_target(application, scope, path, each) for path, each in sources]
+
+
+def _target(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Target | Unread:
+    url, repository = str(source.get("repoURL")), scope.repository
+    if unread := _not_here(application, scope, path, source):
+        return unread
+    is_certain = bool(repository.is_named_by(url)) and repository.is_checked_out(
+        str(source.get("targetRevision") or "")
+    )
+    folder = folder_of(application, scope, str(source.get("path") or "."), *path, "path", is_certain=is_certain)
+    if isinstance(folder, Unread):
+        return folder
+    if (folder / CHART_FILE).is_file() and not (kustomization_in(folder) and "helm" not in source):
+        return _chart(application, scope, folder, path, mapping(source.get("helm")))
+    if kustomization_in(folder):
+        recipe = _kustomization(scope, folder, mapping(source.get("kustomize")))
+    elif any(folder.glob("*.jsonnet")):
+        return elsewhere(application, "is written in Jsonnet, which is not run", *path, "path")
+    else:
+        recipe = Recipe(folder, tuple(_files(folder, mapping(source.get("directory")))))
+    prepare = partial(substituted, scope.variables)
+    return Target(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
+
+
+def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Unread | None:
+    if source.get("chart"):
+        return elsewhere(application, f"installs the chart {source['chart']} from a chart repository", *path)
+    if scope.repository.is_named_by(str(source.get("repoURL"))) is False:
+        return elsewhere(application, "points to another repository", *path, "repoURL")
+    if "plugin" in source:
+        return elsewhere(application, "is rendered by a plug-in, and none is run", *path, "plugin")
+    return None
+
+
+def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> Target | Unread:
+    repository, files = scope.repository, []
+    referred = {f"${each.get('ref')}": str(each.get("repoURL")) for _, each in _sources(application)}
+    for written in texts(helm.get("valueFiles")):
+        first, _, rest = written.partition("/")
+        if "://" in written or (first in referred and repository.is_named_by(referred[first]) is False):
+            return elsewhere(application, f"has values that are not in this repository: {written}", *path, "helm")
+        base = repository.root if first in {"", *referred} else folder
+        file = repository.inside(base, rest if first in referred else written)
+        if file is not None and file.is_file():
+            files.append(file)
+        elif file is None or not helm.get("ignoreMissingValueFiles"):
+            message = f"Application {application.id.name}: {written} is no file of this repository"
+            return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
+    values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
+    inline = [("", values)] * bool(values)
+    for each in map(mapping, entries(helm.get("parameters"))):
+        text = json.dumps(each["value"]) if isinstance(each.get("value"), bool) else str(each.get("value") or "")
+        setting = f"{each.get('name')}={text if text.startswith('{') else as_one_setting(text)}"
+        inline.append(("--set-string" if each.get("forceString") else "--set", setting))
+    options = replace(
+        scope.charts,
+        values=[*files, *scope.charts.values],
+        release=str(helm.get("releaseName") or application.id.name),
+        inline=inline,
+        is_complete=not helm.get("fileParameters"),
+    )
+    namespace = _namespace(application)
+    return Target(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
+
+
+def _kustomization(scope: Scope, folder: Path, settings: Source) -> Recipe:
+    fields: dict[str, object] = {key: settings[key] for key in _AS_IN_KUSTOMIZE if settings.get(key)}
+    if images := [found.groups() for each in texts(settings.get("images")) if (found := _IMAGE.fullmatch(each))]:
+        named = (
+            {"name": old or new, "newName": new, "newTag": tag, "digest": digest} for old, new, tag, digest in images
+        )
+        fields["images"] = [{key: value for key, value in each.items() if value} for each in named]
+    components = (scope.repository.inside(folder, each) for each in texts(settings.get("components")))
+    return Recipe(folder, (folder,), tuple(filter(None, components)), fields)
+
+
+def _files(folder: Path, settings: Source) -> Iterator[Path]:
+    include, exclude = (_patterns(str(settings.get(key) or "")) for key in ("include", "exclude"))
+    for file in found_files(folder, bounded=False, skip=lambda _: not settings.get("recurse")):
+        name = str(file.relative_to(folder))
+        is_included = not settings.get("include") or any(fnmatchcase(name, each) for each in include)
+        if is_included and not any(fnmatchcase(name, each) for each in exclude):
+            yield file
+
+
+def _patterns(text: str) -> list[str]:
+    """With the first ``{a,b}`` spelt out."""
+    found = re.search(r"\{([^{}]*)\}", text)
+    return [text.replace(found[0], each.strip(), 1) for each in found[1].split(",")] if found else [text]
+
+
+def _cluster(application: Manifest) -> str:
+    destination = mapping(at(application.data, "spec", "destination"))
+    named = str(destination.get("server") or destination.get("name"))
+    return "in-cluster" if named.removesuffix("/") in _THIS_CLUSTER else named
+
+
+def _contradictions(application: Manifest, deployed: ManifestSet) -> Sequence[Unread]:
+    wanted, own = _namespace(application), {known.namespace for known in deployed.objects if known.group == "apps"}
+    if not wanted or not own or wanted in own:
+        return ()
+    message = f"Application {application.id.name} names the namespace {wanted}, but its workloads go to {min(own)}"
+    return [Unread(Cause.CONTRADICTION, application.locate("spec", "destination", "namespace"), message)]
+
+
+APPLICATION = Deployer(
+    group="argoproj.io",
+    kind="Application",
+    targets=_targets,
+    is_apart=True,
+    cluster=_cluster,
+    contradictions=_contradictions,
+)
+APPLICATION_SET = Deployer(
+    group="argoproj.io",
+    kind="ApplicationSet",
+    targets=lambda by, _: [elsewhere(by, "generates Applications, which are not followed", "spec", "generators")],
+)

@@ -1,0 +1,244 @@
+"""From the paths that the user names to the units in them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from pathlib import Path
+
+from sim.errors import BadInput
+from sim.manifests.discover.inventory import Inventory, discover
+from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.encrypted import with_generated_values
+from sim.manifests.read.manifest_set import Beyond, FieldPath, ManifestSet, joined
+from sim.manifests.read.paths import deployed_together, existing, read_file, read_found, search
+from sim.manifests.read.placeholders import substituted, with_made_up_values
+from sim.manifests.read.recognising import environment_named, is_never_deployed, is_seldom_deployed
+from sim.manifests.read.repository import Repository
+from sim.manifests.units.following import deployers_in, follow
+from sim.manifests.units.grouping import Group, group_of, grouped, is_workload
+from sim.manifests.units.parts import Part, read_parts, variant_of
+from sim.manifests.units.target import Scope
+from sim.result import NOWHERE, Place
+from sim.topology.object_id import ObjectId
+from sim.topology.problems import suggest
+
+_NAMED, _LISTED = 4, 20
+
+
+@dataclass(frozen=True)
+class Unit:
+    """What is deployed together. ``paths`` have its own objects; ``added`` are those that go with its alternatives too.
+
+    ``others``: the parts that its name does not cover. Names and places are relative to ``base``.
+    """
+
+    name: str
+    manifests: ManifestSet
+    base: Path
+    paths: tuple[Path, ...] = ()
+    values: tuple[Path, ...] = ()
+    others: tuple[str, ...] = ()
+    added: frozenset[ObjectId] = field(default_factory=frozenset)
+
+    @cached_property
+    def inventory(self) -> Inventory:
+        def locate(known: ObjectId, path: FieldPath) -> Place:
+            if known not in self.manifests.manifests:  # an operator makes it
+                return NOWHERE
+            location = self.manifests.locate(known, *path)
+            return Place(location.relative_to(self.base), location.line)
+
+        return replace(discover(self.manifests.objects, locate), beyond=self.manifests.beyond)
+
+    @property
+    def is_production(self) -> bool:
+        return "production" in map(environment_named, re.split(r"[^A-Za-z0-9]+", self.name))
+
+
+def find_units(paths: Sequence[Path], charts: ChartOptions, namespace: str, base: Path) -> list[Unit]:
+    """At least one, which may be empty. Several paths are one. Raises BadInput as ``read_paths`` does."""
+    roots, base = existing(paths, charts), base.resolve()
+    if not roots:
+        return [Unit("", ManifestSet((), ()), base)]
+    variables = dict(each.split("=", 1) for each in charts.settings if "=" in each)
+    scope = Scope(Repository.around(roots[0]), charts, variables)
+    if len(roots) > 1:
+        name = " ".join(_shown(each, base) for each in roots)
+        return [Unit(name, _completed(_listed(roots, scope, namespace)), base, tuple(roots), tuple(charts.values))]
+    groups, notes = _groups(roots[0], scope, namespace)
+    parts = dict.fromkeys(part for each in groups for part in (*each.parts, *each.added))
+    remarks = set(deployed_together(roots, [each.manifests for each in parts], charts).ignored)
+    if not groups:
+        return [Unit(_shown(roots[0], base), notes, base, tuple(roots))]
+    names, around = _names(groups, base), _around(groups)
+    units = [
+        _unit(each, names[each], replace(notes, around=around[each], assembled=len(groups) > 1), base)
+        for each in groups
+    ]
+    kept = (
+        replace(each.manifests, ignored=[one for one in each.manifests.ignored if one in remarks]) for each in units
+    )
+    units = [
+        replace(each, manifests=own, values=(*each.values, *charts.values))
+        for each, own in zip(units, kept, strict=True)
+    ]
+    return sorted(units, key=lambda each: each.name)
+
+
+def has_manifests(folder: Path) -> bool:
+    """Outside of its tests and examples. Nothing is built."""
+    try:
+        found = search(folder.resolve(), ChartOptions(), lambda one: is_never_deployed(one) or is_seldom_deployed(one))
+    except BadInput:
+        return False
+    return bool(found.builds or found.charts) or any(read_file(each).read for each in found.files)
+
+
+def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
+    """Those of these names, or all. The first is for the live steps. Raises BadInput."""
+    known = {each.name: each for each in units}
+    for unit in sorted(units, key=lambda each: -len(each.inventory.workloads)):
+        known.setdefault(unit.name.partition(":")[0], unit)
+    for name in (each for each in map(os.path.normpath, names) if each not in known):
+        listed = ", ".join(each.name for each in units[:_LISTED])
+        raise BadInput(f"There is no unit {name!r}{suggest(name, known)}.", next_step=f"one of these: {listed}")
+    if names:
+        return list({each.name: each for each in (known[os.path.normpath(name)] for name in names)}.values())
+    most = max(len(each.inventory.workloads) for each in units)
+
+    def rank(unit: Unit) -> tuple[bool, int]:
+        """The production overlay of one small service does not stand for a platform."""
+        workloads = len(unit.inventory.workloads)
+        return unit.is_production and workloads > 0 and 4 * workloads >= most, workloads
+
+    first = max(units, key=rank)
+    return [first, *(each for each in units if each is not first)]
+
+
+def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
+    """With what their Applications deploy, unless that is an alternative to them or to each other."""
+    prepare = partial(substituted, scope.variables)
+    parts = [
+        each for root in roots for each in read_found(search(root, scope.charts), scope.charts, namespace, prepare)
+    ]
+    given = deployed_together(roots, parts, scope.charts)
+    own, *applications = follow(given, scope)
+    sets, left_out = [given if len(own.sets) == 1 else own.manifests(())], []
+    groups = [group_of(Part(roots[0], sets[0]), roots[0])]
+    for branch in applications:
+        deployed = replace(branch, by=None).manifests(())
+        group = group_of(Part(branch.folder, deployed, application="followed"), roots[0])
+        if not deployed.entries.isdisjoint(given.entries) or any(map(group.excludes, groups)):
+            left_out.append(branch.by.id.name if branch.by else "")
+        else:
+            sets.append(deployed)
+            groups.append(group)
+    note = f"not followed, for these paths have what they deploy or an alternative to it: {_some(left_out)}"
+    return joined(roots, [*sets, ManifestSet((), (), notes=[note] * bool(left_out))])
+
+
+def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
+    """Tests and examples are read only where nothing else has a workload."""
+    for rules in ((is_never_deployed, is_seldom_deployed), (is_never_deployed,), ()):
+        skipped: list[Path] = []
+
+        def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:
+            is_skipped = any(rule(folder) for rule in rules)
+            skipped += [folder] * is_skipped
+            return is_skipped
+
+        parts, notes = read_parts(search(root, scope.charts, skip), scope, namespace)
+        groups = grouped([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
+        read = {folder for each in parts for file in each.manifests.entries for folder in file.parents}
+        skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
+        if not skipped or any(each.has_workloads for each in groups) or any(each.manifests.failures for each in parts):
+            break
+    names = _some([_shown(each, root) for each in skipped])
+    note = f"left out as tests, examples or patches, unless you name them: {names}"
+    return groups, replace(notes, notes=[*notes.notes, *[note] * bool(skipped)])
+
+
+def _completed(found: ManifestSet) -> ManifestSet:
+    return with_made_up_values(with_generated_values(found))
+
+
+def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
+    parts = sorted((*group.parts, *group.added), key=lambda each: each.path)
+    leading = _leading(group)
+    manifests = joined(common.paths, [*(each.manifests for each in parts), common])
+    return Unit(
+        name,
+        manifests,
+        base,
+        tuple(each.path for each in group.parts),
+        tuple(each.values for each in group.parts if each.values),
+        tuple(dict.fromkeys(_name_of(each, base) for each in (*group.parts, *group.added) if each not in leading)),
+        frozenset(known for each in group.added for known in each.manifests.manifests),
+    )
+
+
+def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
+    """What a unit lacks may be in another that is no alternative to it."""
+    defining = defaultdict(list)
+    for group in groups:
+        for word in {word for _, word in group.defines}:
+            defining[word].append(group)
+
+    def supplied(group: Group) -> Iterator[str]:
+        words = {word for _, word in group.wants}
+        return (
+            word
+            for word in words
+            if any(other is not group and not group.excludes(other) for other in defining.get(word, ()))
+        )
+
+    return {each: Beyond(names=frozenset(supplied(each))) for each in groups}
+
+
+def _leading(group: Group) -> list[Part]:
+    """The parts that a unit is named after. A chart beside an overlay is named as going with it."""
+    deploying = [
+        each for each in group.parts if any(map(is_workload, each.manifests.read)) or deployers_in(each.manifests)
+    ]
+    others = [each for each in deploying if not each.is_chart]
+    return others if len(others) == 1 and group.environment else deploying or list(group.parts)
+
+
+def _name_of(part: Part, base: Path) -> str:
+    return _shown(part.path, base) + (f":{variant_of(part.values)}" if part.values else "")
+
+
+def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
+    """Its folder; with a colon and what tells it from the others there."""
+
+    def name(group: Group) -> str:
+        leading = _leading(group)
+        folder = Path(os.path.commonpath([each.path for each in leading]))
+        if len(leading) == 1:
+            return _name_of(leading[0], base)
+        is_said = not group.environment or group.environment in {*folder.parts, *map(environment_named, folder.parts)}
+        return _shown(folder, base) + f":{group.environment}" * (not is_said and len(groups) > 1)
+
+    names = {each: name(each) for each in groups}
+    twice = Counter(names.values())
+    for group in (each for each in groups if twice[names[each]] > 1):
+        first = _leading(group)[0]
+        names[group] += f":{first.application or first.path.name}" * bool(first.application or len(group.parts) > 1)
+    seen = Counter[str]()
+    for group, own in names.items():
+        seen[own] += 1
+        names[group] = own + f":{seen[own]}" * (seen[own] > 1)
+    return names
+
+
+def _shown(path: Path, base: Path) -> str:
+    return str(path.relative_to(base) if path.is_relative_to(base) else path)
+
+
+def _some(names: Sequence[str]) -> str:
+    return ", ".join(names[:_NAMED]) + f" and {len(names) - _NAMED} more" * (len(names) > _NAMED)

@@ -1,0 +1,172 @@
+"""What Flux's Kustomizations and HelmReleases deploy from this repository."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from sim.manifests.discover.containers import content_of
+from sim.manifests.read.chart_values import document_of
+from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread
+from sim.manifests.read.paths import in_namespace
+from sim.manifests.read.placeholders import substituted
+from sim.manifests.units.target import Deployer, Scope, Target, as_one_setting, elsewhere, folder_of, read_recipe
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries, labels, mapping, texts
+from sim.topology.policy.files import found_files
+from sim.topology.policy.kustomizations import NAMES, kustomization_in
+from sim.topology.policy.kustomize import Recipe
+
+_AS_IN_KUSTOMIZE = {"targetNamespace": "namespace"} | {
+    key: key for key in ("namePrefix", "nameSuffix", "patches", "images")
+}
+_CHART = ("spec", "chart", "spec")
+_OWN_OBJECTS = "gotk-components.yaml"
+
+
+def _is_ours(by: Manifest, scope: Scope, reference: Mapping[str, Plain]) -> bool | None:
+    """Whether a source is this repository as it is checked out. None: it may be, as an artifact or another revision."""
+    source = scope.find(reference.get("kind"), reference.get("namespace") or by.id.namespace, reference.get("name"))
+    if source is None or source.id.kind != "GitRepository":
+        return None
+    is_named, ref = scope.repository.is_named_by(str(at(source.data, "spec", "url"))), at(source.data, "spec", "ref")
+    is_current = set(mapping(ref)) <= {"branch"} and scope.repository.is_checked_out(str(at(ref, "branch") or ""))
+    return is_named and (True if is_current and not at(source.data, "spec", "include") else None)
+
+
+def _content(by: Manifest, scope: Scope, reference: Plain) -> dict[str, str]:
+    """What can be read of a ConfigMap or Secret."""
+    found = scope.find(at(reference, "kind"), by.id.namespace, at(reference, "name"))
+    content = content_of(found.id.kind, found.data) if found else {}
+    return {key: text for key, text in content.items() if "ENC[" not in text}
+
+
+def _named(*references: Plain) -> list[tuple[str, str]]:
+    return [(str(at(each, "kind")), str(at(each, "name"))) for each in references if each]
+
+
+def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
+    spec = mapping(by.data.get("spec"))
+    is_ours = _is_ours(by, scope, mapping(spec.get("sourceRef")))
+    if is_ours is False:
+        return [elsewhere(by, "points to another repository", "spec", "sourceRef")]
+    path = _before_artifact(scope, mapping(spec.get("sourceRef")), str(spec.get("path") or "."))
+    folder = folder_of(by, scope, path, "spec", "path", is_certain=bool(is_ours))
+    if isinstance(folder, Unread):
+        return [folder]
+    fields = {name: spec[key] for key, name in _AS_IN_KUSTOMIZE.items() if spec.get(key)}
+    components = (scope.repository.inside(folder, each) for each in texts(spec.get("components")))
+    recipe = Recipe(folder, tuple(_resources(folder)), tuple(filter(None, components)), fields, unrestricted=True)
+    variables: dict[str, str] = {}
+    for each in entries(at(spec, "postBuild", "substituteFrom")):
+        variables |= _content(by, scope, each)
+    variables |= {**labels(at(spec, "postBuild", "substitute")), **scope.variables}
+    prepare = partial(substituted, variables, as_flux=bool(spec.get("postBuild")))
+    return [Target(folder, lambda: without_flux_itself(read_recipe(recipe, prepare)))]
+
+
+def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> str:
+    """Where a path of an ExternalArtifact is in the repository from which an ArtifactGenerator copies it."""
+    generators = (each for (kind, _, _), each in scope.objects.items() if kind == "ArtifactGenerator")
+    artifacts = (one for each in generators for one in entries(at(each.data, "spec", "artifacts")))
+    own = (
+        each
+        for each in artifacts
+        if source.get("kind") == "ExternalArtifact" and at(each, "name") == source.get("name")
+    )
+    for copy in (one for each in own for one in entries(at(each, "copy"))):
+        origin, target = (Path(str(at(copy, key)).partition("/")[2].rstrip("*")) for key in ("from", "to"))
+        if Path(path).is_relative_to(target):
+            return str(origin / Path(path).relative_to(target))
+    return path
+
+
+def _resources(folder: Path) -> Iterator[Path]:
+    """Without a kustomization, Flux makes one of the files and kustomizations below."""
+    if kustomization_in(folder):
+        yield folder
+        return
+    files = found_files(folder, bounded=False)
+    built = {file.parent for file in files if file.name in NAMES}
+    yield from sorted(each for each in built if built.isdisjoint(each.parents))
+    yield from (file for file in files if built.isdisjoint(file.parents) and file.suffix != ".json")
+
+
+def without_flux_itself(found: ManifestSet) -> ManifestSet:
+    """Its controllers are not the user's workloads, and on sim's cluster they would fetch from Git."""
+    kept = [
+        each for each in found.read if each.id.kind == "Namespace" or not each.file or each.file.name != _OWN_OBJECTS
+    ]
+    return replace(found, read=kept)
+
+
+def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
+    spec, folder = mapping(by.data.get("spec")), _chart_folder(by, scope)
+    if isinstance(folder, Unread):
+        return [folder]
+    if spec.get("postRenderers"):
+        return [elsewhere(by, "has a post-renderer, and none is run", "spec", "postRenderers")]
+    files = [
+        scope.repository.inside(scope.repository.root, each) for each in texts(at(by.data, *_CHART, "valuesFiles"))
+    ]
+    inline, is_complete = [], all(each and each.is_file() for each in files)
+    for each in entries(spec.get("valuesFrom")):
+        text = _content(by, scope, each).get(str(at(each, "valuesKey") or "values.yaml"))
+        is_complete &= text is not None or at(each, "optional") is True
+        if text is not None:
+            path = at(each, "targetPath")
+            inline.append(("--set", f"{path}={as_one_setting(text)}") if path else ("", text))
+    target = str(spec.get("targetNamespace") or "")
+    options = replace(
+        scope.charts,
+        values=[*(each for each in files if each and each.is_file()), *scope.charts.values],
+        release=str(spec.get("releaseName") or "-".join(filter(None, (target, by.id.name)))),
+        inline=[*inline, ("", json.dumps(mapping(spec.get("values"))))],
+        is_complete=is_complete,
+    )
+    namespace = target or by.id.namespace
+
+    def read() -> ManifestSet:
+        found = in_namespace(read_chart(folder, options, namespace), namespace)
+        if is_complete or found.read:
+            return found
+        return replace(found, failures=[replace(each, cause=Cause.UNAVAILABLE) for each in found.failures])
+
+    unread = [] if is_complete else [elsewhere(by, "has values that cannot be read here", "spec", "valuesFrom")]
+    return [Target(folder, read), *unread]
+
+
+def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
+    """A chart that the team publishes to a chart repository is paired by its name and version."""
+    chart = mapping(at(by.data, *_CHART))
+    name, source = str(chart.get("chart") or at(by.data, "spec", "chartRef", "name")), mapping(chart.get("sourceRef"))
+    if source.get("kind") in ("GitRepository", "Bucket"):
+        is_ours = _is_ours(by, scope, source)
+        if is_ours is False:
+            return elsewhere(by, "points to another repository", *_CHART, "sourceRef")
+        return folder_of(by, scope, name, *_CHART, "chart", is_certain=bool(is_ours))
+    version, folders = str(chart.get("version") or "*"), scope.repository.charts.get(name, ()) if chart else ()
+    is_range = re.search(r"[*xX<>~^]", version)
+    same = [each for each in folders if is_range or at(document_of(each / CHART_FILE).data, "version") == version]
+    return same[0] if len(same) == 1 else elsewhere(by, "installs a chart from a chart repository", *_CHART, "chart")
+
+
+KUSTOMIZATION = Deployer(
+    group="kustomize.toolkit.fluxcd.io",
+    kind="Kustomization",
+    targets=_kustomization,
+    needs=lambda by: _named(
+        at(by.data, "spec", "sourceRef"), *entries(at(by.data, "spec", "postBuild", "substituteFrom"))
+    ),
+)
+HELM_RELEASE = Deployer(
+    group="helm.toolkit.fluxcd.io",
+    kind="HelmRelease",
+    targets=_release,
+    needs=lambda by: _named(at(by.data, *_CHART, "sourceRef"), *entries(at(by.data, "spec", "valuesFrom"))),
+)

@@ -1,0 +1,134 @@
+"""Follows GitOps objects to what they deploy from this repository, also through those that they deploy."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from sim.manifests.read.builds import AT_ONCE
+from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, joined
+from sim.manifests.units import argo_cd, flux
+from sim.manifests.units.target import Deployer, Scope, Target
+from sim.topology.object_id import ObjectId
+
+DEPLOYERS = {
+    (each.group, each.kind): each
+    for each in (argo_cd.APPLICATION, argo_cd.APPLICATION_SET, flux.KUSTOMIZATION, flux.HELM_RELEASE)
+}
+_MOST_FOLLOWED = 5_000
+"""A chart can render an Application for itself under ever new names."""
+_NAMED = 3
+
+
+@dataclass(slots=True, eq=False)
+class Branch:
+    """What is deployed by the objects that the user applies (``by`` is None), or by one Application."""
+
+    folder: Path
+    by: Manifest | None = None
+    cluster: str = ""
+    sets: list[ManifestSet] = field(default_factory=list)
+
+    def manifests(self, without: Sequence[Manifest]) -> ManifestSet:
+        """An object that is read twice, as by a Kustomization that deploys its own folder, counts once."""
+        whole, gone = joined([self.folder], self.sets), {each.id for each in without}
+        once = {(each.id, each.file or id(each)): each for each in whole.read if each.id not in gone}
+        return replace(whole, read=[*([self.by] if self.by else ()), *once.values()])
+
+
+@dataclass(frozen=True, slots=True)
+class _Pending:
+    by: Manifest
+    branch: Branch
+    above: tuple[Manifest, ...] = ()
+
+    @property
+    def deployer(self) -> Deployer:
+        return DEPLOYERS[self.by.id.group, self.by.id.kind]
+
+
+def deployers_in(found: ManifestSet) -> list[Manifest]:
+    return [each for each in found.read if (each.id.group, each.id.kind) in DEPLOYERS]
+
+
+def folders_named(found: ManifestSet, scope: Scope) -> Iterator[Path]:
+    for by in deployers_in(found):
+        targets = DEPLOYERS[by.id.group, by.id.kind].targets(by, scope)
+        yield from (each.folder for each in targets if isinstance(each, Target))
+
+
+def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
+    """The first branch has ``root`` itself. Adds to the scope's objects."""
+    return _Following(scope).run(root)
+
+
+class _Following:
+    def __init__(self, scope: Scope) -> None:
+        self._scope = scope
+        self._branches: list[Branch] = []
+        self._waiting: list[_Pending] = []
+        self._seen: set[ObjectId] = set()
+        self._deployed: list[tuple[_Pending, Branch, ManifestSet]] = []
+
+    def run(self, root: ManifestSet) -> list[Branch]:
+        self._branches.append(Branch(root.paths[0]))
+        self._take(root, self._branches[0], ())
+        with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="following") as pool:
+            while self._waiting:
+                names = {(kind, name) for kind, _, name in self._scope.objects}
+                # What one of them needs, another may deploy.
+                now = [
+                    each for each in self._waiting if names.issuperset(each.deployer.needs(each.by))
+                ] or self._waiting
+                chosen = set(map(id, now))
+                self._waiting = [each for each in self._waiting if id(each) not in chosen]
+                for pending, read in zip(now, list(pool.map(self._read, now)), strict=True):
+                    self._add(pending, *read)
+        self._find_overlaps()
+        return self._branches
+
+    def _take(self, found: ManifestSet, branch: Branch, above: tuple[Manifest, ...]) -> None:
+        branch.sets.append(found)
+        self._scope.objects.update({(each.id.kind, each.id.namespace, each.id.name): each for each in found.read})
+        for by in deployers_in(found):
+            chain = [each.id for each in above]
+            if by.id in chain[:-1]:
+                circle = " deploys ".join(each.name for each in (*chain[chain.index(by.id) :], by.id))
+                branch.sets.append(ManifestSet((), (), notes=[f"a circle of {by.id.kind}s, followed once: {circle}"]))
+            elif by.id not in self._seen and len(self._seen) < _MOST_FOLLOWED:
+                self._seen.add(by.id)
+                self._waiting.append(_Pending(by, branch, above))
+
+    def _read(self, pending: _Pending) -> tuple[list[Path], ManifestSet]:
+        found = pending.deployer.targets(pending.by, self._scope)
+        targets = [each for each in found if isinstance(each, Target)]
+        unread = [each for each in found if isinstance(each, Unread)]
+        deployed = joined((), [each.read() for each in targets])
+        remarks = pending.deployer.contradictions(pending.by, deployed)
+        around = Beyond(followed=frozenset(() if unread else {pending.by.id}))
+        own = ManifestSet((), (), unread, ignored=remarks, around=around)
+        return [each.folder for each in targets], joined((), [deployed, own])
+
+    def _add(self, pending: _Pending, folders: Sequence[Path], deployed: ManifestSet) -> None:
+        branch = pending.branch
+        if folders and pending.deployer.is_apart:
+            branch = Branch(folders[0], pending.by, pending.deployer.cluster(pending.by))
+            self._branches.append(branch)
+        self._deployed.append((pending, branch, deployed))
+        self._take(deployed, branch, (*pending.above, pending.by))
+
+    def _find_overlaps(self) -> None:
+        """Nearly every application lists its Namespace, and nothing comes of that."""
+        first: dict[tuple[str, ObjectId], Manifest] = {}
+        for pending, branch, deployed in self._deployed:
+            shared: dict[Manifest, list[ObjectId]] = defaultdict(list)
+            for known in (each for each in deployed.manifests if each.kind != "Namespace"):
+                if (other := first.setdefault((branch.cluster, in_cluster(known)), pending.by)) is not pending.by:
+                    shared[other].append(known)
+            for other, both in shared.items():
+                listed = ", ".join(map(str, both[:_NAMED])) + f" and {len(both) - _NAMED} more" * (len(both) > _NAMED)
+                message = f"{pending.by.id.kind} {pending.by.id.name} and {other.id.name} both deploy {listed}"
+                branch.sets.append(ManifestSet((), (), ignored=[Unread(Cause.OVERLAP, pending.by.locate(), message)]))

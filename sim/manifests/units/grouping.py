@@ -1,0 +1,238 @@
+"""Which parts are alternatives, and which are deployed together. Pure.
+
+Parts that do not exclude each other are one unit, as for ``kubectl apply -R``. Where a folder has alternatives, a part
+beside them goes with each of those that refers to it or that it refers to.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from sim.manifests.read.manifest_set import Manifest, in_cluster
+from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
+from sim.manifests.units.parts import Part, variant_of
+from sim.servers.container import parse_image
+from sim.servers.kinds import STORES
+from sim.topology.marked_yaml import Plain
+from sim.topology.plain import at, entries, labels
+from sim.topology.policy.workloads import WORKLOADS
+
+_ENVIRONMENT = "environment"
+_SHARED_BY_ALL = frozenset({"Namespace", "CustomResourceDefinition"})
+_NEVER_REFERRED_TO = frozenset(
+    {"HorizontalPodAutoscaler", "VerticalPodAutoscaler", "ScaledObject", "PodDisruptionBudget", "NetworkPolicy"}
+    | {"Ingress", "HTTPRoute", "VirtualService", "DestinationRule", "ServiceMonitor", "PodMonitor", "Application"}
+    | {"RoleBinding", "ClusterRoleBinding"}
+)
+"""They are named after what they are about."""
+_NO_REFERENCES = frozenset({"annotations", "labels", "schema", "validation"})
+_REFERRING = re.compile(
+    r"\.(?:(?:secret|claim|service|serviceAccount|volume)Name|hosts?|value|project|namespace)$"
+    r"|^(?:\w+Refs?|configMap|secret|service|services|subjects|imagePullSecrets)\.name$|^(?:selector|matchLabels|data)\."
+)
+_SERVER_IMAGES = frozenset(name for each in STORES.values() for name in each.images)
+_WORD = re.compile(r"[a-z0-9][a-z0-9-]+")
+_LONGEST_TEXT = 2000
+
+Named = tuple[str, str]
+"""A namespace, empty for any, and a name or a label's value."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Group:
+    """Two groups exclude each other if they have different values for one of their ``claims``.
+
+    ``wants``: the words in its objects that it does not define. ``added``: parts that go with its alternatives too.
+    """
+
+    parts: tuple[Part, ...]
+    claims: Mapping[Hashable, Hashable]
+    defines: frozenset[Named]
+    wants: frozenset[Named]
+    has_workloads: bool
+    added: tuple[Part, ...] = ()
+
+    @property
+    def environment(self) -> str:
+        return str(self.claims.get(_ENVIRONMENT, ""))
+
+    def excludes(self, other: Group) -> bool:
+        fewer, more = sorted((self.claims, other.claims), key=len)
+        return any(more.get(key, value) != value for key, value in fewer.items())
+
+
+def grouped(parts: Sequence[Part], root: Path) -> list[Group]:
+    """From the deepest folders up to the one that has them all."""
+    groups: dict[Path, list[Group]] = defaultdict(list)
+    for part in parts:
+        groups[part.path].append(group_of(part, root))
+    while len(groups) > 1:
+        deepest = max(len(each.parts) for each in groups)
+        for folder in [each for each in groups if len(each.parts) == deepest]:
+            groups[folder.parent] += _combined(groups.pop(folder))
+    return [each for last in groups.values() for each in _combined(last)]
+
+
+def is_workload(manifest: Manifest) -> bool:
+    return manifest.id.kind in WORKLOADS and manifest.id.group in {"", "apps", "batch", "extensions"}
+
+
+def group_of(part: Part, root: Path) -> Group:
+    read = part.manifests.read
+    defines = frozenset((each.id.namespace, word) for each in read for word in _defined(each))
+    own = {word for each in read if each.id.kind != "Service" for word in _defined(each)}
+    wants = frozenset((each.id.namespace, word) for each in read for word in _words(each.data) if word not in own)
+    return Group((part,), dict(_claims(part, root)), defines, wants, any(map(is_workload, read)))
+
+
+def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:
+    if environment := _environment(part, root):
+        yield _ENVIRONMENT, environment
+    if part.cluster:
+        yield "cluster", part.cluster
+    if part.is_chart and not part.application:
+        yield part.path, id(part)
+    names = set()
+    for each in part.manifests.read:
+        if not is_workload(each):
+            yield from [(in_cluster(each.id), json.dumps(each.data, sort_keys=True))] * (
+                each.id.kind not in _SHARED_BY_ALL
+            )
+            continue
+        yield in_cluster(each.id), id(part)
+        if each.file and not part.application:
+            yield each.file, id(part)  # overlays of one base, whatever they call its workloads
+        if each.id.group != "batch":
+            names.add(each.id.name)
+            yield from ((("image", image), part.is_chart) for image in _own_image(each) if not part.application)
+            yield ("workload", each.id.name.removeprefix("release-name-")), part.is_chart and not part.application
+    if len(names) > 1:
+        yield frozenset(names), id(part)  # a copy for another namespace
+
+
+def _environment(part: Part, root: Path) -> str:
+    if part.values:
+        return environment_named(variant_of(part.values))
+    for folder in (each for each in (part.path, *part.path.parents) if each != root and not root.is_relative_to(each)):
+        if environment_named(folder.name) or (
+            folder.parent.name in OF_ENVIRONMENTS and folder.name not in {"base", "common", "shared"}
+        ):
+            return environment_named(folder.name) or folder.name
+    return ""
+
+
+def _own_image(workload: Manifest) -> Iterator[str]:
+    """A chart and plain manifests that run the same program are two ways to install it."""
+    for container in entries(at(workload.data, *WORKLOADS[workload.id.kind].template, "spec", "containers"))[:1]:
+        image = parse_image(str(at(container, "image")))
+        if "/" in image.repository and image.name not in _SERVER_IMAGES:
+            yield image.name
+
+
+def _defined(manifest: Manifest) -> Iterator[str]:
+    if manifest.id.kind not in _NEVER_REFERRED_TO:
+        yield manifest.id.name
+    if is_workload(manifest):
+        yield from labels(at(manifest.data, *WORKLOADS[manifest.id.kind].template, "metadata", "labels")).values()
+
+
+def _words(value: Plain, key: str = "", above: str = "") -> Iterator[str]:
+    """Those with which an object may refer to another."""
+    if isinstance(value, dict) and key not in _NO_REFERENCES:
+        yield from (word for inner, each in value.items() for word in _words(each, inner, key))
+    elif isinstance(value, list):
+        yield from (word for each in value for word in _words(each, key, above))
+    elif isinstance(value, str) and len(value) < _LONGEST_TEXT and " " not in value:
+        yield from _WORD.findall(value) if _REFERRING.search(f"{above}.{key}") else ()
+
+
+def _combined(groups: Sequence[Group]) -> list[Group]:
+    values: dict[Hashable, set[Hashable]] = defaultdict(set)
+    for group in groups:
+        for key, value in group.claims.items():
+            values[key].add(value)
+    contested = {key for key, own in values.items() if len(own) > 1}
+    if not contested:
+        return [_merged(groups)] if len(groups) > 1 else list(groups)
+    alternatives = _by_environment([each for each in groups if not contested.isdisjoint(each.claims)])
+    free = [each for each in groups if contested.isdisjoint(each.claims)]
+    index, taken, units = _Index(free), set[Group](), []
+    for alternative in alternatives:
+        added = index.going_with(alternative)
+        taken.update(added)
+        units.append(_merged([alternative], added) if added else alternative)
+    return [*units, *_linked([each for each in free if each not in taken])]
+
+
+def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
+    """Each service may have overlays of its own."""
+    merged: list[list[Group]] = []
+    of: dict[str, list[list[Group]]] = defaultdict(list)
+    for group in alternatives:
+        same = of[group.environment] if group.environment else []
+        if (fitting := next((each for each in same if not any(map(group.excludes, each))), None)) is None:
+            merged.append(fitting := [])
+            same.append(fitting)
+        fitting.append(group)
+    return [_merged(each) for each in merged]
+
+
+def _linked(free: Sequence[Group]) -> Iterator[Group]:
+    index, done = _Index(free), set[Group]()
+    for group in sorted(free, key=lambda each: not each.has_workloads):
+        if group not in done:
+            together = [group, *(each for each in index.going_with(group) if each not in done and each is not group)]
+            done.update(together)
+            yield _merged(together)
+
+
+class _Index:
+    def __init__(self, groups: Sequence[Group]) -> None:
+        self._defining: dict[str, list[tuple[str, Group]]] = defaultdict(list)
+        self._wanting: dict[str, list[tuple[str, Group]]] = defaultdict(list)
+        for group in groups:
+            for namespace, word in group.defines:
+                self._defining[word].append((namespace, group))
+            for namespace, word in () if group.has_workloads else group.wants:
+                self._wanting[word].append((namespace, group))
+
+    def going_with(self, first: Group) -> list[Group]:
+        """Those that it needs, and those without workloads that are about it or its namespace."""
+        found, pending = dict[Group, None](), [first]
+        while pending:
+            group = pending.pop()
+            about = group.defines | {(each, each) for each, _ in group.defines} if group.has_workloads else ()
+            for own, index in ((group.wants, self._defining), (about, self._wanting)):
+                for namespace, word in own:
+                    new = (
+                        each
+                        for theirs, each in index.get(word, ())
+                        if namespace == theirs or not (namespace and theirs)
+                    )
+                    for each in [each for each in new if each not in found]:
+                        found[each] = None
+                        pending += [each] * each.has_workloads
+        return sorted(found, key=lambda each: each.parts[0].path)
+
+
+def _merged(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:
+    every = [*groups, *added]
+    defines = frozenset(each for group in every for each in group.defines)
+    own = {word for group in every for _, word in group.defines - group.wants}
+    return Group(
+        tuple(dict.fromkeys(part for group in groups for part in group.parts)),
+        {key: value for group in every for key, value in group.claims.items()},
+        defines,
+        frozenset(each for group in every for each in group.wants if each[1] not in own),
+        any(group.has_workloads for group in every),
+        tuple(
+            dict.fromkeys(
+                (*(one for each in every for one in each.added), *(one for each in added for one in each.parts))
+            )
+        ),
+    )

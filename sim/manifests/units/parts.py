@@ -1,0 +1,169 @@
+"""The smallest things that a folder can deploy: leaf kustomizations, charts with their values, folders of files."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from sim.manifests.read.builds import AT_ONCE
+from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.manifest_set import ManifestSet, joined
+from sim.manifests.read.paths import Found, in_namespace, read_found
+from sim.manifests.read.placeholders import substituted
+from sim.manifests.read.recognising import environment_named
+from sim.manifests.units.flux import without_flux_itself
+from sim.manifests.units.following import deployers_in, folders_named, follow
+from sim.manifests.units.target import Scope
+
+_VALUES = re.compile(r"(?:values[-_.](.+)|(.+)[-_.]values)\.ya?ml")
+_VALUES_FOLDERS = ("values", "envs", "environments")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Part:
+    """``path`` is a folder, or a file that others beside it exclude. ``values``: a chart's own file for one variant.
+
+    ``application`` deploys it, into ``cluster``.
+    """
+
+    path: Path
+    manifests: ManifestSet
+    values: Path | None = None
+    application: str = ""
+    cluster: str = ""
+
+    @property
+    def is_chart(self) -> bool:
+        return (self.path / CHART_FILE).is_file()
+
+
+def variant_of(values: Path) -> str:
+    """``production`` of ``values-production.yaml``."""
+    named = _VALUES.fullmatch(values.name)
+    return (named[1] or named[2]) if named else values.stem
+
+
+def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], ManifestSet]:
+    """And the notes on what was left out. What a GitOps object deploys is read as it does, and only so."""
+    *sets, notes = read_found(replace(found, charts=()), scope.charts, namespace, partial(substituted, scope.variables))
+    files = set(found.files)
+    plain = [each for each in sets if each.paths[0] in files and (each.read or each.failures)]
+    built = [without_flux_itself(each) for each in sets if each.paths[0] not in files]
+    parts, covered = _followed([*_by_folder(plain), *built], scope, found.root)
+    parts += (Part(each.paths[0], each) for each in built if not _is_covered(each, covered))
+    left = [each for each in plain if not _is_covered(each, covered)]
+    is_alone = not (parts or found.charts) and all(each.paths[0].parent == found.root for each in left)
+    parts += _plain_parts(left, found.root, is_named=is_alone)
+    is_named = bool(scope.charts.values) or found.charts == [found.root] or found.root.name == CHART_FILE
+    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
+        charts = (each for each in found.charts if each / CHART_FILE not in covered)
+        variants = pool.map(lambda each: _chart_parts(each, scope, namespace, is_named=is_named), charts)
+        parts += (part for each in variants for part in each)
+    return parts, notes
+
+
+def _is_covered(found: ManifestSet, covered: set[Path]) -> bool:
+    return found.entries <= covered
+
+
+def _by_folder(files: Sequence[ManifestSet]) -> list[ManifestSet]:
+    folders: dict[Path, list[ManifestSet]] = defaultdict(list)
+    for each in files:
+        folders[each.paths[0].parent].append(each)
+    return [joined([folder], own) for folder, own in folders.items()]
+
+
+def _followed(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tuple[list[Part], set[Path]]:
+    """And the files that were read on the way. It begins with the sets that no other points at."""
+    pointing = [each for each in sets if deployers_in(each)]
+    known = {(one.id.kind, one.id.namespace, one.id.name): one for each in sets for one in each.read}
+    scope = replace(scope, objects=known)
+    named = defaultdict(list)
+    for each in pointing:
+        for folder in folders_named(each, scope):
+            named[folder].append(each)
+
+    def pointers(one: ManifestSet) -> int:
+        folders = (one.paths[0], *one.paths[0].parents)
+        return len({id(other) for folder in folders for other in named.get(folder, ()) if other is not one})
+
+    parts, covered = list[Part](), set[Path]()
+    for first in sorted(pointing, key=lambda each: (pointers(each), len(each.paths[0].parts))):
+        if _is_covered(first, covered):
+            continue
+        # Each cluster has settings of its own under the same names. Only its sources may be applied by hand.
+        sources = {key: each for key, each in known.items() if each.id.group.startswith("source.")}
+        branches = follow(first, replace(scope, objects=sources))
+        apart = [each.by for each in branches if each.by]
+        for branch in branches:
+            manifests, path = branch.manifests(apart), branch.folder
+            path = path.parent if path.name == "flux-system" and path != root else path
+            parts.append(
+                Part(path, manifests, application=branch.by.id.name if branch.by else "", cluster=branch.cluster)
+            )
+            covered |= manifests.entries
+    return _each_once([each for each in parts if each.manifests.read or each.manifests.failures]), covered
+
+
+def _each_once(parts: Sequence[Part]) -> list[Part]:
+    """Applications that deploy the same objects from one folder, perhaps to many clusters, make one part."""
+    kept: dict[Path, list[Part]] = defaultdict(list)
+    for part in parts:
+        same = kept[part.path]
+        deployed = [each.data for each in part.manifests.read[1:]]
+        for at, other in enumerate(same):
+            theirs = [each.data for each in other.manifests.read[1 : len(deployed) + 1]]
+            rest = other.manifests.read[len(deployed) + 1 :]
+            if (
+                part.application
+                and other.application
+                and deployed == theirs
+                and all(e.id.kind == "Application" for e in rest)
+            ):
+                own = replace(part.manifests, read=part.manifests.read[:1])
+                same[at] = replace(other, manifests=joined([part.path], [other.manifests, own]))
+                break
+        else:
+            same.append(part)
+    return [each for same in kept.values() for each in same]
+
+
+def _plain_parts(files: Sequence[ManifestSet], root: Path, *, is_named: bool) -> Iterator[Part]:
+    """Files of one folder that define a workload differently are alternatives, unless the user has named just it."""
+    by_file = {each.paths[0]: each for each in files}
+    for folder in _by_folder(files):
+        rivals = (pair for pair in folder.conflicts if pair[0].file != pair[1].file)
+        if not is_named and any(pair[0].id.group in {"apps", "extensions"} for pair in rivals):
+            yield from (Part(file, by_file[file]) for file in sorted(folder.entries))
+        else:
+            yield Part(root if root.is_file() else folder.paths[0], folder)
+
+
+def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
+    """Its default values are no variant where they only lie under those of its environments."""
+
+    def part(values: Path | None) -> Part:
+        options = replace(scope.charts, values=[values]) if values else scope.charts
+        return Part(folder, in_namespace(read_chart(folder, options, namespace), namespace), values)
+
+    default = part(None)
+    files = [] if is_named else sorted(_values_files(folder))
+    variants = [
+        each
+        for each in map(part, files)
+        if each.manifests.objects != default.manifests.objects or each.manifests.failures != default.manifests.failures
+    ]
+    environments = sum(bool(environment_named(variant_of(each))) for each in files)
+    is_only_base = len(variants) > 1 and environments > 1
+    needs_values = not default.manifests.read and any(each.manifests.read for each in variants)
+    return variants if is_only_base or needs_values else [default, *variants]
+
+
+def _values_files(chart: Path) -> Iterator[Path]:
+    yield from (each for each in chart.iterdir() if _VALUES.fullmatch(each.name) and each.is_file())
+    yield from (each for name in _VALUES_FOLDERS for each in (chart / name).glob("*.y*ml") if each.is_file())

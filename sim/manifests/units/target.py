@@ -1,0 +1,96 @@
+"""What a GitOps object points at, and what the readers of such objects share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from sim.manifests.read.builds import read_build
+from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.documents import Prepare
+from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, joined
+from sim.manifests.read.paths import read_file
+from sim.manifests.read.repository import Repository
+from sim.topology.policy.kustomizations import inputs_of
+from sim.topology.policy.kustomize import Recipe
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A folder of this repository."""
+
+    folder: Path
+    read: Callable[[], ManifestSet]
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """``objects``: those read so far, by kind, namespace and name. ``variables`` are those of ``--set``."""
+
+    repository: Repository
+    charts: ChartOptions
+    variables: Mapping[str, str]
+    objects: dict[tuple[str, str, str], Manifest] = field(default_factory=dict)
+
+    def find(self, kind: object, namespace: object, name: object) -> Manifest | None:
+        """Also one without a namespace, which goes where its neighbours go."""
+        return next(
+            filter(None, (self.objects.get((str(kind), str(each), str(name))) for each in (namespace, ""))), None
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Deployer:
+    """A kind of GitOps object. ``is_apart``: what each deploys may be a unit of its own, in the ``cluster`` it names.
+
+    ``needs``: the objects, by kind and name, without which its targets cannot be read as they are deployed.
+    """
+
+    group: str
+    kind: str
+    targets: Callable[[Manifest, Scope], Sequence[Target | Unread]]
+    needs: Callable[[Manifest], Sequence[tuple[str, str]]] = lambda _: ()
+    is_apart: bool = False
+    cluster: Callable[[Manifest], str] = lambda _: ""
+    contradictions: Callable[[Manifest, ManifestSet], Sequence[Unread]] = lambda _by, _deployed: ()
+
+
+def elsewhere(by: Manifest, why: str, *path: str | int, next_step: str = "") -> Unread:
+    """No ``names``: which pods it may supply follows from the object's namespace."""
+    return Unread(Cause.UNAVAILABLE, by.locate(*path), f"{by.id.kind} {by.id.name} {why}", next_step, names=frozenset())
+
+
+def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_certain: bool) -> Path | Unread:
+    """Unless it ``is_certain`` that these files are meant, a path that is not here is in another repository."""
+    folder = scope.repository.inside(scope.repository.root, written)
+    if folder is not None and folder.is_dir() and (is_certain or folder != scope.repository.root):
+        return folder
+    if folder is not None and not is_certain:
+        return elsewhere(by, f"points to another repository, revision or artifact: {written} is not here", *path)
+    what = "leaves the repository" if folder is None else "is no folder of this repository"
+    message = f"{by.id.kind} {by.id.name}: {written} {what}"
+    return Unread(Cause.NOT_BUILT, by.locate(*path), message, "correct the path", names=frozenset())
+
+
+def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
+    """Plain files that nothing changes are read without kustomize, which has no lines in its messages."""
+    files = [each for each in recipe.resources if each.is_file()]
+    plain = [read_file(each, prepare) for each in files]
+    plain = [replace(each, notes=()) for each in plain if each.read or each.failures]
+    folders = [each for each in recipe.resources if each.is_dir()]
+    if not recipe.fields and not recipe.components:
+        own = [Recipe(each, (each,), unrestricted=recipe.unrestricted) for each in folders]
+        built = [read_build(each, inputs_of([each.folder]), prepare) for each in own]
+        return joined([recipe.folder], [*built, *plain])
+    if any(each.failures for each in plain) or not (folders or plain):
+        return joined([recipe.folder], [replace(each, read=()) for each in plain])
+    files = [each.paths[0] for each in plain]
+    inputs = inputs_of([*folders, *recipe.components], files)
+    whole = replace(recipe, resources=(*folders, *files), unrestricted=recipe.unrestricted or bool(files))
+    return read_build(whole, inputs, prepare)
+
+
+def as_one_setting(text: str) -> str:
+    """In helm's ``--set``, a comma begins the next."""
+    return text.replace("\\,", ",").replace(",", "\\,")
