@@ -148,7 +148,7 @@ def broker_drill(
         claim=claim,
         section=section,
         needs=("rabbitmq",),
-        run=lambda context: _run(context, trouble, consumers, control=promise.control),
+        run=lambda context: run_broker_drill(context, trouble, consumers, control=promise.control),
         judge=judge_broker_drill(held),
         essential=essential,
         source=source,
@@ -157,7 +157,9 @@ def broker_drill(
     )
 
 
-def _run(context: ScenarioContext, trouble: Trouble, consumers: Sequence[ConsumerMode], *, control: str) -> None:
+def run_broker_drill(
+    context: ScenarioContext, trouble: Trouble, consumers: Sequence[ConsumerMode], *, control: str
+) -> None:
     broker = context.servers.broker()
     prefix = f"sim.failover.{context.rng.getrandbits(48):012x}"
     main, lossy = f"{prefix}.main", f"{prefix}.control"

@@ -52,6 +52,8 @@ _ESTIMATED_S = {
     "consumer-crash-loop": 3,
     "consumer-nack-loop": 3,
     "mysql-commits": 15,
+    "mysql-power-loss": 30,
+    "broker-power-loss": 80,
     "cache-entries": 10,
     "object-store-puts": 10,
     "shop-orders-database": 20,

@@ -11,6 +11,7 @@ from sim.checks.durability import CONTROL_MARK, DurabilityPromise, judge_durabil
 from sim.errors import RigError
 from sim.history import Outcome, only
 from sim.scenario import Scenario, ScenarioContext
+from sim.servers.mysql.tuning import FLUSH
 
 from .broker_drills import wait_under_load
 from .durability import (
@@ -27,7 +28,6 @@ from .durability import (
 
 _LOAD = Load("row", 100.0, 4, unfinished=3)
 _CONTROL_PER_S = 100.0
-_DURABILITY = "innodb_flush_log_at_trx_commit"
 _CUT = 5
 
 
@@ -43,14 +43,19 @@ def _run(context: ScenarioContext) -> None:
             cleanup.callback(clear, one)
         _run_control(context, unsynced)
         kill_under_load(context, storage, _LOAD)
-        take_inventory(context, unsynced, ops.CONTROL_INVENTORY)
-        if acknowledged := _all_there(context):
-            take_inventory(context, unsynced, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
+        take_control_inventory(context, unsynced)
+
+
+def take_control_inventory(context: ScenarioContext, unsynced: StorageServer) -> None:
+    """A fault just after a flush takes nothing. The latest entries are then left out, which the report says."""
+    take_inventory(context, unsynced, ops.CONTROL_INVENTORY)
+    if acknowledged := _all_there(context):
+        take_inventory(context, unsynced, ops.CONTROL_INVENTORY, without=frozenset(acknowledged[-_CUT:]))
 
 
 def _run_control(context: ScenarioContext, storage: StorageServer) -> None:
     """The control: kill a server that flushes its log only once a second."""
-    context.servers.sql(storage.server).set_global(_DURABILITY, "0")
+    context.servers.sql(storage.server).set_global(FLUSH, "0")
     entries = Entries(ops.CONTROL_WRITE, storage.server, "control", _CONTROL_PER_S, 2)
     with writing(context, entries, storage.ledger_store) as progress:
         wait_under_load(context, progress, STEADY_S)
@@ -79,7 +84,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         judge=judge_durability(
             DurabilityPromise(
                 "committed transactions",
-                control=f"with {_DURABILITY} off, kill -9 of another database",
+                control=f"with {FLUSH} off, kill -9 of another database",
                 unfinished=True,
             )
         ),

@@ -9,7 +9,7 @@ from enum import StrEnum
 
 
 class Capability(StrEnum):
-    """The first six are parts of :class:`sim.backends.control.Control`."""
+    """The first seven are parts of :class:`sim.backends.control.Control`."""
 
     FAULTS = "faults"
     """Kill, stop, pause and limit containers, and store how to undo that."""
@@ -19,6 +19,8 @@ class Capability(StrEnum):
     """Add, replace and remove pods."""
     SPARE_CONTAINERS = "spare-containers"
     """Run a server's image beside the stack."""
+    POWER_LOSS = "power-loss"
+    """Restart servers on disks that can lose what was not synced."""
     POLICIES = "policies"
     """Probe the stack's pods under its network policies, and change those."""
     BARE_NETWORK = "bare-network"

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, NoReturn, Protocol, cast
 
 from sim.backends.capabilities import Capability
+from sim.backends.power_loss import VolatileDisks
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
@@ -210,6 +211,12 @@ class SpareContainers(Protocol):
         ...
 
 
+class PowerLosses(Protocol):
+    def volatile_disks(self, servers: Sequence[str]) -> VolatileDisks:
+        """Restart the servers on copies of their volumes. The caller closes the disks, and then starts the servers."""
+        ...
+
+
 class Policies(Protocol):
     def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[PodNetwork]:
         """The stack's pods, to apply policies to and to probe, plus ``extra_pods`` for the duration of the block.
@@ -228,7 +235,9 @@ class BareNetwork(Protocol):
         ...
 
 
-class Control(Inspection, Faults, PacketFaults, PodChanges, SpareContainers, Policies, BareNetwork, Protocol):
+class Control(
+    Inspection, Faults, PacketFaults, PodChanges, SpareContainers, PowerLosses, Policies, BareNetwork, Protocol
+):
     """All parts together. On a backend that lacks one, its methods raise RigError: see :func:`without`."""
 
 
@@ -237,6 +246,7 @@ PARTS: Mapping[Capability, type] = {
     Capability.PACKET_FAULTS: PacketFaults,
     Capability.POD_CHANGES: PodChanges,
     Capability.SPARE_CONTAINERS: SpareContainers,
+    Capability.POWER_LOSS: PowerLosses,
     Capability.POLICIES: Policies,
     Capability.BARE_NETWORK: BareNetwork,
 }

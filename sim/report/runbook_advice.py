@@ -14,6 +14,8 @@ from sim.topology.model import Broker
 _ANY_SERVER = {
     "kill": "A dead pod is started again by its controller: watch that it gets ready; do not delete its volume.",
     "SIGTERM": "A stopped pod comes back by itself.",
+    "power loss": "Each server recovers from its log when it starts: give it time, do not kill it again, and do not"
+    " delete its volume or lock files. Writes that got no answer may or may not be stored.",
     "pause": "A hanging pod does more harm than a stopped one: if it does not respond, delete it.",
     "partition": "Find the network fault first (policies, nodes, links).",
     "packet loss": "Look for the failing link; TCP hides loss as latency.",
@@ -30,6 +32,8 @@ _BROKER = {
     "SIGTERM": "Before you stop a node, check that it is not quorum critical.",
     "partition": "With quorum queues the majority continues; do not restart it. Auto-heal restarts the losers when the"
     " partition ends (C9).",
+    "power loss": "Start all nodes together, since each waits for its peers. Use rabbitmqctl force_boot only if one is"
+    " gone for good: it may lack confirmed messages.",
     "majorities": "As for a partition; without a majority nothing is confirmed until the network works again.",
     "latency": "Slow links cause elections: raise the clients' timeouts, do not move data.",
     "bandwidth": "Find what uses the bandwidth; publishers with confirms slow down by themselves.",

@@ -14,6 +14,7 @@ from sim.errors import Refused
 from sim.servers.clustering import Monitor, MonitorState
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
+from sim.servers.tuning import SettingValues
 
 SCRATCH = "sim_verify"
 """How the names of sim's schemas, tables, queues and keys on a user's server begin."""
@@ -45,6 +46,24 @@ class LedgerStore(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
+class Fullness:
+    """After one write of a :class:`Filler`. ``evicted``: keys, since its first. ``refused``: for lack of memory."""
+
+    added_bytes: int
+    used_bytes: int
+    evicted: int
+    refused: bool = False
+
+
+class Filler(Protocol):
+    """Fills a server's memory with keys that reach neither its log nor its replicas. Raises Unreachable or Refused."""
+
+    def add(self) -> Fullness: ...
+    def clear(self) -> None: ...
+    def close(self) -> None: ...
+
+
+@dataclass(frozen=True, slots=True)
 class LedgerAccess:
     """Ledgers on a user's server, in a table, queue, key prefix or bucket of sim's: the ``LEDGER`` of its folder."""
 
@@ -56,3 +75,7 @@ class LedgerAccess:
     """Asks the server. None where every member takes writes. Raises Unreachable or Refused."""
     ask_monitor: Callable[[Login, Monitor], MonitorState] | None = None
     """The login leads to the monitor, with the server's account. Raises Unreachable or Refused."""
+    settings: Callable[[Login], SettingValues] | None = None
+    """Reads those that bear on its durability and capacity, never a secret. Raises Unreachable or Refused."""
+    filler: Callable[[Login], Filler] | None = None
+    """For a server that keeps all its data in memory."""

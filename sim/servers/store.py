@@ -18,6 +18,7 @@ from sim.servers.container import Container, Value, text_of
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
 from sim.servers.operand import Operand
+from sim.servers.tuning import Tuning
 from sim.topology.resolved_image import ResolvedImage
 
 ONLY_TLS = "it accepts only TLS connections"
@@ -167,6 +168,7 @@ class Store:
     kept_log: Callable[[Container], KeptLog | None] = lambda _: None
     keeps_accounts: bool = False
     """It reads its ``credentials`` only when its data directory is empty."""
+    tuning: Tuning | None = None
     often_a_cache: bool = False
     """Lost writes are then a warning."""
     starts_slowly: bool = False

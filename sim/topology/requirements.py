@@ -90,6 +90,13 @@ def disruption_budget() -> Requirement:
     return Requirement("disruption budget", lambda topology: bool(topology.disruption_budgets))
 
 
+def persistent_volumes() -> Requirement:
+    return Requirement(
+        "persistent volumes in this environment",
+        is_met_in=lambda topology, name: topology.environments[name].storage == "persistentVolume",
+    )
+
+
 def binary_log() -> Requirement:
     """Databases that keep a binary log, because the environment promises recovery to a point in time."""
     return Requirement("a binary log in this environment (--env production keeps one)", is_met_in=keeps_binary_log)

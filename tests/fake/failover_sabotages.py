@@ -85,6 +85,12 @@ def drops_dead_letters(platform: FakePlatform) -> None:
     platform.broker.dead_letter = lambda *_: None  # type: ignore[method-assign]
 
 
+def does_not_sync_commits(platform: FakePlatform) -> None:
+    """Every database writes its log at each commit without syncing it, which no kill shows."""
+    for state in platform.databases.values():
+        state.variables["innodb_flush_log_at_trx_commit"] = state.booted["innodb_flush_log_at_trx_commit"] = "2"
+
+
 def loses_latest_writes(seconds: float) -> Sabotage:
     """A killed server loses the writes of its last ``seconds``, whatever its durability settings."""
 
@@ -142,6 +148,8 @@ FAILOVER_SABOTAGES: Mapping[str, Sabotage] = {
     "failover/consumer-crash-loop": doubles_delivery_limit,
     "failover/consumer-nack-loop": drops_dead_letters,
     "failover/mysql-commits": loses_latest_writes(0.5),
+    "failover/mysql-power-loss": does_not_sync_commits,
+    "failover/broker-power-loss": loses_message_with_node,
     "failover/cache-entries": loses_latest_writes(3.0),
     "failover/object-store-puts": truncates_latest_object,
     "failover/shop-orders-database": requires_every_database,

@@ -14,5 +14,6 @@ LACKS: Mapping[Capability, str] = {
         "containers of a Compose project are not stopped, changed or replaced",
     ),
     **dict.fromkeys((Capability.POLICIES, Capability.BARE_NETWORK), "a Compose project enforces no network policies"),
+    Capability.POWER_LOSS: "containers of a Compose project are not stopped, changed or replaced",
     Capability.NAMESPACED_NAMES: "Compose gives each service's short name to every namespace",
 }

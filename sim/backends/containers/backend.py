@@ -20,6 +20,9 @@ from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.resolved_image import ResolvedImage
 
+_LOOP_CONTROL = ("/dev/loop-control", "/sys/class/misc/loop-control")
+"""The first is there before the driver is loaded, and the second also where sim runs in a container."""
+
 
 class Containers(Backend):
     runtime = "docker"
@@ -27,7 +30,9 @@ class Containers(Backend):
     partial_stacks = True
 
     def lacks(self, topology: Topology) -> Mapping[Capability, str]:
-        return NO_CLUSTER
+        if any(Path(each).exists() for each in _LOOP_CONTROL):
+            return NO_CLUSTER
+        return {**NO_CLUSTER, Capability.POWER_LOSS: "this machine has no loop devices"}
 
     def others(self) -> Sequence[Backend]:
         return Kubernetes(), EmptyCluster()

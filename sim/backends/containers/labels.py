@@ -10,6 +10,7 @@ STATE = "sim.state"
 ROLE_PAUSE = "pause"
 ROLE_SERVER = "server"
 ROLE_MIGRATION = "migration"
+ROLE_ON_DISK = "on-disk"
 ROLE_BARE = "bare"
 
 

@@ -80,10 +80,12 @@ class PodContainers:
             log_config=docker.types.LogConfig(type="json-file", config=_LOG_OPTIONS),
         )
 
-    def server(self, server: ServerSpec, role: str = labels.ROLE_SERVER) -> DockerContainer:
+    def server(
+        self, server: ServerSpec, role: str = labels.ROLE_SERVER, further: Mapping[str, Any] | None = None
+    ) -> DockerContainer:
         """The server's container, or that of its migration, in the pause container's network.
 
-        Its files and environment contain the stack's secrets.
+        Its files and environment contain the stack's secrets. ``further``: more options for the engine.
         """
         name = labels.container_name(self._settings.stack_id, server.name)
         container = DockerContainer(
@@ -126,7 +128,7 @@ class PodContainers:
             container.volumes |= {str(cgroups.ROOT): {"bind": str(restarts.GROUPS), "mode": "ro"}}
         if server.container_logs:
             options["mounts"] = [self._engine_logs()]
-        return container.with_kwargs(**options)
+        return container.with_kwargs(**options, **further or {})
 
     def _engine_logs(self) -> docker.types.Mount:
         """The engine's folder of all containers, without the mounts below it.

@@ -25,6 +25,7 @@ from sim.backends.containers.pod_containers import PodContainers, PodSettings
 from sim.backends.containers.pod_names import write_pod_names
 from sim.backends.containers.pod_network import EnginePodNetwork
 from sim.backends.containers.pod_termination import terminate
+from sim.backends.containers.power_loss.stack_disks import StackDisks
 from sim.backends.containers.spare_database import spare_database
 from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.containers.stack_network import StackNetworking
@@ -149,6 +150,16 @@ class PodEngine(StackContainers):
 
     def spare_database(self, server: str) -> AbstractContextManager[MySqlDumpClient]:
         return spare_database(self._client, self._plan.server(server), self._containers.stack_labels())
+
+    def volatile_disks(self, servers: Sequence[str]) -> StackDisks:
+        image = self._plan.tools_image
+        disks = StackDisks(self, self._containers, image.reference if image else "")
+        try:
+            disks.move_onto_disks([self._plan.server(each) for each in servers])
+        except BaseException:
+            disks.close()
+            raise
+        return disks
 
     def host(self) -> HostLoad | None:
         return host_load(self._client)

@@ -26,6 +26,14 @@ _STOP_TIMEOUT_S = 5.0
 _ANSWER_TIMEOUT_S = 120.0
 _FRAME = struct.Struct(">BxxxI")
 _STDOUT = 1
+_HOST_OPTIONS: Mapping[str, Any] = {
+    "pid_mode": "host",
+    "network_mode": "host",
+    "cap_drop": ["ALL"],
+    # Needed to enter a namespace, to find it under /proc, and to add the pods' link-layer addresses in it.
+    "cap_add": ["SYS_ADMIN", "SYS_PTRACE", "NET_ADMIN"],
+    "security_opt": ["apparmor=unconfined", "seccomp=unconfined"],
+}
 
 
 class ProberConnection(Protocol):
@@ -104,7 +112,8 @@ def _write(pipe: IO[bytes] | None, line: bytes) -> None:
 class ContainerConnection:
     """The prober in a container of the tools image that sees the host's processes.
 
-    The container is removed on close, or by the sweep. ``program``: Python's arguments, for another such program.
+    The container is removed on close, or by the sweep. ``program``: Python's arguments, for another such program,
+    and ``host_options`` the engine's, for one that needs others.
     """
 
     def __init__(
@@ -113,16 +122,10 @@ class ContainerConnection:
         image: str,
         stack_labels: Mapping[str, str],
         program: Sequence[str] = PROGRAM,
+        host_options: Mapping[str, Any] = _HOST_OPTIONS,
     ) -> None:
         self._api = client.api
-        options = self._api.create_host_config(
-            pid_mode="host",
-            network_mode="host",
-            cap_drop=["ALL"],
-            # Needed to enter a namespace, to find it under /proc, and to add the pods' link-layer addresses in it.
-            cap_add=["SYS_ADMIN", "SYS_PTRACE", "NET_ADMIN"],
-            security_opt=["apparmor=unconfined", "seccomp=unconfined"],
-        )
+        options = self._api.create_host_config(**host_options)
         command = ["python3", *program]
         try:
             self._id = self._api.create_container(
@@ -136,6 +139,10 @@ class ContainerConnection:
             raise RigError("No prober could be started.", evidence=str(error)[:300], next_step="sim doctor") from error
         self._socket.settimeout(_ANSWER_TIMEOUT_S)
         self._heard = b""
+
+    @property
+    def container(self) -> str:
+        return str(self._id)
 
     def send(self, line: bytes) -> None:
         self._socket.sendall(line)

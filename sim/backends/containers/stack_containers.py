@@ -33,6 +33,8 @@ class StackContainers(ContainerView):
         self._settings = settings
         self._endpoints: dict[str, Mapping[int, Endpoint]] = {}
         self._ids: dict[str, str] = {}
+        self.substitutes: dict[str, str] = {}
+        """Server → the container that runs in place of its own for a while."""
 
     @property
     def client(self) -> docker.DockerClient:
@@ -44,7 +46,9 @@ class StackContainers(ContainerView):
 
     def _container(self, server: str) -> Container:
         try:
-            return self._client.containers.get(labels.container_name(self.stack_id, server))
+            return self._client.containers.get(
+                self.substitutes.get(server) or labels.container_name(self.stack_id, server)
+            )
         except NotFound:
             raise Unreachable(f"{server} has no container.", next_step="sim status") from None
         except (DockerException, OSError) as error:

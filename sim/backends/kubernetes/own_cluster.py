@@ -15,6 +15,7 @@ from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
+from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
 from sim.backends.kubernetes.resources import NAMESPACES, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
@@ -50,6 +51,7 @@ class OwnCluster:
         self.probe_image = PYTHON_IMAGE
         self.left_out: Mapping[Work, str] = {}
         self._client = client
+        self._running = running
         self._images = NodeImages(client, running.cluster, progress)
         self._pods = NodePods(client, running.cluster)
 
@@ -95,3 +97,7 @@ class OwnCluster:
     def cpu_s(self, pod: Object) -> float:
         usage = self._pods.group(pod).usage() if pod["spec"].get("nodeName") else None
         return usage.cpu_s if usage else 0.0
+
+    def disks_of(self, pods: Sequence[Object], container: str) -> PodDisks:
+        """For a power loss of that container's PVCs."""
+        return PodDisks(self._client, self._running, pods, container)

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from sim.backends.control import HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.backends.memory.calls import Call, unanswered
 from sim.backends.memory.network import FakePodNetwork, Flaws
+from sim.backends.memory.power_loss import FakeDisks
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
 from sim.released_names import CONTROL, also_called
@@ -246,6 +247,13 @@ class FakeControl:
         state.schemas = set(fake_mysql.SYSTEM_SCHEMAS)
         self._processes.clock.sleep_s(self._processes.boot_s)
         yield FakeDumpClient(f"spare {server}", state, self._processes)
+
+    def volatile_disks(self, servers: Sequence[str]) -> FakeDisks:
+        for server in servers:
+            self.stop(server)
+        for server in servers:
+            self.start(server)
+        return FakeDisks(self._processes, servers)
 
     def retag_image(self, server: str) -> str:
         return f"{self._processes[server].spec.image.reference}-variant"

@@ -106,6 +106,7 @@ class FakePlatform(FakeReportData):
             rng=rng,
         )
         self.processes.died.append(self._forget)
+        self.processes.lost_power.append(self._forget_unsynced)
         self.zone = zone(plan)
         self.servers: Servers = FakeServers(self)
         self.control = FakeControl(plan, self.processes, self.zone, self.servers)
@@ -129,6 +130,10 @@ class FakePlatform(FakeReportData):
     def reset(self) -> Reset:
         """Restore the state in which this platform was created."""
         return self.resets.run()
+
+    def _forget_unsynced(self, server: str) -> None:
+        if server in self.databases:
+            self.databases[server].lose_power(self.processes.clock.now_s())
 
     def _forget(self, server: str) -> None:
         """Drop the data that a crash of the server destroys."""

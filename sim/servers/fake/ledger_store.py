@@ -40,7 +40,9 @@ class FakeEntries:
             self.halves.difference_update(self.ledgers.pop(ledger, ()))
 
     def die(self, now_s: float) -> None:
-        oldest_s = now_s - self.forgets_s()
+        self.forget_since(now_s - self.forgets_s())
+
+    def forget_since(self, oldest_s: float) -> None:
         for name, ledger_store in self.ledgers.items():
             self.ledgers[name] = {entry: at_s for entry, at_s in ledger_store.items() if at_s < oldest_s}
 

@@ -66,6 +66,7 @@ class FakeProcesses:
         self.lock = threading.RLock()
         self.filters = FakeFilters({spec.name: spec.address for spec in plan.servers})
         self.died: list[Callable[[str], None]] = []
+        self.lost_power: list[Callable[[str], None]] = []
         self.came: list[Callable[[ServerSpec], None]] = []
         self.went: list[Callable[[str], None]] = []
         self._processes = {
@@ -141,6 +142,11 @@ class FakeProcesses:
         if signal not in _EXIT_CODES:
             raise RigError(f"{signal} is not modelled.", next_step=f"use one of {', '.join(_EXIT_CODES)}")
         self.end(server, _EXIT_CODES[signal])
+
+    def cut_power(self, server: str) -> None:
+        for tell in self.lost_power:
+            tell(server)
+        self.kill(server, "SIGKILL")
 
     def start(self, server: str) -> None:
         with self.lock:

@@ -8,8 +8,10 @@ from pathlib import Path
 from sim.servers.container import Container
 from sim.servers.mariadb import capacity
 from sim.servers.mysql import store as mysql
+from sim.servers.mysql import tuning
 from sim.servers.mysql.plan import DATA_PATH
 from sim.servers.store import DataDirectory, ImageRecipe, Listener, Operator, directory_of, listener_at
+from sim.servers.tuning import SettingValues
 
 _OF_MYSQL = Path(mysql.__file__).with_name("official")
 
@@ -21,6 +23,11 @@ def _listener(container: Container) -> Listener | None:
 def _data_directory(container: Container) -> DataDirectory:
     given = container.configured("datadir") or container.variable("MARIADB_DATA_DIR")
     return directory_of(container, given, DataDirectory(DATA_PATH, DATA_PATH), ("/bitnami/mariadb/data",))
+
+
+def _configured(container: Container) -> SettingValues:
+    """Unlike MySQL it has no binary log by default, and does not sync one."""
+    return {"sync_binlog": "0", **tuning.configured(container, logs_by_default=False)}
 
 
 STORE = replace(
@@ -37,6 +44,7 @@ STORE = replace(
     credentials=lambda container: mysql.credentials(container, ("MARIADB", "MYSQL")),
     data_directory=_data_directory,
     kept_log=capacity.kept_log,
+    tuning=replace(tuning.TUNING, configured=_configured),
     image=ImageRecipe(
         "mariadb",
         "mariadb",

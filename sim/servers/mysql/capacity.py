@@ -14,8 +14,8 @@ _CONNECTIONS = 151
 def variable(container: Container, name: str) -> Value | None:
     """MySQL takes a dash for each underscore, and the command line before a file."""
     spelled = name.replace("_", "[-_]")
-    given = re.findall(rf"--(?:loose[-_])?({spelled})[= ]", container.command_line)
-    names = (name, name.replace("_", "-"))
+    given = re.findall(rf"--((?:loose[-_])?{spelled})[= ]", container.command_line)
+    names = [f"{loose}{each}" for each in (name, name.replace("_", "-")) for loose in ("", "loose-", "loose_")]
     return container.option(given[-1]) if given else next(filter(None, map(container.setting, names)), None)
 
 

@@ -95,6 +95,11 @@ class FakeMySqlState:
         """
         return 1.0 if self.variables.get("innodb_flush_log_at_trx_commit") == "0" else 0.0
 
+    def lose_power(self, now_s: float) -> None:
+        """With 2 the log is written at each commit, and synced once a second."""
+        if self.variables.get("innodb_flush_log_at_trx_commit") == "2":
+            self.entries.forget_since(now_s - 1.0)
+
     def die(self, now_s: float) -> None:
         self.entries.die(now_s)
         self.variables = dict(self.booted)

@@ -12,6 +12,8 @@ from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.login import Credentials, Login
 from sim.servers.mysql import driver
 from sim.servers.mysql.ledger_store import MySqlLedgerStore
+from sim.servers.mysql.tuning import REPORTED
+from sim.servers.tuning import SettingValues
 
 _NOT_THERE = frozenset({"1049", "1146"})
 """No such schema, no such table."""
@@ -101,4 +103,10 @@ def _is_replica(login: Login) -> bool:
         return str(driver.fetch(login.server, connection, "SELECT @@global.read_only")[0][0]) not in {"0", "OFF"}
 
 
-LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, _is_replica)
+def _settings(login: Login) -> SettingValues:
+    statement = f"SHOW GLOBAL VARIABLES WHERE Variable_name IN ({', '.join(['%s'] * len(REPORTED))})"
+    with closing(_connect(login)) as connection:
+        return {str(name): str(value) for name, value in driver.fetch(login.server, connection, statement, REPORTED)}
+
+
+LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code not in _ABOUT_THE_SESSION, _is_replica, settings=_settings)

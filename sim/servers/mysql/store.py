@@ -12,6 +12,7 @@ from sim.servers.login import Credentials
 from sim.servers.mysql import capacity
 from sim.servers.mysql.clustering import CLUSTERING
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
+from sim.servers.mysql.tuning import FLUSH, TUNING
 from sim.servers.store import (
     DataDirectory,
     Durability,
@@ -60,8 +61,7 @@ def _data_directory(container: Container) -> DataDirectory:
 
 
 def _durability(container: Container, _pod: Pod) -> Durability:
-    names = ("innodb-flush-log-at-trx-commit", "innodb_flush_log_at_trx_commit")
-    if not any(text_of(container.configured(name)) == "0" for name in names):
+    if TUNING.configured(container).get(FLUSH) != "0":
         return Durability()
     why = "with innodb_flush_log_at_trx_commit=0 a commit is acknowledged before it is written"
     return Durability(lost_in_crash=Setting(why, "Set innodb_flush_log_at_trx_commit to 1."))
@@ -103,6 +103,7 @@ STORE = Store(
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     keeps_accounts=True,
+    tuning=TUNING,
     starts_slowly=True,
     is_database=True,
     clustering=CLUSTERING,

@@ -20,6 +20,7 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
+from sim.servers.tuning import Tuning, Unsynced
 
 SCRATCH_BUCKET = "sim-verify"
 _PORT = 9000
@@ -52,6 +53,14 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/minio/data", DATA_PATH))
 
 
+_RENAMES = Unsynced(
+    "renames that it does not sync",
+    "Add dirsync to the mountOptions of its StorageClass, or accept this finding if it may lose that much.",
+    "the objects that the file system's journal does not have yet, at most 5 s on ext4",
+    is_default=True,
+)
+"""MinIO syncs an object's data, but not the directory into which it then moves the object."""
+
 STORE = Store(
     name="object-store",
     title="the object store",
@@ -65,6 +74,7 @@ STORE = Store(
     listener=_listener,
     credentials=_credentials,
     data_directory=_data_directory,
+    tuning=Tuning(lambda _: {}, lambda _: (_RENAMES,)),
     ledger=Ledger(__package__, "objects", "uploads", f"the bucket {SCRATCH_BUCKET}"),
     # Manifests run MinIO's own command line, which the single store's stand-in does not have.
     image=ImageRecipe(

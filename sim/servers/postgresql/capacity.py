@@ -14,7 +14,7 @@ _SEGMENT_BYTES = 16 * MIB
 def parameter(container: Container, name: str) -> Value | None:
     """From ``-c name=value``, ``--name=value`` or a configuration file."""
     given = re.findall(rf"(?:^|\s)-c\s*['\"]?{name}=([^\s'\"]+)", container.command_line)
-    return Value(given[-1]) if given else container.configured(name)
+    return Value(given[-1]) if given else container.configured(name) or container.option(name.replace("_", "-"))
 
 
 def connection_limit(container: Container) -> ConnectionLimit:

@@ -16,6 +16,8 @@ from sim.servers.container import text_of
 from sim.servers.ledger_store import SCRATCH, LedgerAccess
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
+from sim.servers.postgresql.tuning import REPORTED
+from sim.servers.tuning import SettingValues
 
 _TIMEOUT_S = 5.0
 _NO_TABLE, _NO_HOST_ENTRY = "42P01", "28000"
@@ -118,4 +120,9 @@ def _is_replica(login: Login) -> bool:
         return bool(ledger.run("SELECT pg_is_in_recovery()")[0][0])
 
 
-LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code.startswith(_DAMAGE), _is_replica)
+def _settings(login: Login) -> SettingValues:
+    with closing(_Ledger(login, "")) as ledger:
+        return {name: str(ledger.run("SELECT current_setting(:name)", name=name)[0][0]) for name in REPORTED}
+
+
+LEDGER = LedgerAccess(_Ledger, lambda refusal: refusal.code.startswith(_DAMAGE), _is_replica, settings=_settings)

@@ -12,6 +12,7 @@ from sim.servers.login import Credentials
 from sim.servers.postgresql import capacity
 from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
+from sim.servers.postgresql.tuning import TUNING
 from sim.servers.store import (
     DataDirectory,
     Durability,
@@ -25,6 +26,7 @@ from sim.servers.store import (
     directory_of,
     listener_at,
 )
+from sim.servers.tuning import is_off
 from sim.topology.resolved_image import ResolvedImage
 
 _HOME = "/var/lib/postgresql"
@@ -77,7 +79,7 @@ def _data_directory(container: Container) -> DataDirectory:
 
 
 def _durability(container: Container, _pod: Pod) -> Durability:
-    if text_of(parameter(container, "synchronous_commit")).lower() not in {"off", "false", "no", "0"}:
+    if not is_off(text_of(parameter(container, "synchronous_commit"))):
         return Durability()
     why = "with synchronous_commit=off a commit is acknowledged before it is written"
     return Durability(lost_in_crash=Setting(why, "Set synchronous_commit to on."))
@@ -110,6 +112,7 @@ STORE = Store(
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
     keeps_accounts=True,
+    tuning=TUNING,
     is_database=True,
     clustering=CLUSTERING,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),

@@ -10,6 +10,7 @@ from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.redis import capacity
 from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
+from sim.servers.redis.tuning import TUNING
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -117,6 +118,7 @@ STORE = Store(
     durability=_durability,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
+    tuning=TUNING,
     often_a_cache=True,
     clustering=CLUSTERING,
     ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),

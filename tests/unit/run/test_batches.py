@@ -12,7 +12,7 @@ import pytest
 
 from scenarios import SCENARIOS
 from sim.backends.containers.backend import Containers
-from sim.backends.interface import NewStack, ShowStartup, StackRequest
+from sim.backends.interface import NO_CLUSTER, NewStack, ShowStartup, StackRequest
 from sim.backends.memory.backend import Memory
 from sim.backends.preparing import Say, StackOptions, read_topology_file
 from sim.backends.table import BACKENDS
@@ -39,10 +39,13 @@ _FILE = read_topology_file(None)
 
 
 class _WithoutEngine(Containers):
-    """Has every image, and memory for this many stacks."""
+    """Has every image, loop devices, and memory for this many stacks."""
 
     def __init__(self, room: int) -> None:
         self._room = room
+
+    def lacks(self, *_: Any) -> Any:
+        return NO_CLUSTER
 
     def missing_images(self, *_: Any) -> dict[str, RigError]:
         return {}
@@ -71,12 +74,14 @@ def test_whole_run_tries_every_claim_once() -> None:
     assert [(type(b.place.backend).__name__, b.place.options.environment, b.main) for b in batches] == [
         ("_WithoutEngine", "development", True),
         ("_WithoutEngine", "development", False),
+        ("_WithoutEngine", "staging", False),
         ("_WithoutEngine", "production", False),
         ("Kubernetes", "development", False),
         ("Kubernetes", "staging", False),
         ("EmptyCluster", "development", False),
     ]
-    main, clusters, with_binary_log, *_ = batches
+    main, clusters, with_volumes, with_binary_log, *_ = batches
+    assert _kinds(with_volumes.stacks[0].plan) == {"mysql", "rabbitmq"}
     assert not [kind for kind in _kinds(main.stacks[-1].plan) if kind.endswith(("-cluster", "-router"))]
     assert all(scenario.own_stack for scenario in clusters.scenarios)
     assert _kinds(with_binary_log.stacks[0].plan) == {"mysql", "object-store"}

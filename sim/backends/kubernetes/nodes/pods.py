@@ -114,6 +114,10 @@ class NodePods:
         held = f"touch {_hold(pod, status)} && " if hold else ""
         self._run(pod, f'{held}{_RUNTIME} kill "$@"', container_id(status), signal)
 
+    def hold(self, pod: Object, status: Object) -> None:
+        """As :meth:`signal` does, for a container that something else ends."""
+        self._run(pod, f"touch {_hold(pod, status)}")
+
     def release(self, pod: Object, status: Object) -> None:
         self._run(pod, f"rm -f {_hold(pod, status)}")
 

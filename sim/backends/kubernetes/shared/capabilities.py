@@ -19,6 +19,7 @@ LACKS: Mapping[Capability, str] = {
     **dict.fromkeys(
         (Capability.CLUSTER, Capability.EMPTY_CLUSTER), "it needs a cluster of sim's own: leave out --context"
     ),
+    Capability.POWER_LOSS: "it cuts the power of volumes, and these are yours",
     Capability.PLANNED_SERVERS: "it is not made for a cluster, where your manifests configure servers and names",
     Capability.EVERY_SERVER: "it expects every documented server, and sim sees only some namespaces",
     Capability.USAGE: "it measures the machine under the servers, which sim does not see",

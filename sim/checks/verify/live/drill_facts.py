@@ -24,6 +24,10 @@ class DrillFacts:
     judges_recovery: bool = True
     is_routine: bool = False
     judges_writes: bool = True
+    drops_unsynced: bool = False
+    """The volumes lose what was not synced."""
+    caveat: str = ""
+    """What it does not show when no write was lost."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -60,7 +60,7 @@ class Drill:
         ledger = STORES[kind].ledger
         if ledger is None or not only(self.seen, ledger_ops.WRITE):
             return None
-        within_s = 0.0 if self.facts.replaces_pod else ledger.crash_loss_s
+        within_s = 0.0 if self.facts.replaces_pod or self.facts.drops_unsynced else ledger.crash_loss_s
         findings = Findings()
         check_durability(DurabilityPromise(ledger.entries, "a ledger was emptied", within_s), self.seen, findings)
         # That the server did not come back is a result of its own, and no loss.

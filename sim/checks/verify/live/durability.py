@@ -21,7 +21,7 @@ WRITES_LOST = Rule(
     Step.SURVIVES,
     Severity.CRITICAL,
     "Acknowledged writes are lost",
-    promise="Acknowledged writes survive",
+    promise="Acknowledged writes survive the drills that ran",
 )
 NOT_SHARED = Rule(
     "replicas-diverge",
@@ -65,7 +65,7 @@ def judge_ledger(
             found = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
             # A server that did not come back has a result for that, and needs none for what is therefore not known.
             if found and (found.failures or drill.healed.outcome is Outcome.OK):
-                yield _drill(server, drill, found, details | {"aspect": drill.name}, subjects)
+                yield judge_drill(server, drill, found, details, subjects)
 
 
 def not_drilled(server: Server, why: str, subjects: Subjects) -> Result:
@@ -89,8 +89,9 @@ def predicted_loss(server: Server, subjects: Subjects) -> Result | None:
     )
 
 
-def _drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
+def judge_drill(server: Server, drill: Drill, found: Findings, details: Details, subjects: Subjects) -> Result:
     subject, numbers, what = str(server.workload.id), found.numbers, server.store.ledger and server.store.ledger.entries
+    details = details | {"aspect": drill.name}
     details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms", "rto_ms") if key in numbers}
     when = drill.facts.when
     roles = [f"its primary afterwards: {each.detail['primary']}" for each in only(drill.seen, ops.PRIMARY)]
@@ -108,7 +109,8 @@ def _drill(server: Server, drill: Drill, found: Findings, details: Details, subj
     if found.inconclusive:
         return WRITES_LOST.unknown(subject, f"Not known for when {when}.", *found.inconclusive, **details)
     message = f"{numbers['acknowledged']:.0f} {what} acknowledged and {numbers['lost']:.0f} lost when {when}."
-    return WRITES_LOST.passed(subject, message, *found.notes, *roles, **details)
+    evidence = [*found.notes, *roles, *[drill.injected.detail["evidence"]] * drill.facts.drops_unsynced]
+    return WRITES_LOST.passed(subject, f"{message} {drill.facts.caveat}".strip(), *evidence, **details)
 
 
 def _storage(server: Server) -> str:

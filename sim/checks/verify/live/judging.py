@@ -16,8 +16,10 @@ from sim.checks.verify.live.fast import judge_fast
 from sim.checks.verify.live.full_stop import judge_full_stop
 from sim.checks.verify.live.isolated import judge_isolated
 from sim.checks.verify.live.left_out import left_out
+from sim.checks.verify.live.memory import judge_memory
 from sim.checks.verify.live.needs import judge_needs
 from sim.checks.verify.live.partition import judge_partition
+from sim.checks.verify.live.power_loss import judge_power_loss
 from sim.checks.verify.live.queues import judge_queues
 from sim.checks.verify.live.reconnects import judge_reconnects
 from sim.checks.verify.live.replica_writes import judge_replica_writes
@@ -45,6 +47,8 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_partition,
     judge_queues,
     judge_replica_writes,
+    judge_power_loss,
+    judge_memory,
 )
 """The checks of step 5. Each gets what all drills have recorded, and how the workloads started."""
 

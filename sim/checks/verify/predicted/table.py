@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterable, Sequence
 
 from sim.checks.verify.predicted.connection_pools import connection_pool_results
 from sim.checks.verify.predicted.failover import predict_failover
+from sim.checks.verify.predicted.flush import predict_unsafe_flush
 from sim.checks.verify.predicted.liveness import predict_cascades
 from sim.checks.verify.predicted.log_retention import log_retention_results
+from sim.checks.verify.predicted.memory import predict_outgrown_limit
 from sim.checks.verify.predicted.ordered_start import predict_ordered_start
 from sim.checks.verify.predicted.partitions import predict_partitions
 from sim.checks.verify.predicted.queues import predict_queues
@@ -31,4 +33,6 @@ PREDICTIONS: Sequence[Callable[[Inventory], Iterable[Result]]] = (
     predict_partitions,
     predict_queues,
     predict_replica_writes,
+    predict_unsafe_flush,
+    predict_outgrown_limit,
 )

@@ -50,6 +50,8 @@ class Attempt:
     targets: Sequence[Target]
     check: Callable[[], None]
     undos: dict[ObjectId, Undo] = field(default_factory=dict)
+    held: dict[ObjectId, object] = field(default_factory=dict)
+    """What ``Drill.prepare`` leaves to the drill's other functions."""
 
     @property
     def workloads(self) -> list[Workload]:
@@ -109,10 +111,13 @@ class Drill:
     suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
     spares: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
     aim: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
+    prepare: Callable[[Attempt], None] | None = None
+    """Runs before the ledger begins."""
     inject: Callable[[Attempt], Hits]
     restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
     in_two_turns: bool = False
     writes_per_s: float = 5.0
+    """With 0 it has no ledger."""
 
 
 def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.permissions import IN_PODS, Disruption
 from sim.backends.kubernetes.probing import killing
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.backends.kubernetes.resources import Object, name_of
 from sim.checks.verify.live.drill_facts import DrillFacts, Reason
 from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, hit_each
+from sim.run.verify.drills.restarts import have_restarted
 from sim.run.verify.drills.survey import READ_PDBS, Survey
 
 
@@ -21,21 +20,13 @@ def _shares_processes(_survey: Survey, workload: Workload) -> Reason | None:
 
 def _kill(attempt: Attempt) -> Hits:
     platform = attempt.platform
-    containers = {each.workload.id: each.container.name for each in reversed(platform.real_servers())}
+    servers = {each.workload.id: each for each in reversed(platform.real_servers())}
 
     def hit(workload: Workload, pod: Object) -> Hit:
-        container, cluster = containers[workload.id], platform.cluster
-
-        def restarts(pods: Sequence[Object]) -> int:
-            same = (each for each in pods if uid_of(each) == uid_of(pod))
-            states = (state for each in same for state in each["status"]["containerStatuses"])
-            return sum(state["restartCount"] for state in states if state["name"] == container)
-
-        ago_s = killing.kill(cluster.api, pod, container, cluster.probe_image)
+        server, cluster = servers[workload.id], platform.cluster
+        ago_s = killing.kill(cluster.api, pod, server.container.name, cluster.probe_image)
         began_s = platform.recorder.clock.now_s() - ago_s
-        return Hit(
-            began_s, f"{name_of(pod)} was killed", lambda: restarts(platform.view.pods(workload)) > restarts([pod])
-        )
+        return Hit(began_s, f"{name_of(pod)} was killed", have_restarted(platform.view, server, [pod]))
 
     return hit_each(attempt, hit)
 
@@ -45,7 +36,11 @@ DRILL = Drill(
     option="kill",
     permissions=Disruption("kill a container", (*IN_PODS, *READ_PDBS)),
     effect=Effect.DISRUPTS_PODS,
-    facts=DrillFacts("its process was killed", replaces_pod=False),
+    facts=DrillFacts(
+        "its process was killed",
+        replaces_pod=False,
+        caveat="A kill keeps the page cache, so this says nothing about a power loss.",
+    ),
     does="Kills the server, from an ephemeral container",
     undo="the kubelet restarts it",
     suits=lambda survey, workload: survey.server_of(workload) is not None,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.backends.kubernetes.permissions import Disruption
-from sim.run.verify.drills import delete, drain, full_stop, kill, partition, rollout
+from sim.run.verify.drills import delete, drain, full_stop, kill, memory, partition, power_loss, rollout
 from sim.run.verify.drills.drill import Drill
 
 DRILLS = (
@@ -15,6 +15,8 @@ DRILLS = (
     rollout.DRILL,
     partition.DRILL,
     full_stop.DRILL,
+    memory.DRILL,
+    power_loss.DRILL,
 )
 
 

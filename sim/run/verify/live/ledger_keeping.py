@@ -23,6 +23,7 @@ from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
 from sim.run.verify.live.queues import imitate_queues
 from sim.run.verify.live.recording import Recorder
+from sim.run.verify.live.settings import record_settings
 from sim.run.verify.live.stores import backends_of
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -66,6 +67,7 @@ class Ledgers:
                 self.usable[server.workload.id] = server
                 self._clustered[server.workload.id] = clustered = Clustered(self.platform, server, self.stopping)
                 clustered.before_drills(recorder)
+                record_settings(self.platform, recorder, server)
                 if self.consent is not None:  # entries of a run that was killed would count as never written
                     with suppress(SimError):  # the control has shown whether a ledger can be emptied
                         self.remove(server)

@@ -192,6 +192,10 @@ class _Run:
         """Returns the workloads that have recovered."""
         platform, recorder, workloads, recovered = self.platform, attempt.recorder, attempt.workloads, set[ObjectId]()
         try:
+            if drill.prepare:  # for the programs, that is where the fault begins
+                poll(watch.requests.has_baseline, recorder.clock, deadline_s=_ANSWERED_S)
+                watch.fault_begins()
+                drill.prepare(attempt)
             recovery, causes = self._disturb(drill, attempt, watch)
             for workload in workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
@@ -199,7 +203,7 @@ class _Run:
             self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
             with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
                 self.ledgers.take_inventories(
-                    recorder, [each.id for each in workloads if platform.view.ready_pods(each)]
+                    recorder, [each.id for each in workloads if drill.writes_per_s and platform.view.ready_pods(each)]
                 )
         finally:
             with platform.cluster.cleaning_up():
@@ -222,7 +226,8 @@ class _Run:
             attempt.check()
             for workload in workloads:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
-            watch.fault_begins()
+            if watch.fault_s is None:
+                watch.fault_begins()
             recovery = _Recovery(platform, drill.inject(attempt), answers, others)
             watch.hit = [known for known, hit in recovery.hits.items() if not hit.refusal]
             causes = {known: hit.gave_up for known, hit in recovery.hits.items() if hit.gave_up}
@@ -238,7 +243,7 @@ class _Run:
         platform, server = self.platform, self.ledgers.usable.get(workload.id)
         port = None if server else answering_port(platform, workload)
         running = [load.enter_context(sampling(platform, recorder, workload, port))]
-        if server is not None:
+        if server is not None and drill.writes_per_s:
             name = self.ledgers.name(server, recorder.part)
             entries = Entries(ledger_ops.WRITE, str(workload.id), name, drill.writes_per_s)
             running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))

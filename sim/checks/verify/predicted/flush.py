@@ -1,0 +1,43 @@
+"""A server that is configured to acknowledge writes before they are on disk."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.result import Details, Result, Rule, Severity, Step
+from sim.servers.tuning import Unsynced
+
+UNSAFE_FLUSH = Rule(
+    "unsafe-flush",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "Writes are acknowledged before they are on disk",
+    promise="Servers sync a write before they acknowledge it",
+)
+
+
+def predict_unsafe_flush(inventory: Inventory) -> Iterator[Result]:
+    """Not for a server that loses its data with its pod anyway."""
+    for server in inventory.servers:
+        tuning = server.store.tuning
+        if tuning is None or server.has_no_persistent_volume or not server.workload.replicas:
+            continue
+        if found := [each for each in tuning.unsynced(tuning.configured(server.container)) if not each.is_default]:
+            message = f"With {named(found)}, {server.store.title} loses acknowledged writes in a power loss."
+            yield UNSAFE_FLUSH.failed(server.workload.id, message, *at_stake(found), **to_fix(server, found, inventory))
+
+
+def named(found: Sequence[Unsynced]) -> str:
+    return " and ".join(each.setting for each in found)
+
+
+def at_stake(found: Sequence[Unsynced]) -> list[str]:
+    unbounded = "any write, and can leave its files corrupt"
+    return [f"with {each.setting} a power loss can take {each.window or unbounded}" for each in found]
+
+
+def to_fix(server: Server, found: Sequence[Unsynced], inventory: Inventory) -> Details:
+    place = inventory.locate(server.workload.id, *server.container.path)
+    return {"place": place, "mend": " ".join(each.fix for each in found)}

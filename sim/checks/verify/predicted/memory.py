@@ -1,0 +1,58 @@
+"""A server that keeps its data in memory, and whose own bound is not below its container's limit."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sim.manifests.audit.limit_ranges import quantity
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.result import Details, Result, Rule, Severity, Step
+from sim.servers.tuning import MemoryBound
+
+OUTGROWS_LIMIT = Rule(
+    "cache-outgrows-limit",
+    Step.ACCEPTED,
+    Severity.WARNING,
+    "A cache is OOM-killed instead of evicting",
+    promise="A full cache stays within its memory limit",
+)
+_LIMIT = ("resources", "limits", "memory")
+_ADVISED_SHARE = 0.6
+_MIB = 2**20
+
+
+def predict_outgrown_limit(inventory: Inventory) -> Iterator[Result]:
+    for server in inventory.servers:
+        tuning, limit_bytes = server.store.tuning, memory_limit_bytes(server)
+        if tuning is None or not server.known_image or not server.workload.replicas:  # its image may set a bound
+            continue
+        bound = tuning.memory_bound(tuning.configured(server.container))
+        if bound and outgrows(bound, limit_bytes):
+            message = f"{server.store.title} has {compared(bound, limit_bytes)}: it is OOM-killed once it is full."
+            yield OUTGROWS_LIMIT.failed(server.workload.id, message, **to_fix(server, bound, limit_bytes, inventory))
+
+
+def memory_limit_bytes(server: Server) -> int:
+    """0 without one."""
+    return int(quantity(at(server.container.spec, *_LIMIT)) or 0)
+
+
+def outgrows(bound: MemoryBound, limit_bytes: int) -> bool:
+    return limit_bytes > 0 and not 0 < bound.size_bytes < limit_bytes
+
+
+def mebibytes(size_bytes: float) -> str:
+    return f"{size_bytes / _MIB:.0f}Mi"
+
+
+def compared(bound: MemoryBound, limit_bytes: int) -> str:
+    own = f"{bound.setting} {mebibytes(bound.size_bytes)}" if bound.size_bytes else f"no {bound.setting}"
+    return f"a memory limit of {mebibytes(limit_bytes)} and {own}"
+
+
+def to_fix(server: Server, bound: MemoryBound, limit_bytes: int, inventory: Inventory) -> Details:
+    advised_bytes = _ADVISED_SHARE * min(limit_bytes, bound.size_bytes or limit_bytes)
+    place = inventory.locate(server.workload.id, *server.container.path, *_LIMIT)
+    return {"place": place, "mend": bound.fix.format(max(1, int(advised_bytes / _MIB)))}

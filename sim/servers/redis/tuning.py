@@ -1,0 +1,51 @@
+"""When Redis syncs its append-only file, and how much memory it allows itself."""
+
+from __future__ import annotations
+
+import re
+
+from sim.servers.container import Container, text_of
+from sim.servers.tuning import MemoryBound, SettingValues, Tuning, Unsynced
+
+_SIZE = re.compile(r"(\d+)(?:b?|([kmg])(b?))", re.IGNORECASE)
+_MAY_SET_MAXMEMORY = re.compile(r"^[^#\n]*max_?memory(?![-_a-z])|(?:^\s*|--)include\s", re.MULTILINE | re.IGNORECASE)
+_ALWAYS = "Set appendfsync to always, or accept this finding if it may lose that much."
+
+
+def _configured(container: Container) -> SettingValues:
+    names = ("appendonly", "appendfsync", "maxmemory", "maxmemory-policy")
+    values = {name: value for name in names if (value := text_of(container.configured(name)))}
+    variables = (f"{name} {text_of(value)}" for name, value in container.variables.items())
+    text = "\n".join((container.command_line, *map(text_of, container.files.values()), *variables))
+    if not container.has_unread_settings and not _MAY_SET_MAXMEMORY.search(text):
+        values["maxmemory"] = "0"
+    return values
+
+
+def _unsynced(settings: SettingValues) -> list[Unsynced]:
+    """Without an append-only file a crash loses writes too, and that has a rule of its own."""
+    if settings.get("appendonly", "no").lower() != "yes":
+        return []
+    match settings.get("appendfsync", "everysec").lower():
+        case "everysec":
+            window = "the writes of the last 1 to 2 s"
+            return [Unsynced("appendfsync everysec", _ALWAYS, window, is_default=True, tears_its_log=True)]
+        case "no":
+            window = "what the kernel has not written back, usually 30 s"
+            return [Unsynced("appendfsync no", "Set appendfsync to always or everysec.", window, tears_its_log=True)]
+    return []
+
+
+def _memory_bound(settings: SettingValues) -> MemoryBound | None:
+    """``1k`` is 1000 bytes, and ``1kb`` 1024."""
+    size = _SIZE.fullmatch(settings.get("maxmemory", ""))
+    if size is None:
+        return None
+    unit_bytes = (1024 if size[3] else 1000) ** ("kmg".index(size[2].lower()) + 1) if size[2] else 1
+    evicts = settings.get("maxmemory-policy", "noeviction").lower() != "noeviction"
+    policy = "" if evicts else ", with --maxmemory-policy allkeys-lru if it is a cache"
+    fix = f"Start it with --maxmemory {{}}mb or less{policy}: buffers, fragmentation and snapshots need the rest."
+    return MemoryBound("maxmemory", int(size[1]) * unit_bytes, evicts, fix)
+
+
+TUNING = Tuning(_configured, _unsynced, _memory_bound)

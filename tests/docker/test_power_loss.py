@@ -1,0 +1,167 @@
+"""A real power loss and a really full cache: in ``sim verify``, and on a stack that has to outlive them."""
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from sim.backends.containers import labels
+from sim.backends.containers.engine import connect
+from sim.clock import SystemClock
+from sim.support.waiting import poll
+from tests.docker.deadlines import DEADLINE_S
+from tests.docker.judged_again import assert_judged_alike
+from tests.docker.kept import SIM, kept_stack
+
+_PASSWORD = "opens-nothing-41c7"
+_MYSQL = ("mysql:8.0", 3306, "/var/lib/mysql", {"MYSQL_ROOT_PASSWORD": _PASSWORD})
+_MARIADB = ("mariadb:11", 3306, "/var/lib/mysql", {"MARIADB_ROOT_PASSWORD": _PASSWORD})
+_POSTGRES = ("postgres:16", 5432, "/var/lib/postgresql/data", {"POSTGRES_PASSWORD": _PASSWORD})
+_REDIS = ("redis:7", 6379, "/data", {})
+_RABBITMQ = (
+    "rabbitmq:3.12",
+    5672,
+    "/var/lib/rabbitmq",
+    {"RABBITMQ_DEFAULT_USER": "shop", "RABBITMQ_DEFAULT_PASS": _PASSWORD},
+)
+_MINIO = ("minio/minio", 9000, "/data", {"MINIO_ROOT_USER": "shop", "MINIO_ROOT_PASSWORD": _PASSWORD})
+_SERVERS = {
+    "mysql": (_MYSQL, ""),
+    "mysql-binlog": (_MYSQL, "--sync-binlog=0"),
+    "mariadb": (_MARIADB, ""),
+    "mariadb-late": (_MARIADB, "--innodb-flush-log-at-trx-commit=2 --innodb-flush-log-at-timeout=600"),
+    "postgres": (_POSTGRES, ""),
+    "postgres-never": (_POSTGRES, "-c fsync=off"),
+    "redis": (_REDIS, "--appendonly yes --appendfsync always --maxmemory 32mb --maxmemory-policy allkeys-lru"),
+    "redis-never": (_REDIS, "--appendonly yes --appendfsync no --maxmemory 96mb --maxmemory-policy allkeys-lru"),
+    "redis-refusing": (_REDIS, "--maxmemory 32mb"),
+    "rabbitmq": (_RABBITMQ, ""),
+    "minio": (_MINIO, "server /data"),
+}
+_STACK = "power-loss"
+
+
+def _objects(name):
+    (image, port, directory, variables), arguments = _SERVERS[name]
+    container = {
+        "name": "server",
+        "image": image,
+        "args": arguments.split(),
+        "env": [{"name": key, "value": value} for key, value in variables.items()],
+        "ports": [{"containerPort": port}],
+        "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
+        "resources": {"limits": {"memory": "96Mi"}} if name.startswith("redis") else {},
+        "volumeMounts": [{"name": "data", "mountPath": directory, "subPath": "own" * name.startswith("postgres")}],
+    }
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    spec = {
+        "serviceName": "store",
+        "selector": {"matchLabels": {"app": "store"}},
+        "template": {"metadata": {"labels": {"app": "store"}}, "spec": {"containers": [container]}},
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+    }
+    metadata = {"name": "store", "namespace": name}
+    yield {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec}
+    service = {"selector": {"app": "store"}, "ports": [{"port": port}]}
+    yield {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": service}
+
+
+def _loop_devices():
+    return {each.parts[3] for each in Path("/sys/block").glob("loop*/loop/backing_file")}
+
+
+def _are_gone(before):
+    return poll(lambda: _loop_devices() <= before, SystemClock(), deadline_s=DEADLINE_S)
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory):
+    """By a server's name and a rule. One cluster for all: its start takes longer than a drill."""
+    folder, before = tmp_path_factory.mktemp("power"), _loop_devices()
+    objects = json.loads(json.dumps([each for name in _SERVERS for each in _objects(name)]))
+    (folder / "stores.yaml").write_text(yaml.safe_dump_all(objects))
+    command = [*SIM, "verify", str(folder / "stores.yaml"), "--no-topology", "--no-server", "--only", "1,3,5", "--json"]
+    command += ["--drills", "power-loss,memory", "--report", str(folder / "reports")]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.stdout, done.stderr
+    assert _are_gone(before)
+    assert_judged_alike(folder / "reports" / "latest", done.returncode, _PASSWORD)
+    results = json.loads(done.stdout)["results"]
+    return lambda name, rule: [e for e in results if (e["subject"], e["rule"]) == (f"StatefulSet {name}/store", rule)]
+
+
+@pytest.mark.parametrize("name", ["mysql", "mariadb", "postgres", "redis", "rabbitmq"])
+def test_a_server_that_syncs_loses_nothing(found, name):
+    (kept,) = found(name, "writes-lost")
+    assert (kept["status"], kept["aspect"], kept["numbers"]["lost"]) == ("PASS", "power lost", 0)
+    assert "an unsynced one was lost" in " ".join(kept["evidence"])
+    assert {each["status"] for each in found(name, "unsafe-flush")} <= {"PASS"}
+
+
+@pytest.mark.parametrize(
+    ("name", "severity"),
+    [
+        ("mysql-binlog", "warning"),
+        ("mariadb-late", "warning"),
+        ("redis-never", "warning"),
+        ("postgres-never", "critical"),
+    ],
+)
+def test_one_that_does_not_has_one_finding_with_the_count(found, name, severity):
+    (lost,) = found(name, "unsafe-flush")
+    assert (lost["status"], lost["severity"]) == ("FAIL", severity)
+    assert 0 < lost["numbers"]["lost"] < lost["numbers"]["acknowledged"]
+    assert found(name, "writes-lost") == []
+
+
+def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_back(found):
+    (evicting,), (refusing,), (killed,) = (
+        found(name, "cache-outgrows-limit") for name in ("redis", "redis-refusing", "redis-never")
+    )
+    assert (evicting["status"], refusing["status"], killed["status"]) == ("PASS", "PASS", "FAIL")
+    assert evicting["numbers"]["evicted"] > 0
+    assert "refused" in refusing["message"]
+    assert (killed["severity"], "OOM-killed after" in killed["message"]) == ("error", True)
+    assert [each["status"] for each in found("redis-never", "does-not-recover")] == ["PASS"]
+
+
+@pytest.fixture(scope="module")
+def stack(tmp_path_factory):
+    options = ("--env", "staging", "--only", "questions-service-mysql,contacts-service-mysql")
+    with kept_stack(tmp_path_factory.mktemp("state"), _STACK, *options) as started:
+        yield started
+
+
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL, None], ids=["ctrl-c", "kill", "to its end"])
+def test_a_kept_stack_has_its_data_and_no_disk_however_the_drill_ends(stack, tmp_path, ending):
+    client, before, servers = connect(), _loop_devices(), stack.plan.of_kind("mysql")
+    ours, on_disk = f"{labels.STACK}={_STACK}", f"{labels.ROLE}={labels.ROLE_ON_DISK}"
+
+    def parts():
+        containers = {each["Id"]: each["State"] for each in client.api.containers(all=True, filters={"label": ours})}
+        return containers, {each.name for each in client.volumes.list(filters={"label": ours})}
+
+    def ledger(server):
+        return stack.servers.sql(server.name).ledger_store(server.facts["schema"], f"kept_{ending and int(ending)}")
+
+    at_first = parts()
+    assert [ledger(each).write("mine").outcome for each in servers] == ["OK", "OK"]
+    command = [*SIM, "run", "failover/mysql-power-loss", "--reuse", "--stack", _STACK, "--report", str(tmp_path)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
+        if ending:
+            running = {"label": [ours, on_disk]}
+            assert poll(lambda: len(client.api.containers(filters=running)) == 2, SystemClock(), deadline_s=DEADLINE_S)
+            assert _loop_devices() - before
+            run.send_signal(ending)
+        said = run.communicate()[0]
+    assert run.returncode == {signal.SIGINT: 130, signal.SIGKILL: -9, None: 0}[ending], said
+    assert poll(lambda: parts() == at_first, SystemClock(), deadline_s=DEADLINE_S), parts()
+    assert _are_gone(before)
+    for each in servers:
+        stack.wait_ready(each.name)
+        assert ledger(each).inventory() == {"mine": True}
