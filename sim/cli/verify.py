@@ -269,6 +269,8 @@ def _chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, .
                 f"The drill {name} runs only on a cluster of sim's own: it could harm yours.",
                 next_step=f"leave out --context, or choose among {', '.join(n for n in known if known[n].permissions)}",
             )
+    if "upgrade" in names and not given["against"]:
+        raise BadInput("The drill upgrade needs an old side.", next_step="--against REVISION, or --against PATH")
     return names
 
 

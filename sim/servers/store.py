@@ -166,6 +166,8 @@ class Store:
     durability: Callable[[Container, Pod], Durability] = lambda _container, _pod: Durability()
     connection_limit: Callable[[Container], ConnectionLimit | None] = lambda _: None
     kept_log: Callable[[Container], KeptLog | None] = lambda _: None
+    data_version: Callable[[Container], int | None] = lambda _: None
+    """It starts only on a data directory of the same number. None: not known, or it converts the directory itself."""
     keeps_accounts: bool = False
     """It reads its ``credentials`` only when its data directory is empty."""
     tuning: Tuning | None = None

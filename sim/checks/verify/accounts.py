@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from urllib.parse import unquote
 
 from sim.manifests.discover.inventory import Inventory
@@ -13,6 +13,8 @@ from sim.manifests.read.values import entries, mapping
 from sim.result import Place, Result, Rule, Severity, Step
 from sim.servers.container import Container, Value, text_of
 from sim.servers.kinds import STORES
+from sim.servers.login import Credentials
+from sim.topology.object_id import ObjectId
 
 WRONG_PASSWORD = Rule(
     "client-password-differs",
@@ -82,6 +84,30 @@ def account_results(inventory: Inventory) -> Iterator[Result]:
         if server and server.workload is not host.workload and _is_its_port(host, server):
             container = next(each for each in host.workload.containers if each.name == host.container)
             yield from _login_results(host, container, server, scripts, inventory)
+
+
+def client_accounts(server: Server, inventory: Inventory) -> Iterator[tuple[ObjectId, str, Credentials]]:
+    """Each client that has a password for it, with that variable. What it does not name is taken from the server."""
+    given = server.credentials
+    for host in inventory.hosts:
+        is_client = [each.id for each in host.targets] == [
+            server.workload.id
+        ] and host.workload.id != server.workload.id
+        if is_client and _is_its_port(host, server):
+            login = _login(host, next(each for each in host.workload.containers if each.name == host.container))
+            if login.password:
+                user, database = login.user[1] if login.user else given.user, login.database
+                own = replace(given, user=user, password=login.password[1], root_password=login.password[1])
+                yield host.workload.id, login.password[0], replace(own, database=database[1]) if database else own
+
+
+def changes_accounts(server: Server, inventory: Inventory) -> bool:
+    """Whether a command or a file may do so on a server that has data. Init scripts run only on an empty one."""
+    near = (each for each in inventory.workloads if each.namespace == server.workload.namespace)
+    containers = [each for workload in near for each in workload.containers]
+    files = (file for each in containers for path, file in each.files.items() if "initdb" not in path)
+    words = (word for each in containers for word in each.words)
+    return any(_CREATES_ACCOUNTS.search(text_of(each)) for each in (*files, *words))
 
 
 def _scripts(inventory: Inventory) -> set[str]:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from sim.checks.verify.live import buckets, durability, starts, survives
 from sim.checks.verify.live.left_out import left_out_rule
 from sim.checks.verify.outcome import no_evidence
+from sim.checks.verify.predicted import upgrade
 from sim.result import Origin, Result, Step, unfinished
 from sim.verdict import Status
 
@@ -101,7 +102,7 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     """
     # Without an API server, the audit's rule for it still finds broken YAML. So it hides only what a server had found.
     unasked = {each.message for each in old if _is_unasked(each)}
-    old = [each for each in old if not _is_unasked(each)]
+    old = [each for each in old if not _is_unasked(each) and not _is_of_the_change(each)]
     new = [each for each in new if not (_is_unasked(each) and each.message in unasked)]
     was, now, failed_before = _Side(old), _Side(new), _failures(old)
     undecided = [each for each in new if each.status is Status.UNKNOWN and _is_news(each, was)]
@@ -110,7 +111,7 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
         before = failed_before[_key(each)].pop(0) if failed_before[_key(each)] else None
         if each.accepted:
             continue
-        if before is None and (was.could_not_judge(each) or was.ran_otherwise(each)):
+        if before is None and not _is_of_the_change(each) and (was.could_not_judge(each) or was.ran_otherwise(each)):
             undecided.append(_with_evidence(each, "the old side could not be judged in this"))
         elif before is None:
             worse.append(each)
@@ -134,6 +135,11 @@ def _is_news(unknown: Result, was: _Side) -> bool:
         return all(each.beyond_fidelity for each in was.like(unknown, Status.UNKNOWN))
     has_passed = unknown.origin is Origin.STAND_IN and any(each.subject for each in was.like(unknown, Status.PASS))
     return has_passed or was.has_failure(unknown)
+
+
+def _is_of_the_change(result: Result) -> bool:
+    """The upgrade's failures are worse whatever the old side shows. An earlier report's were of another change."""
+    return result.rule.name.startswith(upgrade.PREFIX)
 
 
 def _is_unasked(result: Result) -> bool:

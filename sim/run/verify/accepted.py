@@ -61,6 +61,7 @@ def _results(
     yield from account_results(unit.inventory)
     yield from job_results(unit.inventory)
     yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
+    yield from context.predictions(unit)
     yield from chart_value_results(unit.manifests, unit.values, unit.base)
 
 

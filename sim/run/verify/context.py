@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,7 +12,7 @@ from sim.errors import SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
-from sim.result import Replacement, Step
+from sim.result import Replacement, Result, Step
 from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
 
@@ -74,6 +74,8 @@ class Verification:
     """Verifies the same manifests on a cluster of sim's own."""
     evidence: Callable[[], Evidence] | None = None
     """What the live steps have seen so far; None until one of them has a cluster."""
+    predictions: Callable[[Unit], Iterable[Result]] = lambda _: ()
+    """What step 1 foresees of a unit's upgrade, where there is an old side."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     @property

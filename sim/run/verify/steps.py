@@ -41,8 +41,8 @@ STEPS: Mapping[Step, StepFunction] = {
 }
 
 
-def run_steps(context: Verification) -> Iterator[StepRun]:
-    """Runs the selected steps in their order, and then removes what they have started.
+def run_steps(context: Verification, last: Callable[[], None] = lambda: None) -> Iterator[StepRun]:
+    """Runs the selected steps in their order, calls ``last``, and then removes what they have started.
 
     A step that is interrupted gives the results that it has.
     """
@@ -51,13 +51,14 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
             context.say(f"{step.number} {step.question}")
             began_s, results = time.monotonic(), list[Result]()
             try:
-                results.extend(_results(step, context, STEPS[step]))
+                results.extend(results_of(step, context, STEPS[step]))
             except KeyboardInterrupt:
                 results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
                 raise
             finally:
-                results[:0] = _results(step, context, partial(_judged, step, finished=not results))
+                results[:0] = results_of(step, context, partial(_judged, step, finished=not results))
                 yield StepRun(step, tuple(results), time.monotonic() - began_s)
+        last()
     finally:
         try:
             context.resources.close()
@@ -69,7 +70,7 @@ def _judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Re
     return judge_step(step, context.steps, context.evidence(), finished=finished) if context.evidence else ()
 
 
-def _results(step: Step, context: Verification, function: StepFunction) -> Iterator[Result]:
+def results_of(step: Step, context: Verification, function: StepFunction) -> Iterator[Result]:
     try:
         yield from function(context)
     except SimError as error:

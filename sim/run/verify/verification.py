@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from sim.checks.verify.acceptance import Acceptance, notes_on
+from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import LIVE_STEPS
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput, RigError
@@ -17,6 +18,7 @@ from sim.run.verify.context import Verification
 from sim.run.verify.saved import OldSide, Saved, save
 from sim.run.verify.sources import Sources
 from sim.run.verify.steps import run_steps
+from sim.run.verify.upgrade.sides import Upgrade
 
 _OLD_FOLDER = "old"
 
@@ -33,17 +35,23 @@ def verify(
     context: Verification, heading: Report, acceptances: Sequence[Acceptance], baseline: Baseline | None
 ) -> Report:
     """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then."""
-    old = _old_context(context, baseline.given) if baseline and isinstance(baseline.given, Sources) else None
+    sources = baseline.given if baseline and isinstance(baseline.given, Sources) else None
+    old = _old_context(context, sources) if sources else None
+    upgrade = Upgrade(context, old, sources) if baseline else None
+    if upgrade:
+        context.predictions = upgrade.predictions
     runs: list[StepRun] = []
     before: Sequence[StepRun] = ()
     interrupted = False
     try:
-        runs.extend(run_steps(context))  # after Ctrl-C, the list has those before it
-        before = _old_runs(context, runs, old, baseline) if baseline else ()
+        # After Ctrl-C, the list has those before it.
+        runs.extend(run_steps(context, upgrade.on_new_side) if upgrade else run_steps(context))
+        before = _old_runs(context, runs, baseline, upgrade) if baseline and upgrade else ()
     except KeyboardInterrupt:
         interrupted = True
         runs += [_not_run(step, "Interrupted.") for step in context.steps[len(runs) :]]
     finally:
+        runs = [upgrade.added_to(run) for run in runs] if upgrade else runs
         sides = [context, old] if old else [context]
         redactor = Redactor.of(
             [unit.inventory for each in sides for unit in each.units],
@@ -124,8 +132,9 @@ def _old_context(context: Verification, sources: Sources) -> Verification:
 
 
 def _old_runs(
-    context: Verification, runs: Sequence[StepRun], old: Verification | None, baseline: Baseline
+    context: Verification, runs: Sequence[StepRun], baseline: Baseline, upgrade: Upgrade
 ) -> Sequence[StepRun]:
+    old = upgrade.old
     if old is None:
         stored = {run.step: run for run in baseline.given} if not isinstance(baseline.given, Sources) else {}
         return [stored.get(step) or _not_run(step, "Not run.") for step in context.steps]
@@ -139,4 +148,6 @@ def _old_runs(
     ):
         return runs  # the same objects: a second cluster could differ only by chance
     old.folder.mkdir()
-    return list(run_steps(old))
+    if context.options.drills == (ops.UPGRADE,):
+        old.steps = tuple(step for step in old.steps if step is not Step.SURVIVES)
+    return list(run_steps(old, upgrade.on_old_side))

@@ -111,6 +111,7 @@ STORE = Store(
     durability=_durability,
     connection_limit=capacity.connection_limit,
     kept_log=capacity.kept_log,
+    data_version=lambda container: _major_version(container.image),
     keeps_accounts=True,
     tuning=TUNING,
     is_database=True,

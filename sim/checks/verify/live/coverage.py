@@ -28,13 +28,15 @@ def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Co
         subject: [each for each in drills_in(seen) if each.took_place]
         for subject, seen in by_workload(of_drills(observations)).items()
     }
+    upgraded = {each.target for each in only(observations, ops.UPGRADED) if each.detail.get("replaced")}
+    read = {each.target for each in only(observations, ops.DATA_READ) if each.outcome is Outcome.OK}
     stores = {str(each.workload.id) for each in inventory.stateful if each.workload.replicas}
     return Coverage(
         workloads=len(inventory.workloads),
         own_programs=len(own),
-        disrupted=sum(bool(done.get(subject)) for subject in own),
+        disrupted=sum(bool(done.get(subject)) or subject in upgraded for subject in own),
         stateful_servers=len(stores),
-        drilled_servers=sum(any(each.was_read for each in done.get(subject, ())) for subject in stores),
+        drilled_servers=sum(name in read or any(each.was_read for each in done.get(name, ())) for name in stores),
     )
 
 

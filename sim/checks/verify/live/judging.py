@@ -27,6 +27,7 @@ from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.stopping import judge_stopping
 from sim.checks.verify.live.subjects import is_shared
 from sim.checks.verify.live.survives import judge_survives, of_drills
+from sim.checks.verify.live.upgrade import judge_upgrade
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step
@@ -67,7 +68,8 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
     """``steps``: all of the run. One that has not ``finished`` has a result that says so, and needs no second."""
     if step not in LIVE_STEPS:
         return []
-    if not finished and not evidence.of(step):
+    is_upgraded = step is Step.SURVIVES and only(evidence.observations, ops.UPGRADE_BEGAN)
+    if not finished and not evidence.of(step) and not is_upgraded:
         return []
     omitted = only(evidence.of(step), ops.LEFT_OUT)
     results = [
@@ -95,7 +97,10 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
     elif step is Step.SURVIVES:
         before = [each for each in started if each.op in {ops.CLUSTER, ops.START}]
         drilled = [*before, *of_drills(evidence.observations)]
-        yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
+        upgraded = [each for each in evidence.observations if each.scenario == ops.UPGRADE]
+        if len(drilled) > len(before) or not upgraded:  # otherwise that was the only drill
+            yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
+        yield from judge_upgrade(upgraded, inventory)
     elif not is_shared(seen) or only(seen, ops.HTTP_LOAD):
         yield from judge_fast(seen, inventory)
 

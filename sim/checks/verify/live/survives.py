@@ -66,7 +66,7 @@ _VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs
 
 def of_drills(observations: Iterable[Observation]) -> list[Observation]:
     """Step 5's own, and those of each drill."""
-    return [each for each in observations if each.scenario not in {ops.STARTS, ops.ISOLATED, ops.FAST}]
+    return [each for each in observations if each.scenario not in {ops.STARTS, ops.ISOLATED, ops.FAST, ops.UPGRADE}]
 
 
 def judge_survives(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.backends.kubernetes.permissions import Disruption
-from sim.run.verify.drills import delete, drain, full_stop, kill, memory, partition, power_loss, rollout
+from sim.run.verify.drills import delete, drain, full_stop, kill, memory, partition, power_loss, rollout, upgrade
 from sim.run.verify.drills.drill import Drill
 
 DRILLS = (
@@ -17,6 +17,7 @@ DRILLS = (
     full_stop.DRILL,
     memory.DRILL,
     power_loss.DRILL,
+    upgrade.DRILL,
 )
 
 

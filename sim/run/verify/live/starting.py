@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.backends.kubernetes.api import NOT_FOUND
+from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import Activity, DrilledCluster, Provided
@@ -20,6 +20,7 @@ from sim.checks.verify.live.stored_inventory import Places, reduced
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.record import HISTORY_FILE
@@ -67,7 +68,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 
 
 def _deploy(context: Verification, platform: Deployed) -> None:
-    adapted = adapt(context.inventory, _supply(context, platform.cluster))
+    adapted = adapt(context.inventory, supply_for(context, platform.cluster, context.inventory))
     context.replacements += adapted.replacements
     context.notes += adapted.notes()
     platform.provided, platform.applied = adapted.provided, adapted.objects
@@ -91,9 +92,9 @@ def _find(context: Verification, platform: Deployed) -> None:
     _Start(context, platform, {}).see()
 
 
-def _supply(context: Verification, cluster: DrilledCluster) -> Supply:
+def supply_for(context: Verification, cluster: DrilledCluster, inventory: Inventory) -> Supply:
     chosen, images = context.options.images, dict[str, Provided | None]()
-    workloads = (each for each in context.inventory.workloads if each.id.kind != "CronJob")
+    workloads = (each for each in inventory.workloads if each.id.kind != "CronJob")
     for image in sorted({wanted_image(each, one, chosen) for each in workloads for one in each.containers} - {""}):
         context.say(f"looking for the image {image}")
         images[image] = cluster.image_for(image)
@@ -105,6 +106,28 @@ def _crowd_one_node(cluster: DrilledCluster) -> None:
     """Pods share a node unless their manifests keep them apart, so one drain tries them all, and at their worst."""
     for node in cluster.api.items(NODES)[1:]:
         cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": [*node["spec"].get("taints", ()), _AVOIDED]}})
+
+
+def create_namespaces(api: KubernetesApi, objects: Collection[ObjectId]) -> None:
+    """As ``helm --create-namespace`` does; the first step reports those that the manifests lack."""
+    used = {known.created_in for known in objects if not is_cluster_wide(known.kind)}
+    own = {known.name for known in objects if known.kind == "Namespace"}
+    for name in sorted(used - own - set(map(name_of, api.items(NAMESPACES)))):
+        try:
+            api.create(NAMESPACES, {"metadata": {"name": name}})
+        except Refused:
+            continue  # no valid name: each object in it is refused with a reason
+
+
+def closed_port(platform: Deployed, workload: Workload) -> str:
+    """A server without a readiness probe is Ready long before it listens."""
+    servers = (each for each in platform.real_servers() if each.workload.id == workload.id)
+    ports = [each.port for each in servers if not each.port_is_guess]
+    for pod in platform.view.ready_pods(workload):
+        for port in ports:
+            if refusal := platform.relay.refusal(pod["status"]["podIP"], port):
+                return f"the pod is Ready, but port {port} takes no connection: {refusal}"
+    return ""
 
 
 @dataclass(slots=True)
@@ -125,7 +148,7 @@ class _Start:
         later = {each.id for each in platform.workloads if each.id not in servers and any(self._images(each))}
         self.context.say(f"applying {len(self.objects)} objects")
         self.built_in = {each["name"] for each in platform.cluster.api.request("GET", "/apis").json()["groups"]}
-        self._create_namespaces()
+        create_namespaces(platform.cluster.api, self.objects)
         self._apply(self.objects.keys() - later)
         self._admit_relay()
         if later:
@@ -158,17 +181,6 @@ class _Start:
     def _accepted(self, workloads: Iterable[Workload]) -> list[Workload]:
         return [each for each in workloads if each.id not in self.refused]
 
-    def _create_namespaces(self) -> None:
-        """As ``helm --create-namespace`` does; the first step reports those that the manifests lack."""
-        api = self.platform.cluster.api
-        used = {known.created_in for known in self.objects if not is_cluster_wide(known.kind)}
-        own = {known.name for known in self.objects if known.kind == "Namespace"}
-        for name in sorted(used - own - set(map(name_of, api.items(NAMESPACES)))):
-            try:
-                api.create(NAMESPACES, {"metadata": {"name": name}})
-            except Refused:
-                continue  # no valid name: each object in it is refused with a reason
-
     def _apply(self, chosen: Iterable[ObjectId]) -> None:
         applier, recorder = Applier(self.platform.cluster.api, "sim"), self.platform.recorder
         known_as = {id(self.objects[known]): known for known in sorted(chosen, key=str)}
@@ -193,20 +205,10 @@ class _Start:
 
     def _is_up(self, workload: Workload) -> bool:
         platform = self.platform
-        if platform.view.is_complete(workload) and not self._closed_port(workload):
+        if platform.view.is_complete(workload) and not closed_port(platform, workload):
             self.ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
             return True
         return False
-
-    def _closed_port(self, workload: Workload) -> str:
-        """A server without a readiness probe is Ready long before it listens."""
-        servers = (each for each in self.platform.real_servers() if each.workload.id == workload.id)
-        ports = [each.port for each in servers if not each.port_is_guess]
-        for pod in self.platform.view.ready_pods(workload):
-            for port in ports:
-                if refusal := self.platform.relay.refusal(pod["status"]["podIP"], port):
-                    return f"the pod is Ready, but port {port} takes no connection: {refusal}"
-        return ""
 
     def _read_secrets(self) -> None:
         """Operators have made some since."""
@@ -224,7 +226,7 @@ class _Start:
     def _record(self, workload: Workload, cause: Cause | None) -> None:
         platform, provided = self.platform, self.platform.provided[workload.id]
         pods = platform.view.pods(workload)
-        if cause is not None and platform.view.is_complete(workload) and (closed := self._closed_port(workload)):
+        if cause is not None and platform.view.is_complete(workload) and (closed := closed_port(platform, workload)):
             cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
         states = [each for pod in pods for each in pod["status"].get("containerStatuses", ())]
         ready_s = self.ready_s.get(workload.id, platform.recorder.clock.now_s())

@@ -52,6 +52,8 @@ _PDB_FOLLOWS_S = 15.0
 def survives(context: Verification) -> None:
     platform, remit = context.once(deployed), context.options.shared
     consent, recorder = remit.consent if remit else None, platform.recorder.of(ops.SURVIVES)
+    if context.options.drills == (ops.UPGRADE,):  # it runs on the old side's cluster
+        return
     needed: Sequence[Work] = (Activity.LEDGERS, *permissions_of(context.options.drills))
     for work in needed:
         if why := platform.cluster.left_out.get(work):

@@ -1,0 +1,109 @@
+"""Which server of changed manifests takes the place of which earlier one, and where each has its data."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Server
+from sim.manifests.read.values import entries
+from sim.servers.container import text_of
+from sim.topology.marked_yaml import Plain
+
+_FILLED_FROM = ("volumeName", "selector", "dataSource", "dataSourceRef")
+
+
+@dataclass(frozen=True, slots=True)
+class DataPlace:
+    """The PVC of a server's first pod, and its data directory on that volume.
+
+    ``is_filled``: the PVC names a volume or a snapshot, so it need not be empty when it is new.
+    """
+
+    namespace: str
+    pvc: str
+    directory: str
+    is_filled: bool = False
+
+    def __str__(self) -> str:
+        return f"{'the root' if self.directory == '/' else self.directory} of the PVC {self.pvc}"
+
+
+@dataclass(frozen=True, slots=True)
+class Succession:
+    """A place is None for data that is on no PVC."""
+
+    old: Server
+    new: Server
+    old_place: DataPlace | None
+    new_place: DataPlace | None
+
+    @property
+    def had_lasting_data(self) -> bool:
+        """Otherwise any new pod loses it, which the other drills report."""
+        durability = self.old.durability
+        return self.old_place is not None and not (durability.is_cache or durability.lost_with_pod)
+
+    @property
+    def gets_filled_volume(self) -> bool:
+        old, new = self.old_place, self.new_place
+        return bool(old and new and new.is_filled and (old.namespace, old.pvc) != (new.namespace, new.pvc))
+
+
+def successions(old: Inventory, new: Inventory) -> Iterator[Succession]:
+    """A server that was removed and has no successor is left out: that was the intention."""
+    kept = {(each.workload.id, each.kind) for each in old.servers}
+    added = [each for each in new.servers if (each.workload.id, each.kind) not in kept]
+    for server in old.servers:
+        alike = [each for each in new.servers if (each.workload.id, each.kind) == (server.workload.id, server.kind)]
+        for marks in _MARKS if not alike else ():
+            alike = [each for each in added if each.kind == server.kind and marks(each, new) & marks(server, old)]
+            if len(alike) == 1:
+                break
+        if len(alike) == 1 and server.workload.replicas and alike[0].workload.replicas:
+            yield Succession(server, alike[0], _data_place(server, old), _data_place(alike[0], new))
+
+
+def _services(server: Server, _inventory: Inventory) -> set[object]:
+    return {each.id for each in server.services}
+
+
+def _name(server: Server, _inventory: Inventory) -> set[object]:
+    return {(server.workload.namespace, server.workload.name)}
+
+
+def _pvc(server: Server, inventory: Inventory) -> set[object]:
+    place = _data_place(server, inventory)
+    return {(place.namespace, place.pvc)} if place else set()
+
+
+def _clients(server: Server, inventory: Inventory) -> set[object]:
+    naming = (each for each in inventory.hosts if any(one.id == server.workload.id for one in each.targets))
+    return {(each.workload.id, each.variable) for each in naming}
+
+
+def _account(server: Server, _inventory: Inventory) -> set[object]:
+    given = server.credentials
+    texts = tuple(map(text_of, (given.user, given.password, given.database)))
+    return {(server.workload.namespace, *texts)} if all(texts) else set()
+
+
+_MARKS: tuple[Callable[[Server, Inventory], set[object]], ...] = (_services, _name, _pvc, _clients, _account)
+"""What a renamed server may have in common with its predecessor, the surest first."""
+
+
+def _data_place(server: Server, inventory: Inventory) -> DataPlace | None:
+    mount, workload = server.data, server.workload
+    if mount is None or not mount.claim:
+        return None
+    templates = entries(at(inventory.objects[workload.id], "spec", "volumeClaimTemplates"))
+    claim: Plain = next((each for each in templates if at(each, "metadata", "name") == mount.volume), None)
+    name = f"{mount.volume}-{workload.name}-0" if claim else mount.claim
+    for known, pvc in inventory.of("PersistentVolumeClaim"):
+        if (known.created_in, known.name) == (workload.namespace, name):
+            claim = dict(pvc)
+    directory = PurePosixPath("/", mount.sub_path, PurePosixPath(server.data_path).relative_to(mount.path))
+    return DataPlace(workload.namespace, name, str(directory), any(at(claim, "spec", each) for each in _FILLED_FROM))
