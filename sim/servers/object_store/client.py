@@ -35,6 +35,8 @@ from sim.servers.object_store.s3_error import s3_error_code
 from sim.servers.protocol import ObjectAnswer
 from sim.servers.web import HttpAnswer, http_get, http_request
 
+_ADMINISTRATION_S = 60.0
+"""A new user costs a second of CPU time, which is five under the documented limit on an idle machine."""
 _NO_POLICY = "NoSuchBucketPolicy"
 _ALREADY_THERE = frozenset({"BucketAlreadyOwnedByYou", "BucketAlreadyExists"})
 
@@ -243,7 +245,7 @@ class S3Server:
             credentials=StaticProvider(self._access_key, self._secret_key),
             region=REGION,
             secure=False,
-            http_client=connection_pool(),
+            http_client=connection_pool(_ADMINISTRATION_S),
         )
 
     def admit(self, user: str, secret_key: str, policy: Mapping[str, Any]) -> None:
