@@ -19,4 +19,4 @@ def assert_judged_alike(folder: Path, exit_code: int, password: str) -> None:
     again, recorded = json.loads(done.stdout), json.loads((folder / "verify.json").read_text())
     for key in ("results", "verdict", "summary", "coverage", "steps", "notes"):
         assert again[key] == recorded[key], key
-    assert not [file for file in folder.iterdir() if password in file.read_text("latin-1")]
+    assert not [file for file in folder.rglob("*") if file.is_file() and password in file.read_text("latin-1")]
