@@ -27,4 +27,5 @@ def _answering(measured: Result, predicted: Result | None) -> Result:
     if predicted is None or measured.status is Status.UNKNOWN:
         return measured
     verb = "confirms" if measured.status is Status.FAIL else "withdraws"
-    return replace(measured, evidence=(*measured.evidence, f"this {verb} what step 1 predicted: {predicted.message}"))
+    own = (each for each in measured.evidence if each != predicted.message)
+    return replace(measured, evidence=(*own, f"this {verb} what step 1 predicted: {predicted.message}"))

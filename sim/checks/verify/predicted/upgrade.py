@@ -110,5 +110,5 @@ def _on_the_same_data(succession: Succession, inventory: Inventory) -> Iterator[
         names = [at(each, "name") for each in entries(container.spec.get("env"))]
         given = (name for name, value in container.variables.items() if value in changed.values() and name in names)
         field = next((("env", names.index(name)) for name in given), ())
-        message = f"its {' and '.join(changed)} changes, which {title} reads only when its data directory is empty"
+        message = f"it changes its {' and '.join(changed)}, which {title} reads only when its data directory is empty"
         yield BREAKS_LOGIN.failed(subject, message, place=inventory.locate(subject, *container.path, *field))
