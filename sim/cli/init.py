@@ -13,20 +13,18 @@ import click
 from sim.cli.output_file import write_output
 from sim.cli.spinner import say, spinner
 from sim.errors import BadInput
-from sim.manifests.discover.inventory import discover
-from sim.manifests.first_topology.compose import compose_file, read_compose
+from sim.manifests.first_topology.compose import compose_files, read_compose
 from sim.manifests.first_topology.drafting import Drafted, draft_topology
 from sim.manifests.first_topology.part import Part
 from sim.manifests.first_topology.workloads import read_workloads
 from sim.manifests.read.charts import ChartOptions
-from sim.manifests.units.finding import chosen, find_units
-from sim.result import Place
+from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
 from sim.support import project
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
-from sim.topology.object_id import ObjectId
 
 _STANDARD_OUTPUT = Path("-")
+_LISTED = 5
 
 
 @click.command()
@@ -53,14 +51,24 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
     paths = paths or (Path(),)
     if output != _STANDARD_OUTPUT and output.exists() and not force:
         raise BadInput(f"{output} exists.", next_step="another file with --output, or --force")
-    files = [compose_file(path) for path in paths]
+    files = [compose_files(path) for path in paths]
     if any(files) and (not all(files) or values):
         raise BadInput("Compose files and manifests are two descriptions.", next_step="name only one of them")
-    composed = [file for file in files if file]
+    composed = [file for own in files for file in own]
     with spinner("reading"):
-        parts = read_compose(composed) if composed else _from_manifests(paths, values)
+        units = _units(paths, values, has_compose=bool(composed))
+        parts = read_compose(composed) if composed else _from_manifests(units[0])
     origin = ", ".join(path.resolve().name for path in composed or paths)
     drafted = draft_topology(parts, origin, output.absolute().parent)
+    if (
+        not drafted.services
+        and not drafted.servers
+        and output != _STANDARD_OUTPUT
+        and any(each.manifests.failures for each in units)
+    ):
+        click.echo(wrapped(f"No topology was written: {origin} has no workload that sim can read.", "", "  "))
+        _remember(None, paths, units)
+        return
     if not drafted.services and not drafted.servers:
         raise BadInput(
             f"{', '.join(map(str, paths))}: no service and no server was found.",
@@ -73,30 +81,50 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
         write_output(output, drafted.text)
     parse_topology(drafted.text, str(output))  # after writing: what the team's files got wrong can be corrected there
     if output != _STANDARD_OUTPUT:
-        _print_summary(drafted, output, _remember(output, () if composed else paths))
+        _print_summary(drafted, output, _remember(output, paths, units, applies=not composed))
 
 
-def _from_manifests(paths: Sequence[Path], values: tuple[Path, ...]) -> list[Part]:
-    found = chosen(find_units(paths, ChartOptions(values), "", Path.cwd()), ())[0].manifests
-    for unread in found.unread:
-        say(wrapped(f"not read: {unread.location.relative_to(Path.cwd())}: {unread.message}", "", "  "))
-
-    def locate(known: ObjectId, path: tuple[str | int, ...]) -> Place:
-        location = found.locate(known, *path)
-        return Place(str(location.file), location.line)
-
-    return read_workloads(discover(found.objects, locate))
+def _units(paths: Sequence[Path], values: tuple[Path, ...], *, has_compose: bool) -> list[Unit]:
+    """The one to draft from first. Beside a Compose file there may be none."""
+    if has_compose and not (len(paths) == 1 and paths[0].is_dir() and has_manifests(paths[0])):
+        return []
+    units = chosen(find_units(paths, ChartOptions(values), "", Path.cwd()), ())
+    if len(units) > 1 and not has_compose:
+        say(wrapped(f"{len(units)} units; the topology is drafted from {units[0].name}", "", "  "))
+    return units
 
 
-def _remember(topology: Path, manifests: Sequence[Path]) -> bool:
+def _from_manifests(unit: Unit) -> list[Part]:
+    unread = unit.manifests.unread
+    for each in unread[:_LISTED]:
+        say(wrapped(f"not read: {each.location.relative_to(unit.base)}: {each.message}", "", "  "))
+    if len(unread) > _LISTED:
+        say(f"and {len(unread) - _LISTED} more, which sim verify lists")
+    return read_workloads(unit.inventory)
+
+
+def _remember(topology: Path | None, paths: Sequence[Path], units: Sequence[Unit], *, applies: bool = False) -> bool:
     """Write ``sim.toml`` unless the project has settings. Returns whether a bare command then reads ``topology``."""
     present = project.find_project()
     if present.file is not None or Path(project.FILE).exists():
-        return present.topology is not None and present.topology.resolve() == topology.resolve()
-    settings = {"topology": os.path.relpath(topology), "verify": [os.path.relpath(path) for path in manifests]}
+        return (
+            present.topology is not None and topology is not None and present.topology.resolve() == topology.resolve()
+        )
+    settings = {
+        "topology": topology and os.path.relpath(topology),
+        "verify": [os.path.relpath(each) for each in paths if units],
+    }
     lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items() if value]
+    if units and topology and not applies:
+        lines += [
+            "# The topology is that of the Compose file, so sim verify does not compare the manifests with it.\n",
+            "compare = false\n",
+        ]
+    if len(units) > 1:
+        lines += ["# sim verify checks these, and its live steps run on the first.\n", "units = [\n"]
+        lines += [*(f"  {json.dumps(each.name, ensure_ascii=False)},\n" for each in units), "]\n"]
     write_output(Path(project.FILE), "".join(lines))
-    click.echo(f"{project.FILE}: the project's settings")
+    click.echo(f"{project.FILE}: the project's settings" + f", with {len(units)} units" * (len(units) > 1))
     return True
 
 

@@ -10,12 +10,14 @@ from typing import Any
 
 from sim.backends.preparing import read_topology_file
 from sim.checks.verify.documented.resemblance import has_most_services, resembles
+from sim.cli.options import names_topology
 from sim.cli.render import kustomize_files
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.units.finding import Unit
 from sim.result import Step
 from sim.run.verify.sources import likely_environment, read_rendered
+from sim.support.project import find_project
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 
@@ -33,7 +35,7 @@ class Compared:
 
 def compared_with(given: Mapping[str, Any], units: Sequence[Unit], steps: Sequence[Step]) -> Compared:
     """A topology that nobody has named applies only to manifests that are that platform. Raises BadInput."""
-    if given["no_topology"]:
+    if given["no_topology"] or not (find_project().compare or names_topology() or given["environment"]):
         return Compared()
     document = read_topology_file(given["topology_path"])
     topology, first = document.topology, units[0]

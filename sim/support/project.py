@@ -6,12 +6,13 @@ import difflib
 import os
 import re
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
+from sim.support import image_build
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.objectives import OBJECTIVES_EXAMPLE, Objective, are_objectives
 
@@ -26,9 +27,17 @@ _EXAMPLES = {
     "objectives": OBJECTIVES_EXAMPLE,
     "services": '["gateway", "products"]',
     "ports": "{gateway = 8080}",
+    "compare": "false",
+    "pull": "true",
+    "build": image_build.EXAMPLE,
     "units": '["k8s/overlays/production", "k8s/overlays/staging"]',
     "verify": '["k8s/overlays/production"]',
     "urls": '["http://web.shop/products?page=2"]',
+}
+_CHECKS: Mapping[str, Callable[[object], bool]] = {
+    "objectives": are_objectives,
+    "build": image_build.are_builds,
+    **dict.fromkeys(("compare", "pull"), lambda value: isinstance(value, bool)),
 }
 
 
@@ -43,6 +52,9 @@ class Project:
     ports: Mapping[str, int] = field(default_factory=dict)
     verify: tuple[Path, ...] = ()
     units: tuple[str, ...] = ()
+    compare: bool = True
+    pull: bool = False
+    build: Mapping[str, image_build.Build] = field(default_factory=dict)
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     urls: tuple[str, ...] = ()
 
@@ -107,6 +119,9 @@ def _project(file: Path, settings: Any) -> Project:
         objectives={name: Objective(**each) for name, each in settings.get("objectives", {}).items()},
         services=tuple(settings.get("services", ())),
         ports=settings.get("ports", {}),
+        compare=settings.get("compare", True),
+        pull=settings.get("pull", False),
+        build={name: image_build.build_of(each, beside(".")) for name, each in settings.get("build", {}).items()},
         units=tuple(map(unit_beside, settings.get("units", ()))),
         verify=tuple(map(beside, settings.get("verify", ()))),
         urls=tuple(settings.get("urls", ())),
@@ -114,8 +129,8 @@ def _project(file: Path, settings: Any) -> Project:
 
 
 def _is_valid(key: str, value: object) -> bool:
-    if key == "objectives":
-        return are_objectives(value)
+    if key in _CHECKS:
+        return _CHECKS[key](value)
     if key == "ports":
         return isinstance(value, dict) and all(type(port) is int for port in value.values())
     if key == "urls":

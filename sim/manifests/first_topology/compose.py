@@ -12,16 +12,17 @@ from dotenv import dotenv_values
 
 from sim.errors import BadInput
 from sim.manifests.discover.recognition import recognize
-from sim.manifests.first_topology.part import Build, Part, Variable
+from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import entries, mapping
 from sim.servers.container import Container, Value
+from sim.support.image_build import Build
 from sim.topology.extending import merged
 from sim.topology.load import topology_text
 from sim.topology.marked_yaml import MarkedDocument, Plain, read_marked_documents
 from sim.topology.problems import refuse
 
 FILE_NAMES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
-_SERVICES = re.compile(r"^services\s*:", re.MULTILINE)
+_SERVICES = re.compile(r"^(?:services|include)\s*:", re.MULTILINE)
 _INTERPOLATION = re.compile(r"\$(?:\$|(\w+)|\{(\w+)(?:(:?[-?+])((?:[^{}]|\{[^{}]*\})*))?\})")
 _LOCAL_URL = re.compile(r"(?:https?://)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)(?::([0-9]{1,5}))?(/[!#-&(-{}~]*)?")
 _EXPOSE = re.compile(r"^\s*EXPOSE\s+(.*)", re.MULTILINE | re.IGNORECASE)
@@ -47,17 +48,30 @@ def compose_file(path: Path) -> Path | None:
     return path if path.is_file() and _SERVICES.search(topology_text(path)) else None
 
 
-def read_compose(files: Sequence[Path]) -> list[Part]:
-    """Later files override earlier ones. Raises BadInput for a file that is not YAML."""
+def compose_files(path: Path) -> list[Path]:
+    """As ``docker compose`` finds them: in a folder, also the file that overrides the usual one."""
+    file = compose_file(path)
+    overrides = (
+        (file.with_name(f"{file.stem}.override{each}") for each in (".yaml", ".yml")) if file and file != path else ()
+    )
+    return [file, *[each for each in overrides if each.is_file()][:1]] if file else []
+
+
+def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Part]:
+    """Later files override earlier ones. Those ``above`` include them. Raises BadInput for a file that is not YAML."""
     services: Plain = {}
     sources: dict[str, str] = {}
+    included: list[Part] = []
     for file in files:
         document = _document(file)
+        included += _included(file, document, above)
         own = mapping(mapping(_with_merge_keys(document.data)).get("services"))
         services = merged(services, {name: _with_mappings(mapping(one)) for name, one in own.items()})
         sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
     reader = _Reader(files[0].absolute().parent)
     found = {name: mapping(one) for name, one in mapping(services).items()}
+    inner = {each.name for each in included}
+    found = {name: one for name, one in found.items() if name not in inner or {"image", "build"} & one.keys()}
     for name in (name for name, one in found.items() if not {"image", "build", "extends"} & one.keys()):
         raise BadInput(
             f"{sources[name]}: {name} has neither an image nor a build.",
@@ -69,7 +83,25 @@ def read_compose(files: Sequence[Path]) -> list[Part]:
         for name, how in mapping(one.get("depends_on")).items()
         if mapping(how).get("condition") == "service_completed_successfully"
     }
-    return [replace(reader.part(name, one, sources[name]), runs_once=name in awaited) for name, one in found.items()]
+    parts = [
+        *(each for each in included if each.name not in found),
+        *(reader.part(name, one, sources[name]) for name, one in found.items()),
+    ]
+    return [replace(each, runs_once=each.runs_once or each.name in awaited) for each in parts]
+
+
+def _included(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[Part]:
+    """Each is a project of its own, with its own folder and ``.env``."""
+    for entry in entries(mapping(document.data).get("include")):
+        given = mapping(entry).get("path", entry)
+        files = [file.parent / str(each) for each in entries(given) or [given]]
+        if any(each.resolve() in {file.resolve(), *above} for each in files):
+            raise BadInput(f"{file}: it includes itself.", next_step="remove the circle from 'include'")
+        if missing := next((each for each in files if not each.is_file()), None):
+            raise BadInput(
+                f"{file}: it includes {missing}, which is no file here.", next_step="name each file as a PATH"
+            )
+        yield from read_compose(files, (*above, file.resolve()))
 
 
 def _document(file: Path) -> MarkedDocument:
@@ -117,6 +149,7 @@ class _Reader:
         variables = self._variables(service)
         command, args = self._words(service.get("entrypoint")), self._words(service.get("command"))
         readiness, probed = self._readiness(mapping(service.get("healthcheck")))
+        mounted = next((each for each in _mounted(service) if each in str(readiness.get("command"))), "")
         ports = tuple(dict.fromkeys((*probed, *self._ports(service), *_exposed(build))))
         container = Container(name, image, dict.fromkeys(ports, ""))
         # A folder that is built is the team's own program, whichever port it has.
@@ -138,7 +171,9 @@ class _Reader:
                 *mapping(service.get("depends_on")),
                 *(str(one).split(":")[0] for one in entries(service.get("links"))),
             ),
-            readiness=readiness,
+            readiness=({"tcpPort": ports[0]} if ports else {}) if mounted else readiness,
+            guesses=(f"its health check was left out, because it needs {mounted} from a volume",) * bool(mounted),
+            profiles=() if self._is_active(service) else tuple(map(str, entries(service["profiles"]))),
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
             not_taken=tuple(key for key in _NOT_TAKEN if service.get(key)),
         )
@@ -148,6 +183,10 @@ class _Reader:
         return replace(
             part, kind=server.store.section, credentials=server.store.credentials(replace(container, variables=values))
         )
+
+    def _is_active(self, service: Mapping[str, Plain]) -> bool:
+        own, active = entries(service.get("profiles")), (self._dotenv.get("COMPOSE_PROFILES") or "").split(",")
+        return not own or "*" in active or any(each in active for each in own)
 
     def _value(self, given: Plain) -> Variable:
         """With Compose's interpolation."""
@@ -215,6 +254,18 @@ class _Reader:
         if re.search(r"\b(curl|wget)\b", line) and (url := _LOCAL_URL.search(line)):
             return {"httpPath": url[2] or "/"}, tuple(_port_numbers(url[1] or "80"))
         return {"command": ["sh", "-c", line] if words[0] == "CMD-SHELL" else words[1:]}, ()
+
+
+def _mounted(service: Mapping[str, Plain]) -> Iterator[str]:
+    """The places in the container that come from the team's own files."""
+    for each in entries(service.get("volumes")):
+        source, target, *_ = (
+            (*str(each).split(":"), "")
+            if isinstance(each, str)
+            else (mapping(each).get("source"), mapping(each).get("target"))
+        )
+        if str(source).startswith((".", "/", "~", "$")) and len(str(target or "")) > 1:
+            yield str(target)
 
 
 def _env_file(path: Path) -> Mapping[str, str | None]:

@@ -14,12 +14,17 @@ from sim.servers.store import Section
 
 _REPLACED = {
     "sim has its own ingress": "nginx traefik haproxy caddy envoy",
-    "sim has its own monitoring": "prometheus alertmanager grafana loki promtail jaeger all-in-one fluent-bit cadvisor",
+    "sim has its own monitoring": "prometheus alertmanager grafana loki promtail jaeger all-in-one fluent-bit cadvisor"
+    " kube-state-metrics",
     "sim sets the buckets up": "mc",
     "sim shell opens a server": "phpmyadmin adminer redis-commander redisinsight",
 }
 _OTHER_SERVERS = {"postgres": 5432, "postgis": 5432, "mongo": 27017, "memcached": 11211, "kafka": 9092, "nats": 4222}
 """Image → port, of servers that sim has no kind for. They run like a worker."""
+_NOT_HTTP = frozenset({22, 25, 465, 587, 1025, 2525, 5432, 9229, 11211, 27017})
+"""SSH, SMTP, databases and Node's debugger."""
+_FEW = 5
+"""Among more programs, the guess that all use a server which nothing names is wrong for most."""
 
 
 @dataclass(slots=True)
@@ -71,6 +76,8 @@ def linked(parts: Sequence[Part]) -> Platform:
 
 
 def _why_left_out(part: Part) -> str:
+    if part.profiles:
+        return f"Compose starts it only with the profile {' or '.join(part.profiles)}"
     if part.runs_once or (_migrates(part) and MIGRATES in part.name):
         return "it runs once"
     if part.kind or part.build:
@@ -91,7 +98,9 @@ def _same_image(one: Part, other: Part) -> bool:
 def _program(part: Part, asked_at: int | None) -> Program:
     other = None if part.build else _OTHER_SERVERS.get(parse_image(part.image).name)
     ports = part.ports or tuple(filter(None, [other or asked_at]))
-    program = Program(replace(part, ports=ports), speaks_http=bool(ports) and not other)
+    ports = tuple(sorted(ports, key=lambda port: port in _NOT_HTTP and "httpPath" not in part.readiness))
+    speaks_http = bool(ports) and not other and (ports[0] not in _NOT_HTTP or "httpPath" in part.readiness)
+    program = Program(replace(part, ports=ports), speaks_http, guesses=list(part.guesses))
     if other:
         program.guesses.append("sim has no such server, so it runs as a worker: no drill, reset or backup covers it")
     return program
@@ -104,8 +113,10 @@ def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> No
     used = {server.name for one in programs.values() for server in one.uses.values()}
     used |= {name for one in programs.values() for name in one.calls}
     for server in (server for server in (*servers, *others) if server.name not in used):
-        # A database and a bucket have one owner.
-        for user in users if len(users) == 1 or server.kind not in {Section.DATABASE, Section.OBJECT_STORE} else ():
+        # A database and a bucket have one owner, and orders-db is that of orders.
+        owners = [one for one in users if server.label.startswith(f"{one.part.label}-")][-1:]
+        is_shared = server.kind not in {Section.DATABASE, Section.OBJECT_STORE} and len(users) <= _FEW
+        for user in owners or (users if len(users) == 1 or is_shared else ()):
             if server.kind is None:
                 user.calls.append(server.name)
             elif user.uses.setdefault(server.kind, server) is not server:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 
 from sim.servers.login import Credentials
 from sim.servers.store import Section
+from sim.support.image_build import Build
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,14 +17,6 @@ class Variable:
 
     text: str | None = field(repr=False)
     private: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Build:
-    folder: Path
-    dockerfile: str = "Dockerfile"
-    arguments: Mapping[str, str] = field(default_factory=dict)
-    target: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +40,9 @@ class Part:
     migration: tuple[str, ...] = ()
     memory_bytes: int | None = None
     runs_once: bool = False
+    profiles: tuple[str, ...] = ()
+    """Compose starts it only when one of these is asked for."""
+    guesses: tuple[str, ...] = ()
     not_taken: tuple[str, ...] = ()
     kind: Section | None = None
     credentials: Credentials = field(default_factory=Credentials)

@@ -1,0 +1,39 @@
+"""How an image of the user's is built, as Compose and the project's settings say it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+EXAMPLE = '{"example.org/web" = "services/web", worker = {context = ".", dockerfile = "worker.Dockerfile"}}'
+_TEXTS = frozenset({"context", "dockerfile", "target"})
+
+
+@dataclass(frozen=True, slots=True)
+class Build:
+    """``dockerfile`` is relative to ``folder``."""
+
+    folder: Path
+    dockerfile: str = "Dockerfile"
+    arguments: Mapping[str, str] = field(default_factory=dict)
+    target: str = ""
+
+
+def are_builds(setting: object) -> bool:
+    def is_build(given: object) -> bool:
+        if not isinstance(given, dict):
+            return isinstance(given, str)
+        arguments = given.get("args", {})
+        texts = [value for key, value in given.items() if key != "args"]
+        is_known = given.keys() <= {*_TEXTS, "args"} and isinstance(arguments, dict)
+        return is_known and all(isinstance(each, str) for each in (*texts, *arguments.values()))
+
+    return isinstance(setting, dict) and all(map(is_build, setting.values()))
+
+
+def build_of(setting: str | Mapping[str, Any], folder: Path) -> Build:
+    given: Mapping[str, Any] = {"context": setting} if isinstance(setting, str) else setting
+    dockerfile, target = given.get("dockerfile", "Dockerfile"), given.get("target", "")
+    return Build(folder / given.get("context", "."), dockerfile, dict(given.get("args", {})), target)
