@@ -20,6 +20,7 @@ from sim.cli.echoing import echo_text, text_columns
 from sim.cli.output_file import write_output
 from sim.cli.spinner import is_animated, say, spinner
 from sim.cli.verify_baseline import baseline_of
+from sim.cli.verify_images import image_options
 from sim.cli.verify_topology import compared_with
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.units.finding import Unit
@@ -58,7 +59,12 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
     metavar="NAME",
     help="Of the units in a folder, verify only this one; repeatable. The live steps run on the first.",
 )
-@click.option("--pull", is_flag=True, help="Download the dependencies of charts.")
+@click.option(
+    "--pull/--no-pull",
+    default=None,
+    help="Pull and run any image of the manifests, and download charts' dependencies. Default: only official images.",
+)
+@click.option("--build", is_flag=True, help="Build the images that Compose or sim.toml pairs with a Dockerfile.")
 @options.topology_option
 @options.server_versions_option
 @click.option("--no-topology", is_flag=True, help="Never compare with a topology: no step 2, and none of its rules.")
@@ -153,6 +159,7 @@ def verify_manifests(**given: Any) -> int:
         given["paths"], given["units"] = find_project().verify, given["units"] or find_project().units
     if not given["paths"]:
         raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
+    given["pull"] = (find_project().pull or None) if given["pull"] is None else given["pull"]
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     _refuse_contradictions(given, steps)
     acceptances = _acceptances(given["accepted"])
@@ -169,14 +176,17 @@ def verify_manifests(**given: Any) -> int:
         urls=find_project().urls if Step.SURVIVES in steps else (),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
-    sources = replace(sources, units=given["units"], settings=given["settings"], pull=given["pull"])
-    with _progress() as progress:
+    sources = replace(sources, units=given["units"], settings=given["settings"], pull=bool(given["pull"]))
+    with spinner("reading the manifests"):
         units = sources.read()
         _refuse_unusable(sources, units[0], live.url)
         compared = compared_with(given, units, steps)
         topology, environment = compared.topology, compared.environment
         steps = tuple(each for each in steps if topology or each is not Step.DOCUMENTED)
-        _say_units(units, steps)
+    _say_units(units, steps)
+    if steps[-1].number > Step.DOCUMENTED.number and not (given["print_role"] or given["context_name"]):
+        live = replace(live, obtaining=image_options(given, units[0].inventory))
+    with _progress() as progress:
         if given["print_role"] or given["context_name"]:
             from sim.cli.verify_on_context import remit_for  # noqa: PLC0415 - slow to load
 
@@ -288,6 +298,8 @@ def _refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None
         raise BadInput(
             "--image does not work with --context: sim deploys nothing there.", next_step="leave out --image"
         )
+    if given["build"] and (given["context_name"] or steps[-1].number <= Step.DOCUMENTED.number):
+        raise BadInput("--build is for steps 3 to 6 on a cluster of sim's own.", next_step="leave out --build")
     if given["workers"] and not given["url"]:
         raise BadInput("--workers needs a Service to send requests to.", next_step="--url http://SERVICE")
     if given["locustfile"] and not given["url"]:

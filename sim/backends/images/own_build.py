@@ -18,9 +18,11 @@ from sim.backends.images.building import Builder, elapsed_text
 from sim.backends.images.candidate import base_pulls
 from sim.backends.images.custom import component_of
 from sim.backends.images.lock import load_lock
+from sim.backends.images.reference import tag_of
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.errors import BadInput, RigError
+from sim.support.image_build import Build
 from sim.topology.model import Gateway, Service
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
@@ -37,43 +39,54 @@ _OUTSIDE = ".sim.Dockerfile"
 
 def build_own(client: docker.DockerClient, program: Gateway | Service, say: Callable[[str], None]) -> ResolvedImage:
     """Raises BadInput when there is no Dockerfile, RigError with the end of the log when the build fails."""
-    folder = Path(program.build or ".")
-    dockerfile = Path(os.path.normpath(folder / program.dockerfile))
+    build = Build(Path(program.build or "."), program.dockerfile, program.build_args, program.build_target or "")
     try:
-        text = dockerfile.read_text(encoding="utf-8", errors="replace")
-        ignored = _ignored(folder)
+        reference, digest = build_image(client, program.name, build, say)
     except OSError as error:
         raise BadInput(
             f"{program.name} cannot be built: {error.filename}: {error.strerror}.",
             next_step="correct `build` or `dockerfile` in the topology; `build` is relative to that file",
         ) from error
-    say(f"{program.name}: building {dockerfile}")
-    began_s, builder, arguments = time.monotonic(), Builder(client, say), dict(program.build_args)
-    inside = dockerfile.is_relative_to(folder)
-    name = str(dockerfile.relative_to(folder)) if inside else _OUTSIDE
-    try:
-        if DEBIAN_ARGUMENT not in arguments and _ASKS_FOR_DEBIAN.search(text):
-            arguments[DEBIAN_ARGUMENT] = _debian(builder)
-        with tar(str(folder), exclude=ignored, dockerfile=(name, None if inside else text)) as context:
-            digest = builder.build(context, "", arguments, dockerfile=name, target=program.build_target)
-        version = digest.removeprefix("sha256:")[:12]
-        client.api.tag(digest, f"{_REPOSITORY}/{program.name}", version)
     except ImageUnavailableError as error:
-        raise _not_built(program, error.reason, error.evidence) from error
-    except (DockerException, RequestException, OSError) as error:
-        raise _not_built(program, str(error)[:300]) from error
-    say(f"{program.name}: built in {elapsed_text(began_s)}")
-    reference = f"{_REPOSITORY}/{program.name}:{version}"
+        raise RigError(
+            f"{program.name} could not be built: {error.reason}.",
+            evidence=error.evidence,
+            next_step=f"correct its Dockerfile, or build it yourself and add --image {program.name}=REFERENCE",
+        ) from error
     return ResolvedImage(
         component=component_of(program.name),
         documented=program.image or reference,
         reference=reference,
         digest=digest,
         software=program.name,
-        version=version,
+        version=tag_of(reference),
         fidelity=Fidelity.DOCUMENTED,
         reason="built from its user's Dockerfile",
     )
+
+
+def build_image(client: docker.DockerClient, name: str, build: Build, say: Callable[[str], None]) -> tuple[str, str]:
+    """Its reference and digest. The reference is sim's own, so that no tag of the user's moves.
+
+    Raises OSError when there is no Dockerfile, and ImageUnavailableError.
+    """
+    folder, dockerfile = build.folder, Path(os.path.normpath(build.folder / build.dockerfile))
+    text, ignored = dockerfile.read_text(encoding="utf-8", errors="replace"), _ignored(folder)
+    say(f"{name}: building {dockerfile}")
+    began_s, builder, arguments = time.monotonic(), Builder(client, say), dict(build.arguments)
+    inside = dockerfile.is_relative_to(folder)
+    file = str(dockerfile.relative_to(folder)) if inside else _OUTSIDE
+    try:
+        if DEBIAN_ARGUMENT not in arguments and _ASKS_FOR_DEBIAN.search(text):
+            arguments[DEBIAN_ARGUMENT] = _debian(builder)
+        with tar(str(folder), exclude=ignored, dockerfile=(file, None if inside else text)) as context:
+            digest = builder.build(context, "", arguments, dockerfile=file, target=build.target or None)
+        version = digest.removeprefix("sha256:")[:12]
+        client.api.tag(digest, f"{_REPOSITORY}/{name}", version)
+    except (DockerException, RequestException, OSError) as error:
+        raise ImageUnavailableError(str(error)[:300]) from error
+    say(f"{name}: built in {elapsed_text(began_s)}")
+    return f"{_REPOSITORY}/{name}:{version}", digest
 
 
 def _ignored(folder: Path) -> list[str]:
@@ -86,11 +99,3 @@ def _debian(builder: Builder) -> str:
     lock = load_lock()
     pulls = [way.pull for way in base_pulls(lock)]
     return BaseImage(lock, builder, Registries(builder.client, builder.say, False, pulls)).image()  # noqa: FBT003
-
-
-def _not_built(program: Gateway | Service, reason: str, evidence: str = "") -> RigError:
-    return RigError(
-        f"{program.name} could not be built: {reason}.",
-        evidence=evidence,
-        next_step=f"correct its Dockerfile, or build it yourself and add --image {program.name}=REFERENCE",
-    )

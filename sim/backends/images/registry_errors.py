@@ -35,6 +35,9 @@ _LOGIN_IN_URL = re.compile(r"(?<=://)[^\s/]*@")
 _QUERY_IN_URL = re.compile(r"(://[^\s?\"]*\?)[^\s\"]+")  # a link to a layer is signed
 _AUTHORIZATION = re.compile(r"\b(Basic|Bearer) [A-Za-z0-9._~+/=-]{8,}")
 _LONGEST_EVIDENCE = 300
+_NO_SUCH_TAG, _NO_SUCH_DIGEST = "the registry has no such image", "the registry has no image of this digest"
+IS_ABSENT = re.compile(rf"(?:{_NO_SUCH_TAG}|{_NO_SUCH_DIGEST})(?!,)")
+"""In a cause: the registry has said so itself, and did not only deny access."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,9 +72,9 @@ def failure_of(reference: str, error: str, *, logged_in: bool) -> PullFailure:
         limited = f"{login} for a higher limit, or pull again later"
         refused = ("the registry asks for a login (401)", login)
     if "@" in reference:
-        absent = ("the registry has no image of this digest", "check the digest, or sim images lock")
+        absent = (_NO_SUCH_DIGEST, "check the digest, or sim images lock")
     else:
-        absent = ("the registry has no such image", "check the name and the tag")
+        absent = (_NO_SUCH_TAG, "check the name and the tag")
     known = {
         RATE_LIMITED: PullFailure("rate limit reached (429)", limited, for_the_run=True),
         _NOT_AUTHORISED: PullFailure(*refused),

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections import defaultdict
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
+
+from docker.errors import APIError
 
 from sim.backends.images.candidate import REPOSITORY, candidates
 from sim.backends.images.ensure import Say, ensure_images
@@ -14,6 +17,7 @@ from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import local_images
 from sim.servers.kinds import STORES
+from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images
@@ -53,6 +57,19 @@ def resolve_documented(
     with _BUSY[component]:
         found = ensure_images([component], say=say, client=client, lock=lock, named=named, versions=versions)
         return like_official(client, found[component], reference, say)
+
+
+def absent_images(client: docker.DockerClient, references: Iterable[str]) -> list[str]:
+    """Those that the engine lacks, and for which sim has no build of its own."""
+    lock, topology = load_lock(), load_topology()
+
+    def is_there(reference: str) -> bool:
+        try:
+            return bool(client.api.inspect_image(reference))
+        except APIError:  # also a reference that is none
+            return False
+
+    return [each for each in references if component_of(each, lock, topology) is None and not is_there(each)]
 
 
 def component_of(reference: str, lock: Lock, topology: Topology) -> str | None:

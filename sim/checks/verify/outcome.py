@@ -11,19 +11,25 @@ from sim.verdict import Status, worst
 
 @dataclass(frozen=True, slots=True)
 class Coverage:
-    """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``."""
+    """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``.
+
+    ``options`` would replace the stand-ins.
+    """
 
     workloads: int
     own_programs: int
     disrupted: int
     stateful_servers: int
     drilled_servers: int
+    options: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
         were = "server was" if self.stateful_servers == 1 else "servers were"
         drilled = f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
-        return f"{self.own_programs} of {self.workloads} {ran} own program{drilled * bool(self.stateful_servers)}"
+        own = f"{self.own_programs} of {self.workloads} {ran} own program"
+        own += f" ({' or '.join(self.options)} would run more)" * bool(self.options)
+        return own + drilled * bool(self.stateful_servers)
 
 
 def no_evidence(step: Step) -> Rule:

@@ -8,8 +8,8 @@ from dataclasses import replace
 from functools import cache
 
 from sim.manifests.read.documents import parse_objects
-from sim.manifests.read.manifest_set import Manifest, ManifestSet, in_cluster
-from sim.manifests.read.objects import GENERATED
+from sim.manifests.read.manifest_set import Beyond, Manifest, ManifestSet, in_cluster
+from sim.manifests.read.objects import GENERATED, generated_keys
 from sim.manifests.read.placeholders import PLACEHOLDER
 from sim.topology.marked_yaml import Plain, plain_yaml
 from sim.topology.plain import at, mapping
@@ -37,7 +37,8 @@ def with_generated_values(found: ManifestSet) -> ManifestSet:
             del each.data["sops"]
         if each.id.kind == "Secret" and not each.id.group:
             _generate(each.data)
-    return replace(found, read=read)
+    guessed = {each.id: () for each in read if any(generated_keys(each.data))}
+    return replace(found, read=read, around=found.around | Beyond(guessed=guessed))
 
 
 def _unsealed(sealed: Manifest) -> list[Manifest]:

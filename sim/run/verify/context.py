@@ -13,6 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step
+from sim.run.verify.images import ImageOptions
 from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
 
@@ -40,6 +41,7 @@ class LiveOptions:
     shared: Remit | None = None
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     drills: tuple[str, ...] = ()
+    obtaining: ImageOptions = field(default_factory=ImageOptions)
     urls: tuple[str, ...] = ()
     """The project's, which the drills request."""
 

@@ -124,7 +124,9 @@ def _old_context(context: Verification, sources: Sources) -> Verification:
         context.steps,
         context.folder / _OLD_FOLDER,
         lambda text: context.say(f"old side: {text}"),
-        replace(context.options, keep=False),
+        replace(
+            context.options, keep=False, obtaining=context.options.obtaining.moved(context.units[0].base, sources.base)
+        ),
         secrets=sources.secrets(units),
         documented=lambda unit: context.documented(context.units[0] if unit is units[0] else unit),
         server=context.server,
@@ -141,11 +143,8 @@ def _old_runs(
     if not old.inventory.objects and not old.manifests.unread:
         return ()
     was, now = ([(unit.inventory.objects, unit.manifests.is_whole) for unit in each.units] for each in (old, context))
-    if (
-        was == now
-        and all(is_whole for _, is_whole in now)
-        and not (old.manifests.conflicts or context.manifests.conflicts)
-    ):
+    is_read = all(is_whole for _, is_whole in now) and not (old.manifests.conflicts or context.manifests.conflicts)
+    if was == now and is_read and not context.options.obtaining.builds:
         return runs  # the same objects: a second cluster could differ only by chance
     old.folder.mkdir()
     if context.options.drills == (ops.UPGRADE,):

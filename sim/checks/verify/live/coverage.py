@@ -37,9 +37,12 @@ def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Co
         disrupted=sum(bool(done.get(subject)) or subject in upgraded for subject in own),
         stateful_servers=len(stores),
         drilled_servers=sum(name in read or any(each.was_read for each in done.get(name, ())) for name in stores),
+        options=tuple(
+            sorted({each.detail["option"] for each in only(observations, ops.IMAGE) if each.target not in own} - {""})
+        ),
     )
 
 
 def without_evidence(step: Step, why: str) -> Result:
-    fix = "See what was not checked, and why. For a stand-in: docker pull or docker build its image."
+    fix = "See what was not checked, and why. For a stand-in: --pull, --build or --image."
     return no_evidence(step).unknown("", f"Nothing was shown: {why}.", origin=Origin.SIM, mend=fix)

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.checks.findings import Findings
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill
-from sim.checks.verify.live.subjects import Subjects
+from sim.checks.verify.live.subjects import FOR_A_STAND_IN, Subjects
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server
@@ -46,7 +46,7 @@ def judge_ledger(
         details |= {
             "origin": Origin.STAND_IN,
             "beyond_fidelity": True,
-            "mend": "docker pull or docker build its image.",
+            "mend": FOR_A_STAND_IN,
         }
         yield WRITES_LOST.unknown(subject, "Nothing was written: a stand-in ran for its image.", **details)
     elif opened is not None and opened.outcome is Outcome.INDETERMINATE:

@@ -9,7 +9,7 @@ from typing import Any
 
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note
+from sim.checks.verify.live.subjects import FOR_A_STAND_IN, Subjects, busy_note
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -93,7 +93,7 @@ def _service(seen: Observation, subjects: Subjects) -> Result:
     subject, load = seen.target, seen.detail
     details: Details = {"place": subjects.place(subject)}
     if load.get("stand_in"):
-        details["mend"] = "docker pull or docker build its image."
+        details["mend"] = FOR_A_STAND_IN
         return SLOW_SERVICE.unknown(subject, "No load was sent: a stand-in runs behind it.", **details)
     if seen.outcome is not Outcome.OK:
         return SLOW_SERVICE.unknown(subject, "The load test did not run.", load["message"], **details)

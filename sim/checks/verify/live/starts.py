@@ -6,7 +6,15 @@ import re
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted, is_shared, log_lines
+from sim.checks.verify.live.subjects import (
+    FOR_A_STAND_IN,
+    Subjects,
+    busy_note,
+    container_named,
+    counted,
+    is_shared,
+    log_lines,
+)
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -39,6 +47,14 @@ RESTARTED = Rule(
 )
 NOT_APPLIED = Rule(
     "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Fix what the API server names."
+)
+NO_IMAGE = Rule(
+    "image-missing",
+    Step.STARTS,
+    Severity.ERROR,
+    "A registry does not have an image",
+    "Correct its name or tag, or push it. If the repository has its Dockerfile: --build.",
+    "Images can be had",
 )
 DEAD_PORT = Rule(
     "service-port-dead",
@@ -85,6 +101,8 @@ def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> I
     subjects, shared = Subjects(inventory), is_shared(observations)
     for refusal in only(observations, ops.APPLY):
         yield _refused(refusal, subjects)
+    for image in only(observations, ops.IMAGE):
+        yield from _image(image, subjects)
     started = only(observations, ops.START)
     stand_ins = {each.target for each in started if each.detail["stand_ins"]}
     for start in started:
@@ -98,6 +116,19 @@ def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> I
         yield _service_port(port, subjects)
     if not started:
         yield NOT_STARTED.unknown("", "No workload was started.")
+
+
+def _image(seen: Observation, subjects: Subjects) -> Iterator[Result]:
+    """One that only needs consent has the stand-in's result."""
+    detail, workload = seen.detail, subjects.workloads[seen.target]
+    path = next(((*each.path, "image") for each in workload.containers if each.image == detail["image"]), ())
+    details: Details = {"place": subjects.place(seen.target, *path), "aspect": detail["image"]}
+    evidence = detail["evidence"].splitlines()[-3:]
+    if detail["is_absent"]:
+        yield NO_IMAGE.failed(seen.target, f"Its registry says that it has no {detail['image']}.", *evidence, **details)
+    elif detail["build_failed"]:
+        details |= {"origin": Origin.IMAGES, "mend": "Build it yourself, and name it with --image."}
+        yield NO_IMAGE.unknown(seen.target, f"{detail['image']}: {detail['message']}.", *evidence, **details)
 
 
 def _refused(seen: Observation, subjects: Subjects) -> Result:
@@ -116,7 +147,7 @@ def _started(seen: Observation, subjects: Subjects) -> Result:
         details |= {
             "origin": Origin.STAND_IN,
             "beyond_fidelity": True,
-            "mend": "docker pull or docker build its image.",
+            "mend": FOR_A_STAND_IN,
         }
         return NOT_STARTED.unknown(seen.target, message, **details)
     what = "Completed" if workload.runs_to_completion else f"{counted(detail['wanted'], 'pod')} Ready"
@@ -176,6 +207,8 @@ def _doubts_of_program(seen: Observation, workload: Workload, subjects: Subjects
         yield busy_note(detail)
     if any(at(each.spec, "securityContext", "privileged") for each in workload.containers):
         yield "it ran without the privileges that it asks for"
+    if detail.get("has_made_up_values"):
+        yield "it ran with values that sim generated or does not know"
     yield from _doubts_of_neighbours(seen, workload, subjects, stand_ins)
     container = container_named(workload, detail["container"])
     line, version = parse_image(container.image).line if container else "", detail["versions"].get(detail["container"])

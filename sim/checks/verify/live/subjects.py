@@ -17,6 +17,8 @@ from sim.verdict import Fidelity
 
 _MOST_NAMES = 4
 
+FOR_A_STAND_IN = "Run its own program: --pull, --build, or --image NAME=REFERENCE."
+
 
 class Subjects:
     def __init__(self, inventory: Inventory) -> None:

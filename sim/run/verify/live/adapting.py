@@ -17,6 +17,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import GENERATED
 from sim.manifests.read.values import entries
 from sim.result import Replacement
+from sim.run.verify.images import wanted_image
 from sim.servers.container import Container
 from sim.servers.kinds import OPERANDS
 from sim.topology.marked_yaml import Plain
@@ -45,7 +46,7 @@ _CLASSES = {
 }
 """A field of the pod → the kind that it names, and the fields that must agree with that object."""
 _BUILT_IN_CLASSES = ("system-cluster-critical", "system-node-critical")
-_NO_IMAGE = "neither in the local engine nor built by sim: docker pull or docker build it to run its program"
+_NO_IMAGE = "it is not in the local engine"
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +59,8 @@ class Supply:
     images: Mapping[str, Provided | None]
     chosen: Mapping[str, str] = field(default_factory=dict)
     node_labels: frozenset[tuple[str, str]] = frozenset()
+    why_not: Mapping[str, str] = field(default_factory=dict)
+    """By reference: why nothing runs for it."""
 
 
 @dataclass(slots=True)
@@ -75,12 +78,6 @@ class Adapted:
     def notes(self) -> list[str]:
         """The changes other than those of images, each once."""
         return [f"{change} ({listed(names)})" for change, names in self._changed.items()]
-
-
-def wanted_image(workload: Workload, container: Container, chosen: Mapping[str, str]) -> str:
-    """A choice by the workload's name is for its first container."""
-    by_name = chosen.get(workload.name) if container is workload.containers[0] else None
-    return by_name or chosen.get(container.image) or container.image
 
 
 def adapt(inventory: Inventory, supply: Supply) -> Adapted:
@@ -147,7 +144,8 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
         if _below(spec, "securityContext").pop("privileged", False):
             adapted.note(workload.id, "privileged dropped: the nodes run on this machine")
         if provided is None:
-            adapted.replacements.append(Replacement(str(workload.id), image, STAND_IN, Fidelity.STAND_IN, _NO_IMAGE))
+            why = supply.why_not.get(image, _NO_IMAGE)
+            adapted.replacements.append(Replacement(str(workload.id), image, STAND_IN, Fidelity.STAND_IN, why))
             _declare_ports(spec, inventory, workload, container)
         elif provided.fidelity is not Fidelity.DOCUMENTED:
             used = f"{provided.software} {provided.version}"

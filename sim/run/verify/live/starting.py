@@ -20,19 +20,19 @@ from sim.checks.verify.live.stored_inventory import Places, reduced
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
-from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.record import HISTORY_FILE
 from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
-from sim.run.verify.live.adapting import Supply, adapt, wanted_image
+from sim.run.verify.live.adapting import adapt
 from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.finding import find_workloads, secrets_of
 from sim.run.verify.live.mesh import accepts_everything
 from sim.run.verify.live.operators import made_by_operators
 from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.supplying import supply_for
 from sim.run.verify.live.view import View
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -68,7 +68,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 
 
 def _deploy(context: Verification, platform: Deployed) -> None:
-    adapted = adapt(context.inventory, supply_for(context, platform.cluster, context.inventory))
+    adapted = adapt(context.inventory, supply_for(context, platform.cluster, context.inventory, platform.recorder))
     context.replacements += adapted.replacements
     context.notes += adapted.notes()
     platform.provided, platform.applied = adapted.provided, adapted.objects
@@ -90,16 +90,6 @@ def _find(context: Verification, platform: Deployed) -> None:
         if each.id in found.present
     }
     _Start(context, platform, {}).see()
-
-
-def supply_for(context: Verification, cluster: DrilledCluster, inventory: Inventory) -> Supply:
-    chosen, images = context.options.images, dict[str, Provided | None]()
-    workloads = (each for each in inventory.workloads if each.id.kind != "CronJob")
-    for image in sorted({wanted_image(each, one, chosen) for each in workloads for one in each.containers} - {""}):
-        context.say(f"looking for the image {image}")
-        images[image] = cluster.image_for(image)
-    labels = (label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
-    return Supply(images, chosen, frozenset(labels))
 
 
 def _crowd_one_node(cluster: DrilledCluster) -> None:

@@ -30,7 +30,8 @@ from sim.run.verify.live.finding import secrets_of
 from sim.run.verify.live.ledgers import try_ledger, why_not_written
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.requesting import find_routes, requesting
-from sim.run.verify.live.starting import deployed, supply_for
+from sim.run.verify.live.starting import deployed
+from sim.run.verify.live.supplying import supply_for
 from sim.run.verify.upgrade import data, services
 from sim.run.verify.upgrade.logins import accounts_of, in_force, try_accounts
 from sim.run.verify.upgrade.release import mark_hidden_changes

@@ -1,0 +1,125 @@
+"""Gets the images that the engine lacks, side by side: built, pulled, or else replaced by the stand-in."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+
+from sim.backends.containers.engine import connect
+from sim.backends.images.own_build import build_image
+from sim.backends.images.registry import Registries
+from sim.backends.images.registry_errors import IS_ABSENT
+from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.kubernetes.documented_images import absent_images
+from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.resources import NODES
+from sim.checks.verify.live import operations as ops
+from sim.history import Outcome
+from sim.manifests.discover.inventory import Inventory
+from sim.run.verify.context import Verification
+from sim.run.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent
+from sim.run.verify.live.adapting import Supply
+from sim.run.verify.live.recording import Recorder
+from sim.servers.container import parse_image
+
+_AT_ONCE = 4
+
+
+@dataclass(frozen=True, slots=True)
+class _Obtained:
+    """``built``: what runs for it. ``why_not``: why the engine still lacks it; ``option`` would change that."""
+
+    built: str = ""
+    why_not: str = ""
+    option: str = ""
+    evidence: str = ""
+    build_failed: bool = False
+
+
+def supply_for(
+    context: Verification, cluster: DrilledCluster, inventory: Inventory, recorder: Recorder | None = None
+) -> Supply:
+    """Records each image that could not be had."""
+    options, users = context.options, images_of(inventory, context.options.images)
+    obtained = _Obtaining(Registries(connect(), context.say), options.obtaining, context.say).all(users)
+    built = {image: each.built for image, each in obtained.items() if each.built}
+    images = {}
+    for image, workloads in users.items():
+        context.say(f"looking for the image {image}")
+        provided = images[built.get(image, image)] = cluster.image_for(built.get(image, image))
+        found = obtained.get(image, _Obtained())
+        why = found.why_not if provided is None or found.build_failed else provided.reason
+        if recorder and ((found.why_not and provided is None) or found.build_failed or IS_ABSENT.search(why)):
+            for workload in workloads:
+                recorder.record(
+                    ops.IMAGE,
+                    str(workload.id),
+                    Outcome.FAILED,
+                    image=image,
+                    message=why,
+                    evidence=found.evidence,
+                    option=found.option,
+                    is_absent=bool(IS_ABSENT.search(why)) and not _may_be_built_first(image, options.obtaining),
+                    build_failed=found.build_failed,
+                )
+    labels = (label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
+    why_not = {image: each.why_not for image, each in obtained.items() if each.why_not}
+    return Supply(images, {**built, **options.images}, frozenset(labels), why_not)
+
+
+def _may_be_built_first(reference: str, options: ImageOptions) -> bool:
+    """Skaffold and Tilt put a real name in the place of a bare one."""
+    return reference in options.buildable or not re.search("[/:@]", reference)
+
+
+@dataclass(slots=True)
+class _Obtaining:
+    registries: Registries
+    options: ImageOptions
+    say: Callable[[str], None]
+
+    def all(self, references: Collection[str]) -> Mapping[str, _Obtained]:
+        builds = [each for each in references if each in self.options.builds]
+        absent = [each for each in absent_images(self.registries.client, references) if each not in builds]
+        allowed = [each for each in absent if can_be_pulled(each) and (self.options.pull or needs_no_consent(each))]
+        self.registries.expected = allowed
+        obtained = {each: self._not_pulled(each) for each in absent if each not in allowed}
+        pool = ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="image")
+        try:
+            running = {each: pool.submit(self._build, each) for each in builds}
+            running |= {each: pool.submit(self._pull, each) for each in allowed}
+            for done, (image, result) in enumerate(running.items()):
+                self.say(f"getting images: {done} of {len(running)}; waiting for {image}")
+                obtained[image] = result.result()
+        finally:
+            self.registries.stop.set()
+            pool.shutdown(wait=False, cancel_futures=True)
+        return obtained
+
+    def _option(self, reference: str, otherwise: str) -> str:
+        return "--build" if reference in self.options.buildable else otherwise
+
+    def _not_pulled(self, reference: str) -> _Obtained:
+        if can_be_pulled(reference):
+            return _Obtained(why_not="it is pulled only with consent", option=self._option(reference, "--pull"))
+        return _Obtained(why_not="its name is no image that can be pulled", option=self._option(reference, "--image"))
+
+    def _pull(self, reference: str) -> _Obtained:
+        image = parse_image(reference)
+        try:
+            self.registries.pull(f"{image.repository}@{image.digest}" if image.digest else reference)
+        except ImageUnavailableError as error:
+            return _Obtained("", f"it was not pulled: {error}", self._option(reference, "--image"), error.evidence)
+        return _Obtained()
+
+    def _build(self, reference: str) -> _Obtained:
+        name = re.sub("[^a-z0-9]+", "-", parse_image(reference).name.lower()).strip("-") or "image"
+        try:
+            return _Obtained(build_image(self.registries.client, name, self.options.builds[reference], self.say)[0])
+        except OSError as error:
+            why, evidence = f"{error.filename}: {error.strerror}", ""
+        except ImageUnavailableError as error:
+            why, evidence = error.reason, error.evidence
+        return _Obtained("", f"it was not built: {why}", "--image", evidence, build_failed=True)
