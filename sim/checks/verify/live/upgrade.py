@@ -175,8 +175,10 @@ def _answers(seen: Observation, subjects: Subjects) -> Result:
 
 def _downtime(gap: Observation, seen: Sequence[Observation], began_s: float, subjects: Subjects) -> Result:
     subject, detail = gap.target, gap.detail
-    requests = after_good_baseline(only(seen, ops.REQUEST), began_s)
-    failing = _longest_failure([each for each in requests if each.detail["port"] in detail["ports"]])
+    sent = [each for each in only(seen, ops.REQUEST) if each.detail["port"] in detail["ports"]]
+    requests = after_good_baseline(sent, began_s)
+    failing = _longest_failure(requests)
+    doubtful = _longest_failure([each for each in sent if each.t_s >= began_s])
     silent_s, empty_s = failing[-1].t_s - failing[0].t_s if failing else 0.0, detail["without_endpoint_s"]
     details: Details = {"place": subjects.place(subject), "numbers": {"outage_s": round(max(silent_s, empty_s), 2)}}
     evidence = [failures_in_words(failing)] if failing else []
@@ -189,9 +191,12 @@ def _downtime(gap: Observation, seen: Sequence[Observation], began_s: float, sub
         details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
         if busy_note(detail) and any(each.detail["failure"] == "timeout" for each in failing):
             return DOWNTIME.unknown(subject, message, *evidence, busy_note(detail), **details | _NOT_CHECKED)
+    elif doubtful and doubtful[-1].t_s - doubtful[0].t_s >= _NO_ANSWER_S:
+        message = "Its requests failed during the upgrade, but some had done so before it, too."
+        return DOWNTIME.unknown(subject, message, failures_in_words(doubtful), **details | _NOT_CHECKED)
     else:
-        sent = f", and {counted(len(requests), 'request')} met no gap" * bool(requests)
-        return DOWNTIME.passed(subject, f"It had an endpoint throughout{sent}.", *evidence, **details)
+        answered = f", and {counted(len(requests), 'request')} met no gap" * bool(requests)
+        return DOWNTIME.passed(subject, f"It had an endpoint throughout{answered}.", *evidence, **details)
     if detail["expected"]:
         details |= {"severity": Severity.WARNING, "mend": ""}
         return DOWNTIME.unknown(subject, message, detail["expected"], *evidence, **details | _NOT_CHECKED)

@@ -95,8 +95,9 @@ def await_answers(new: Deployed, recorder: Recorder, routes: Sequence[Route], wo
     asked = [each for each in real if new.view.ready_pods(each)]
     clock, waited_s, outside_share = recorder.clock, 0.0, new.measure_outside_load(asked)
     began_s, failing = clock.now_s(), _failing(new, asked, kept)
+    if failing:
+        new.say(f"upgrade: waiting until {next(iter(failing)).name} answers again")
     while failing and waited_s < _RECONNECTS_S:
-        new.say(f"waiting until {next(iter(failing)).name} answers again")
         before_s = clock.now_s()
         clock.sleep_s(1.0)
         failing = _failing(new, [each for each in asked if each.id in failing], kept)

@@ -147,7 +147,7 @@ class _Upgrade:
                 return requests.has_baseline() and all(len(e.confirmed_sent_s) >= _WRITTEN_BEFORE for e in writers)
 
             poll(has_baseline, recorder.clock, deadline_s=_BASELINE_S)
-            working, outside_share = requests.working(), after.measure_outside_load(after.workloads)
+            outside_share = after.measure_outside_load(after.workloads)
             recorder.record(ops.UPGRADE_BEGAN, "", Outcome.OK)
             causes = self._apply(awaited)
             poll(lambda: all(each.since_s is None for each in gaps), recorder.clock, deadline_s=_ENDPOINTS_S)
@@ -157,7 +157,7 @@ class _Upgrade:
         self._record_gaps(gaps, {each.id for each in ready}, outside_share())
         after.say("upgrade: logging in, and reading the data")
         _for_each(self._read_back, self._on_new_secrets(servers, {each.id for each in ready}))
-        services.await_answers(after, recorder, working, [each for each in ready if not each.runs_to_completion])
+        services.await_answers(after, recorder, routes.all, [each for each in ready if not each.runs_to_completion])
 
     def _is_awaited(self, workload: Workload, ran: Collection[ObjectId]) -> bool:
         runs_again = workload.runs_to_completion and self.update.changes(workload.id)

@@ -149,10 +149,11 @@ def test_a_program_must_answer_again(detail: Object, outcome: str) -> None:
 @pytest.mark.parametrize(
     ("statuses", "gap", "outcome"),
     [
-        ([200, 503, 200, 503], {}, "PASS"),
-        ([404] * 4, {}, "PASS"),
-        ([503] * 4, {}, "warning"),
-        ([503] * 4, {"expected": "it needs db"}, "UNKNOWN"),
+        ([200, 200, 503, 200, 503], {}, "PASS"),
+        ([200, 404, 404, 404], {}, "PASS"),
+        ([200, 503, 503, 503], {}, "warning"),
+        ([503, 503, 503, 503], {}, "UNKNOWN"),
+        ([200, 503, 503, 503], {"expected": "it needs db"}, "UNKNOWN"),
         ([], {"without_endpoint_s": 3}, "warning"),
         ([], {"without_endpoint_s": 15, "ok": False}, "error"),
     ],
@@ -161,7 +162,7 @@ def test_downtime_is_a_time_without_endpoints_or_answers(statuses: list[int], ga
     route: Object = {"port": 80, "path": "/", "failure": "", "latency_s": 0.01}
     requests = [
         seen(ops.REQUEST, SERVICE, ok=status == 200, at_s=4.5 + number, status=status, **route)
-        for number, status in enumerate([200, *statuses])
+        for number, status in enumerate(statuses)
     ]
     usual: Object = {"without_endpoint_s": 0, "ports": [80], "expected": ""}
 
