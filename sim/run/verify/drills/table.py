@@ -5,7 +5,20 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.backends.kubernetes.permissions import Disruption
-from sim.run.verify.drills import delete, drain, full_stop, kill, memory, partition, power_loss, rollout, upgrade
+from sim.run.verify.drills import (
+    cold_start,
+    delete,
+    drain,
+    full_stop,
+    hang,
+    kill,
+    memory,
+    outage,
+    partition,
+    power_loss,
+    rollout,
+    upgrade,
+)
 from sim.run.verify.drills.drill import Drill
 
 DRILLS = (
@@ -13,8 +26,11 @@ DRILLS = (
     drain.DRILL,
     delete.DRILL,
     rollout.DRILL,
+    outage.DRILL,
+    hang.DRILL,
     partition.DRILL,
     full_stop.DRILL,
+    cold_start.DRILL,
     memory.DRILL,
     power_loss.DRILL,
     upgrade.DRILL,
