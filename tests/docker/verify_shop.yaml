@@ -130,9 +130,10 @@ spec:
   template:
     metadata: {labels: {app: orders}}
     spec:
-      terminationGracePeriodSeconds: 1
+      terminationGracePeriodSeconds: 4
       containers:
         - name: orders
+          lifecycle: {preStop: {sleep: {seconds: 3}}}
           image: sim/service
           command: [python3, -S, -m, http.server, "8000", --directory, /tmp]
           env: [{name: DB_HOST, value: database}]

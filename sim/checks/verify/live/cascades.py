@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
@@ -43,7 +43,7 @@ def blast_radius(turn: Turn, held: Observation) -> list[Impact]:
     """Of the programs that need that dependency, themselves or through others."""
 
     def pods(program: str, *kinds: Change) -> int:
-        return len({each.detail["pod"] for each in turn.changes(program, *kinds) if each.t_s >= turn.fault_s})
+        return len(_pods(each for each in turn.changes(program, *kinds) if each.t_s >= turn.fault_s))
 
     return [
         Impact(
@@ -72,6 +72,10 @@ def judge_cascades(observations: Sequence[Observation], inventory: Inventory) ->
         yield _liveness(
             _Probe(program, name, wanted.get(program, 1)), faults, subjects, {"aspect": name, "place": place}
         )
+
+
+def _pods(changes: Iterable[Observation]) -> set[str]:
+    return {each.detail["pod"] for each in changes}
 
 
 def _radius(turn: Turn, held: Observation, subjects: Subjects) -> Result:
@@ -115,12 +119,14 @@ class _Probe:
 
     def killed(self, turn: Turn, held: Observation) -> set[str]:
         """The pods whose probe began to fail during the fault. The kubelet drops events when there are many."""
-        failing = {each.detail["pod"] for each in self.failures(turn) if each.t_s <= held.t_s}
-        failing -= {
-            each.detail["pod"] for each in self.changes(turn, Change.LIVENESS_FAILED) if each.t_s < turn.fault_s
-        }
-        stopped = (each for each in self.changes(turn, Change.RESTARTED) if each.detail["exit_code"] in _BY_THE_KUBELET)
-        return failing & {each.detail["pod"] for each in (*self.changes(turn, Change.LIVENESS_KILL), *stopped)}
+        kills = self.changes(turn, Change.LIVENESS_KILL)
+        failing = _pods(each for each in (*self.failures(turn), *kills) if turn.fault_s <= each.t_s <= held.t_s)
+        before = _pods(each for each in self.changes(turn, Change.LIVENESS_FAILED) if each.t_s < turn.fault_s)
+        return (failing - before) & _pods([*kills, *self.stops(turn)])
+
+    def stops(self, turn: Turn) -> list[Observation]:
+        """The restarts that look like the kubelet's doing."""
+        return [each for each in self.changes(turn, Change.RESTARTED) if each.detail["exit_code"] in _BY_THE_KUBELET]
 
     def may_be_the_machine(self, turn: Turn, held: Observation) -> bool:
         """A busy machine makes probes time out too, but not those of all replicas just while one server is gone."""
@@ -149,7 +155,7 @@ def _liveness(
             f" {counted(len(probe.killed(one, each)), 'pod')} restarted"
             for one, each in certain
         ]
-        evidence += filter(None, [probe.failures(turn)[0].detail["message"]])
+        evidence += filter(None, (each.detail["message"] for each in probe.failures(turn)[:1]))
         message = (
             f"Its liveness probe restarted {which} while {names} was {'hanging' if turn.drill == 'hang' else 'away'}."
         )
@@ -167,8 +173,8 @@ def _liveness(
         subjects.names(held.target for _, held in faults),
         ", ".join(dict.fromkeys(t.drill for t, _ in faults)),
     )
-    if any(len({each.detail["pod"] for each in probe.failures(turn)}) >= probe.wanted for turn, _ in faults):
-        message = f"Its liveness probe failed on every pod without {names}, but restarted none."
+    if any(probe.stops(turn) or len(_pods(probe.failures(turn))) >= probe.wanted for turn, _ in faults):
+        message = f"Its liveness probe failed or a container was restarted without {names}, but sim did not see both."
         return rule.unknown(subject, message, **details | _NOT_CHECKED)
     message = (
         f"Its liveness probe restarted nothing in {min(each for _, each in needed):.0f} s without {names} ({drills})."

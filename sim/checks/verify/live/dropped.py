@@ -50,7 +50,7 @@ def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> 
     for turn in (each for each in turns_in(observations, inventory) if each.facts.is_routine):
         for subject in (each for each in turn.hit if each in needs and turn.requests_to(each)):
             if _is_its_own_doing(turn, subject, needs[subject], subjects):
-                found[subject].append(_replacement(turn, subject))
+                found[subject].append(_replacement(turn, subject, has_policies=any(inventory.of("NetworkPolicy"))))
     for before in (each for each in only(observations, ops.SUBJECT) if each.target in found):
         details: Details = {"place": subjects.place(before.target), "fidelity": Fidelity(before.detail["fidelity"])}
         if before.detail["wanted"] == 1:  # nobody is promised that a single pod always answers
@@ -72,17 +72,20 @@ def _is_its_own_doing(turn: Turn, subject: str, needs: Collection[str], subjects
     return _had_a_pod_left(turn, subject) and not turn.changes(subject, Change.RESTARTED, Change.UNREADY)
 
 
-def _replacement(turn: Turn, subject: str) -> _Replacement:
+def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacement:
     sent, is_busy = turn.requests_to(subject), bool(busy_note(turn.ended.detail))
     asked = {(each.detail["port"], each.detail["path"]) for each in sent}
-    ends_s = [each.t_s for each in turn.changes(subject, Change.ENDING)]
+    ends = turn.changes(subject, Change.ENDING)
+    # After a preStop pause, what fails as the second pod ends may have been routed to the first, and much too late.
+    ends_s = [each.t_s for each in ends if each is ends[0] or not each.detail["pre_stop"]]
     # An error status may be passed on from another program, which need not be named in the manifests.
     is_alone = not any(_loses_connections(turn, each) for each in turn.hit if each != subject)
+    may_be_blocked = is_busy and has_policies  # the policies of its servers admit a new pod only after a while
     early = [
         each
         for each in failed(turn.of(ops.FIRST_ANSWER, subject))
         if (each.detail["port"], each.detail["path"]) in asked
-        if each.detail["failure"] == "refused" or (is_alone and not each.detail["failure"])
+        if each.detail["failure"] == "refused" or (is_alone and not each.detail["failure"] and not may_be_blocked)
     ]
     as_new_pods = {how_it_failed(each.detail) for each in early}
     dropped, unready, doubtful = [], [], []

@@ -95,6 +95,9 @@ class EarlyJobs:
         new["metadata"] = {"name": _copy_of(job, run).name, "namespace": job.namespace}
         for key in ("selector", "manualSelector", "ttlSecondsAfterFinished"):
             new["spec"].pop(key, None)
+        labels = (new["spec"]["template"].get("metadata") or {}).get("labels") or {}
+        for key in [each for each in labels if each.endswith(("job-name", "controller-uid"))]:
+            del labels[key]
         self.platform.cluster.create(JOBS, new)
 
     def _await(self, jobs: Sequence[Workload], run: JobRun, deadline_s: float) -> None:

@@ -70,7 +70,10 @@ class PodChanges:
     def _changes(self, known: _Known, pod: Object) -> Iterator[tuple[Change, Object]]:
         if is_ending(pod) and not known.ending:
             known.ending = pod["metadata"]
-            yield Change.ENDING, {}
+            yield (
+                Change.ENDING,
+                {"pre_stop": any("preStop" in each.get("lifecycle", {}) for each in pod["spec"]["containers"])},
+            )
         if not known.ending and has_condition(pod, "Ready") != has_condition(known.pod, "Ready"):
             yield Change.READY if has_condition(pod, "Ready") else Change.UNREADY, {}
         before = _states(known.pod)

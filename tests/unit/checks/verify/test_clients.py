@@ -58,7 +58,7 @@ def turn(
     return [replace(each, scenario=drill) for each in history]
 
 
-_ENDING = pod("ending", 10)
+_ENDING, _SECOND = pod("ending", 10, pre_stop=True), pod("ending", 16, "web-1", pre_stop=True)
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ _ENDING = pod("ending", 10)
         (turn(_ENDING, request(10.5, "refused"), busy=BUSY), "error"),
         (turn(_ENDING, request(12, status=503)), "error"),
         (turn(_ENDING, request(16, "refused")), "error"),
-        (turn(_ENDING, request(16, "refused"), busy=BUSY), "UNKNOWN"),
+        (turn(_ENDING, _SECOND, request(16, "refused"), busy=BUSY), "UNKNOWN"),
         (turn(_ENDING, request(11, "timeout")), "warning"),
         (turn(_ENDING, request(9.8, "cut"), wanted=1), "warning"),
         (turn(_ENDING, request(11, status=503, probe=True)), "PASS"),
@@ -149,6 +149,8 @@ def killed(name: str, *, timed_out: bool = False, failing_s: float = 8) -> list[
     [
         (outage(), "PASS"),
         (outage(pod("restarted", 9, exit_code=1)), "PASS"),
+        (outage(pod("restarted", 9, exit_code=137)), "UNKNOWN"),
+        (outage(pod("liveness-kill", 20)), "error"),
         (outage(needs_s=300), "UNKNOWN"),
         (outage(*killed("web-0"), busy=BUSY), "error"),
         (outage(*killed("web-0", timed_out=True)), "error"),

@@ -1,0 +1,87 @@
+"""A web program or Job for ``test_verify_clients.py``. Each word of ``DEFECTS`` switches one defect on."""
+
+from __future__ import annotations
+
+import http.server
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from contextlib import suppress
+
+DEFECTS = os.environ.get("DEFECTS", "").split()
+_KEPT: list[socket.socket] = []
+_LOCK = threading.Lock()
+
+
+def ask(command: str, link: socket.socket | None = None) -> bytes:
+    if link is None:
+        with socket.create_connection((os.environ["REDIS_HOST"], 6379), 1) as new:
+            return ask(command, new)
+    link.sendall(f"{command}\r\n".encode())
+    if not (answer := link.recv(100)):
+        raise ConnectionResetError
+    return answer
+
+
+def wait_for_redis() -> None:
+    while True:
+        with suppress(OSError):
+            ask("PING")
+            return
+        time.sleep(0.5)
+
+
+def work() -> None:
+    if _KEPT:
+        with _LOCK:
+            ask("PING", _KEPT[0])
+    elif "REDIS_HOST" in os.environ:
+        ask("PING")
+    else:
+        time.sleep(0.7)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version, timeout = "HTTP/1.1", 5
+
+    def do_GET(self) -> None:
+        status = 200
+        try:
+            if self.path == "/" or (self.path == "/live" and "deep-liveness" in DEFECTS):
+                work()
+        except OSError:
+            status = 503
+        self.send_response(status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+class Server(http.server.ThreadingHTTPServer):
+    daemon_threads, request_queue_size = False, 128
+
+
+def serve() -> None:
+    if "connects-once" in DEFECTS:
+        wait_for_redis()
+        _KEPT.append(socket.create_connection((os.environ["REDIS_HOST"], 6379)))
+    time.sleep(10 * ("starts-slowly" in DEFECTS))
+    with Server(("", 8080), Handler) as server:
+        if "exits-at-once" in DEFECTS:
+            signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+        elif "ignores-sigterm" not in DEFECTS:
+            signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
+        server.serve_forever()
+
+
+def migrate() -> None:
+    if "impatient" not in DEFECTS:
+        wait_for_redis()
+    if ask(f"INCR {os.environ['NAME']}") != b":1\r\n" and "runs-once" in DEFECTS:
+        sys.exit("the table already exists")
+
+
+if __name__ == "__main__":
+    {"serve": serve, "migrate": migrate}[sys.argv[1]]()
