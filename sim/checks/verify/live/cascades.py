@@ -62,7 +62,8 @@ def judge_cascades(observations: Sequence[Observation], inventory: Inventory) ->
     probes: dict[tuple[str, str], list[tuple[Turn, Observation]]] = defaultdict(list)
     for turn in turns:
         for held in (one for each in turn.hit for one in turn.of(ops.HELD, each)):
-            yield _radius(turn, held, subjects)
+            if held.detail["clients"]:
+                yield _radius(turn, held, subjects)
             for program, containers in held.detail["clients"].items():
                 for container in containers:
                     probes[program, container].append((turn, held))

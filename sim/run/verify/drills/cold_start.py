@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 
 from sim.backends.kubernetes.resources import name_of
@@ -14,7 +14,7 @@ from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.model import Workload
-from sim.run.verify.drills.dependency import refusing, stands_alone
+from sim.run.verify.drills.dependency import NoOpenPortError, refusing, stands_alone
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
 from sim.run.verify.drills.early_jobs import EarlyJobs, has_started
 from sim.run.verify.drills.survey import Survey
@@ -68,7 +68,8 @@ def _start_cold(attempt: Attempt) -> Hits:
                 refusal = f"{', '.join(each.name for each in left)} did not stop"
             else:
                 for each in kept:
-                    later.enter_context(refusing(platform, each))
+                    with suppress(NoOpenPortError):
+                        later.enter_context(refusing(platform, each))
                 scale(programs, up=True)
                 _let_them_try(attempt, programs, {*wanted, *(each.id for each in kept)} & servers.keys())
     except SimError as error:

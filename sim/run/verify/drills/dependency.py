@@ -31,6 +31,10 @@ _TABLE = "sim_away"
 _LIVENESS = "livenessProbe"
 
 
+class NoOpenPortError(RigError):
+    """Nothing can be taken away: the workload speaks UDP, or step 3 has reported its ports."""
+
+
 def may_ask_others(container: Container) -> bool:
     """Whether its liveness probe could depend on another workload. A connection to its own port does not."""
     probe = container.spec.get(_LIVENESS)
@@ -77,15 +81,17 @@ def hold(attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[st
     ``fault`` yields its evidence, and raises SimError unless it has taken effect.
     """
     platform, recorder, hits = attempt.platform, attempt.recorder, dict[ObjectId, Hit]()
+    running = {each.id for each in platform.running()}
     with ExitStack() as faults:
         for workload in attempt.workloads:
             began_s = recorder.clock.now_s()
             try:
                 hits[workload.id] = Hit(began_s, faults.enter_context(fault(workload)), lambda: True)
             except SimError as error:
-                hits[workload.id] = Hit(began_s, "", lambda: True, f"{error.what} {error.evidence}")
+                refusal = f"{error.what} {error.evidence}".strip()
+                hits[workload.id] = Hit(began_s, "", lambda: True, refusal, left_out=isinstance(error, NoOpenPortError))
         held = [each for each in attempt.targets if not hits[each.workload.id].refusal]
-        needed = {client.id: _needed_s(platform, client) for each in held for client in each.clients}
+        needed = {one.id: _needed_s(platform, one) for each in held for one in each.clients if one.id in running}
         outlasted = [each for own in needed.values() for each in own.values() if each + _MARGIN_S <= _LONGEST_S]
         from_s, lasts_s = recorder.clock.now_s(), max([_SHORTEST_S, *(each + _MARGIN_S for each in outlasted)])
         platform.say(f"{recorder.part}: for {lasts_s:.0f} s")
@@ -96,7 +102,7 @@ def hold(attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[st
                 str(each.workload.id),
                 Outcome.OK,
                 held_s=round(recorder.clock.now_s() - from_s, 2),
-                clients={str(one.id): needed[one.id] for one in each.clients},
+                clients={str(one.id): needed[one.id] for one in each.clients if one.id in needed},
             )
     return hits
 
@@ -139,7 +145,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
         (pod, port) for pod in pods for port in ports if not platform.relay.refusal(pod["status"]["podIP"], port)
     ]
     if not open_ports:
-        raise RigError("None of its ports accepted a connection before the drill.")
+        raise NoOpenPortError("none of its ports accepted a TCP connection before the drill")
     with ExitStack() as undo:
         for pod in pods:
             undo.callback(_admit, platform, workload, pod)

@@ -14,6 +14,7 @@ from sim.checks.verify.live import operations as ops
 from sim.history import Outcome, only
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.drills import cold_start, hang, outage
+from sim.run.verify.drills.drill import Attempt
 from sim.run.verify.drills.plan import plan
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live import requesting
@@ -141,3 +142,26 @@ def test_servers_without_a_program_get_none_of_these_drills() -> None:
     assert not any(
         each.targets for each in plan([outage.DRILL, hang.DRILL, cold_start.DRILL], survey, platform.workloads)
     )
+
+
+@pytest.mark.parametrize(("takes_effect", "is_open"), [(True, True), (False, True), (True, False)])
+def test_an_outage_outlasts_the_liveness_probe_and_proves_its_effect(takes_effect: bool, is_open: bool) -> None:
+    web = deployment("web", env=env(REDIS_HOST="store"), livenessProbe=_PROBE | {"periodSeconds": 5})
+    sample: Any = Sample(shared=False)
+    platform, scripts = sample.run(web, deployment("store", "redis:7"), service("store", 6379)), list[str]()
+
+    def in_network(_pod: Object, _argv: Sequence[str], stdin: str) -> tuple[int, str]:
+        scripts.extend(filter(None, [stdin]))
+        return 0, "default via 10.0.0.9 dev eth0"
+
+    sample.in_network, sample.refusal = (
+        in_network,
+        lambda *_: "refused" * (not is_open or (takes_effect and bool(scripts))),
+    )
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
+    (planned,) = plan([outage.DRILL], survey, platform.workloads)
+    (hit,) = outage.DRILL.inject(Attempt(platform, platform.recorder, planned.targets, lambda: None)).values()
+    held = [each.detail["held_s"] for each in only(platform.recorder.history, ops.HELD)]
+    assert (not hit.refusal, hit.left_out) == (takes_effect and is_open, not is_open)
+    assert [16 < each < 20 for each in held] == [True] * (not hit.refusal)
+    assert ["reject" in each for each in scripts] == [True, False] * is_open
