@@ -28,6 +28,8 @@ def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) 
     dropped_out = {each.target for each in only(observations, ops.DROPPED_OUT)}
     for subject, needs in all_needs(observations).items():
         stuck = [(turn, each) for turn in turns for each in turn.of(ops.STUCK, subject)]
+        if subject in subjects.workloads and subjects.workloads[subject].runs_to_completion:
+            continue
         if not stuck:
             yield from _works_again(subject, needs, turns, subjects)
         elif subject not in dropped_out or stuck[0][1].outcome is Outcome.OK:  # else ``does-not-recover`` says it
