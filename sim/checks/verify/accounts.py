@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from urllib.parse import unquote
 
@@ -94,7 +94,8 @@ def client_accounts(server: Server, inventory: Inventory) -> Iterator[tuple[Obje
             server.workload.id
         ] and host.workload.id != server.workload.id
         if is_client and _is_its_port(host, server):
-            login = _login(host, next(each for each in host.workload.containers if each.name == host.container))
+            container = next(each for each in host.workload.containers if each.name == host.container)
+            login = login_of(host.variable, container.variables)
             if login.password:
                 user, database = login.user[1] if login.user else given.user, login.database
                 own = replace(given, user=user, password=login.password[1], root_password=login.password[1])
@@ -142,19 +143,17 @@ def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
             yield WEAK_PASSWORD.failed(subject, f"the password of its administrator is {what}", *evidence, place=place)
 
 
-def _login(host: HostReference, container: Container) -> _Login:
+def login_of(variable: str, variables: Mapping[str, Value]) -> _Login:
     """``DB_HOST`` goes with ``DB_USERNAME`` and ``DB_PASSWORD``; a URL may have both in it."""
-    address = container.variables[host.variable]
+    address = variables[variable]
     if inside := _ACCOUNT_IN_URL.search(address.text or ""):
-        user, password = (
-            (host.variable, Value(unquote(text), address.source, address.key)) for text in inside.groups()
-        )
+        user, password = ((variable, Value(unquote(text), address.source, address.key)) for text in inside.groups())
         return _Login(user if inside[1] else None, password, None)
-    prefix = _ADDRESS_SUFFIX.sub("", host.variable)
+    prefix = _ADDRESS_SUFFIX.sub("", variable)
 
     def beside(*suffixes: str) -> tuple[str, Value] | None:
         names = (f"{prefix}_{suffix}" for suffix in suffixes)
-        return next(((name, container.variables[name]) for name in names if name in container.variables), None)
+        return next(((name, variables[name]) for name in names if name in variables), None)
 
     return _Login(
         beside("USER", "USERNAME", "ACCESS_KEY"), beside("PASSWORD", "PASS", "SECRET_KEY"), beside("DATABASE", "NAME")
@@ -164,7 +163,7 @@ def _login(host: HostReference, container: Container) -> _Login:
 def _login_results(
     host: HostReference, container: Container, server: Server, scripts: str, inventory: Inventory
 ) -> Iterator[Result]:
-    login, given, subject = _login(host, container), server.credentials, host.workload.id
+    login, given, subject = login_of(host.variable, container.variables), server.credentials, host.workload.id
     user = login.user[1].text if login.user else None
     is_root = user is not None and user == text_of(given.root_user)
     own = given.user.text if given.user else None

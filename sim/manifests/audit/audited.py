@@ -12,6 +12,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.pods import Pods
+from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
 from sim.manifests.read.values import entries, labels, mapping, selector
@@ -100,6 +101,26 @@ class Audited:
             known.name: Namespace.named(known.name, labels(at(data, "metadata", "labels")))
             for known, data in self.of("Namespace")
         }
+
+    @cached_property
+    def settings(self) -> Sequence[tuple[ObjectId, FieldPath, FieldPath, Data]]:
+        """Each mapping in the objects' specs, also in Helm values that are text: the field to name, and its keys."""
+
+        def below(value: Plain, field: FieldPath, keys: FieldPath) -> Iterator[tuple[FieldPath, FieldPath, Data]]:
+            is_in_text = len(field) < len(keys)
+            if isinstance(value, str) and keys[-2:] == ("helm", "values"):
+                yield from below(document_in(value).data, field, (*keys, ""))
+            elif isinstance(value, dict | list):
+                yield from [(field, keys, value)] if isinstance(value, dict) else ()
+                for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+                    yield from below(inner, field if is_in_text else (*field, key), (*keys, key))
+
+        kinds = (
+            each for each in self.objects if is_custom(each) or each.kind in {"StatefulSet", "PersistentVolumeClaim"}
+        )
+        return [
+            (each, *found) for each in kinds for found in below(self.objects[each].get("spec"), ("spec",), ("spec",))
+        ]
 
     @cached_property
     def syntax(self) -> Syntax:

@@ -85,6 +85,31 @@ class Isolation:
             for rule in self.rules(source, Direction.EGRESS, None, port)
         )
 
+    def may_admit(self, target: Workload, port: int, namespaces: Sequence[str]) -> bool:
+        """Whether some pod of one of these namespaces may connect; without any, some pod at all."""
+
+        def may_be_there(peer: Peer, namespace: str) -> bool:
+            if peer.ip_block is not None:
+                return _may_hold_pods(peer.ip_block)
+            wanted = peer.namespace_selector
+            return namespace == target.namespace if wanted is None else self._may_select(wanted, namespace)
+
+        return not self.isolating(target, Direction.INGRESS) or any(
+            not rule.peers
+            or not namespaces
+            or any(may_be_there(peer, each) for peer in rule.peers for each in namespaces)
+            for rule in self.rules(target, Direction.INGRESS, target, port)
+        )
+
+    def may_send(self, namespace: str, labels: Mapping[str, str], port: int, target: Workload | None = None) -> bool:
+        """Whether a pod that an operator makes may connect to that port anywhere. It has more than these labels."""
+        own = [each for known, each in self.policies.items() if known.created_in == namespace]
+        own = [each for each in own if Direction.EGRESS in each.policy_types]
+        unknown = [each for each in own if not {key for key, _ in each.pod_selector.match_labels} <= labels.keys()]
+        selecting = [each for each in own if each.pod_selector.matches(labels)]
+        rules = (rule for each in (*selecting, *unknown) for rule in each.rules(Direction.EGRESS))
+        return not selecting or any(_has_port(rule, self.pod(target) if target else None, port) for rule in rules)
+
     def rules(self, own: Workload, direction: Direction, target: Workload | None, port: int | None) -> Iterator[Rule]:
         """The rules for ``own`` that allow this TCP port of ``target``."""
         pod = None if target is None else self.pod(target)

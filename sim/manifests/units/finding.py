@@ -156,7 +156,7 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
         groups = grouped([replace(each, manifests=_completed(each.manifests)) for each in parts], root)
         read = {folder for each in parts for file in each.manifests.entries for folder in file.parents}
         skipped = [each for each in skipped if each not in read and any(each.rglob("*.y*ml"))]
-        if not skipped or any(each.has_workloads for each in groups) or any(each.manifests.failures for each in parts):
+        if not skipped or any(each.manifests.failures or any(map(is_workload, each.manifests.read)) for each in parts):
             break
     names = _some([_shown(each, root) for each in skipped])
     note = f"left out as tests, examples or patches, unless you name them: {names}"

@@ -48,6 +48,7 @@ class Group:
     """Two groups exclude each other if they have different values for one of their ``claims``.
 
     ``wants``: the words in its objects that it does not define. ``added``: parts that go with its alternatives too.
+    Jobs alone do not make ``has_workloads``: they are about something else.
     """
 
     parts: tuple[Part, ...]
@@ -87,7 +88,13 @@ def group_of(part: Part, root: Path) -> Group:
     defines = frozenset((each.id.namespace, word) for each in read for word in _defined(each))
     own = {word for each in read if each.id.kind != "Service" for word in _defined(each)}
     wants = frozenset((each.id.namespace, word) for each in read for word in _words(each.data) if word not in own)
-    return Group((part,), dict(_claims(part, root)), defines, wants, any(map(is_workload, read)))
+    return Group(
+        (part,),
+        dict(_claims(part, root)),
+        defines,
+        wants,
+        any(is_workload(each) and each.id.kind != "Job" for each in read),
+    )
 
 
 def _claims(part: Part, root: Path) -> Iterator[tuple[Hashable, Hashable]]:

@@ -26,7 +26,7 @@ def across(results: Sequence[tuple[Unit, Iterable[Result]]]) -> list[Result]:
         for each in _without_guesses(unit, own):
             seen[key := _key(each)] += 1
             alike.setdefault((key, seen[key]), []).append((unit, each))
-    having = Counter(str(known) for unit, _ in results for known in unit.added)
+    having = Counter(str(known) for unit, _ in results if unit.manifests.is_whole for known in unit.added)
     merged = [_merged(same, having) for same in alike.values()]
     doubted = {each.rule for each in merged if each.status is not Status.PASS}
     return [each for each in merged if each.subject or each.status is not Status.PASS or each.rule not in doubted]

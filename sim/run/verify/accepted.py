@@ -9,6 +9,7 @@ from sim.checks.verify.chart_values import chart_value_results
 from sim.checks.verify.jobs import job_results
 from sim.checks.verify.outcome import no_evidence
 from sim.checks.verify.predicted.table import PREDICTIONS
+from sim.checks.verify.stray_logins import stray_login_results
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import audit_set
@@ -59,6 +60,7 @@ def _results(
         mend = "sim doctor" if needed else "" if unit.name in answers else "--server"
         yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
     yield from account_results(unit.inventory)
+    yield from stray_login_results(unit.inventory)
     yield from job_results(unit.inventory)
     yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
     yield from context.predictions(unit)

@@ -190,7 +190,6 @@ def test_every_rule_has_a_mistake_in_the_table_above() -> None:
     assert {rule.name for rule in RULES} == {rule for rule, *_ in (*tried, *MISTAKES)} | {
         "data-directory-shared",
         "gitops-contradiction",
-        "gitops-overlap",
         "namespace-renamed",
         "server-warning",
         "value-ignored",

@@ -112,6 +112,22 @@ _BOUND = manifest("ServiceAccount", "web") + manifest(
 _READS = "rules: [{apiGroups: [''], resources: [secrets], verbs: [get], %s}]"
 _MONITOR = f"spec: {{selector: {_pods('web')}, %s: [{{port: %s}}]}}"
 
+_SCRAPED = _SERVED + manifest("ServiceMonitor", "web", _MONITOR % ("endpoints", "web"), labels="team: a")
+_PROMETHEUS = manifest("Prometheus", "main", "spec: {serviceMonitorSelector: {matchLabels: {team: %s}}}", "watch")
+_FROM = "ingress: [{from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %s}}}]}]"
+_OUT = manifest(
+    "NetworkPolicy",
+    "out",
+    "spec: {podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}, egress: [{ports: [%s]}]}",
+    "watch",
+)
+_BROKER = manifest("RabbitmqCluster", "broker", "spec: {%s}")
+_APART = _AFFINITY.replace("app: cache", "app.kubernetes.io/name: %s") % ("podAntiAffinity", "%s")
+_STORED = "prometheusSpec: {storageSpec: {volumeClaimTemplate: {spec: {storageClassName: %s}}}}"
+_STACK = _application("stack", f'chart: stack, helm: {{values: "{_STORED}"}}')
+_ASKING = workload("seed", "command: [sh, -c, 'mysql -h %s -e quit']", kind="Job") + _DB
+_ADDRESSED = manifest("Secret", "db", "stringData: {DB_HOST: %s.shop.svc}") + _DB
+
 # Rule, severity, words of the message, and the manifests.
 MISTAKES = [
     ("build-failed", "error", "Helm template", manifest("ConfigMap", "{{ .Release.Name }}")),
@@ -350,10 +366,27 @@ MISTAKES = [
     ("placeholder-value", "warning", "key looks like", manifest("Secret", "a", "stringData: {key: change-me-sesame}")),
     ("binding-without-pods", "warning", "no pod runs as", _WEB + _BOUND),
     ("role-too-wide", "warning", "read every Secret", _BOUND + manifest("Role", "web", _READS % "")),
+    ("monitor-not-selected", "warning", "asks for team=b", _SCRAPED + _PROMETHEUS % "b"),
+    ("monitor-blocked", "warning", "in to port 8080", _SCRAPED + _PROMETHEUS % "a" + _policy("in", "web", _FROM % "x")),
+    ("monitor-blocked", "warning", "out to port 8080", _SCRAPED + _PROMETHEUS % "a" + _OUT % "{port: 443}"),
+    ("monitor-blocked", "warning", "the API server", _SCRAPED + _PROMETHEUS % "a" + _OUT % "{port: 8080}"),
+    ("storage-class-empty", "warning", "is empty", _BROKER % "persistence: {storageClassName: ''}"),
+    ("storage-class-empty", "warning", "prometheusSpec.storageSpec", _STACK % "''"),
+    ("affinity-without-pods", "warning", "may share a node", _BROKER % f"replicas: 3, {_APART % 'rabbitmq'}"),
+    ("host-without-service", "warning", "its command names dv", _ASKING % "dv"),
+    ("host-without-service", "warning", "DB_HOST names dv.shop.svc", _ADDRESSED % "dv"),
 ]
 
 # Manifests that are close to a mistake above and have none.
 CORRECT = {
+    "scraped through policies": _SCRAPED
+    + _PROMETHEUS % "a"
+    + _policy("in", "web", _FROM % "watch")
+    + _OUT % "{port: 443}, {port: 8080}",
+    "a broker's class and affinity": _BROKER
+    % f"replicas: 3, persistence: {{storageClassName: fast}}, {_APART % 'broker'}",
+    "a class in Helm values": _STACK % "fast",
+    "a client's host in a command": _ASKING % "db",
     "request from a LimitRange": _DEFAULTS + _WEB + _scaler("web"),
     "quota met by a LimitRange": _QUOTA + _DEFAULTS + workload("web", pod=_INIT),
     "pods of a Rollout": service("web") + workload("web", kind="Rollout"),

@@ -14,6 +14,7 @@ from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping, selector, texts
 from sim.servers.container import parse_image
+from sim.servers.kinds import OPERANDS
 from sim.topology.object_id import ObjectId
 
 _ONE_NODE = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
@@ -131,13 +132,16 @@ def _shared_pods(audited: Audited) -> Iterator[Remark]:
 
 
 def _affinity(audited: Audited) -> Iterator[Remark]:
-    for workload in audited.templates:
+    for workload in audited.pods.workloads:
         for path, term, what in _placement_terms(workload):
             if term.get("namespaceSelector") is not None:
                 continue
             wanted, namespaces = selector(term.get("labelSelector")), texts(term.get("namespaces"))
             if term.get("labelSelector") is None:
                 yield Remark(workload.id, f"{what} has no labelSelector, so it matches no pod", path, doubtful=True)
+            elif what == "podAntiAffinity" and _misses_its_own_pods(workload):
+                message = f"{what}: the operator's pods do not have {wanted}, so they may share a node"
+                yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=True)
             elif not any(
                 audited.pods.select(each, wanted) or audited.pods.made_elsewhere(each, wanted)
                 for each in namespaces or [workload.namespace]
@@ -147,6 +151,13 @@ def _affinity(audited: Audited) -> Iterator[Remark]:
                     f"{what}: no pod here has {wanted}, so {'its pods stay Pending' if blocks else 'it has no effect'}"
                 )
                 yield Remark(workload.id, message, (*path, "labelSelector"), doubtful=not blocks or bool(namespaces))
+
+
+def _misses_its_own_pods(workload: Workload) -> bool:
+    """An operator chooses their labels, and its examples have those of another name."""
+    terms = (term for _, term, what in _placement_terms(workload) if what == "podAntiAffinity")
+    is_spread = any(selector(each.get("labelSelector")).matches(workload.labels) for each in terms)
+    return workload.id.kind in OPERANDS and workload.replicas > 1 and not is_spread
 
 
 def _placement_terms(workload: Workload) -> Iterator[tuple[FieldPath, Data, str]]:

@@ -96,6 +96,7 @@ def _owned_twice(audited: Audited) -> Iterator[Remark]:
 
 
 def _overlap(audited: Audited) -> Iterator[Remark]:
+    """By their paths. Those that were followed are compared by their objects."""
     sources = [
         (known, path, source, mapping(at(data, "spec", "destination")))
         for known, data in audited.of("Application")
@@ -103,7 +104,7 @@ def _overlap(audited: Audited) -> Iterator[Remark]:
             (("spec", "source"), mapping(at(data, "spec", "source"))),
             *members(data, (), "spec", "sources"),
         )
-        if source.get("path") or source.get("chart")
+        if (source.get("path") or source.get("chart")) and known not in audited.found.beyond.followed
     ]
     whole: dict[tuple[str, ...], ObjectId] = {}
     recursing: dict[tuple[str, ...], ObjectId] = {}
@@ -162,6 +163,14 @@ def _never_ready(audited: Audited) -> Iterator[Remark]:
             )
 
 
+OVERLAP = Rule(
+    "applications-overlap",
+    Severity.WARNING,
+    "Two GitOps objects deploy the same manifests",
+    "Each takes the objects from the other, both stay out of sync, and pruning one deletes what the other needs.",
+    "Give each a folder of its own, or exclude the inner folder from the outer one.",
+    _overlap,
+)
 RULES = (
     Rule(
         "resource-missing",
@@ -199,12 +208,5 @@ RULES = (
         "Add the namespace to the project's destinations, or the repository to its sourceRepos.",
         _not_permitted,
     ),
-    Rule(
-        "applications-overlap",
-        Severity.WARNING,
-        "Two Applications deploy the same manifests",
-        "Each takes the objects from the other, both stay out of sync, and pruning one deletes what the other needs.",
-        "Give each a folder of its own, or exclude the inner folder from the outer Application.",
-        _overlap,
-    ),
+    OVERLAP,
 )

@@ -14,6 +14,7 @@ from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.values import mapping
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
 
 _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\{\{.*|\w+:/.*", re.IGNORECASE)
 _PLACEHOLDER = re.compile(
@@ -77,6 +78,18 @@ def _lost_and_found(audited: Audited) -> Iterator[Remark]:
                 )
 
 
+def _without_class(audited: Audited) -> Iterator[Remark]:
+    """Most charts take an empty text for "not set", unless it is in a PVC template that they pass on."""
+    if any(not at(data, "spec", "storageClassName") for _, data in audited.of("PersistentVolume")):
+        return
+    for known, field, keys, data in audited.settings:
+        is_passed_on = not {"helm", "values"}.intersection(keys) or "volumeClaimTemplate" in keys
+        if data.get("storageClassName") == "" and not data.get("volumeName") and is_passed_on:
+            inner = ".".join(str(each) for each in keys[len(field) :] if each)
+            message = f"{inner}{'.' * bool(inner)}storageClassName is empty, so no volume is provisioned"
+            yield Remark(known, message, field if inner else (*field, "storageClassName"))
+
+
 def _plain_secret(audited: Audited) -> Iterator[Remark]:
     for secret, data in audited.of("Secret"):
         unknown = generated_keys(data)
@@ -137,6 +150,15 @@ RULES = (
         "counts as a cache. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
         "Mount a PersistentVolumeClaim there; in a StatefulSet, use volumeClaimTemplates.",
         _not_persistent,
+    ),
+    Rule(
+        "storage-class-empty",
+        Severity.WARNING,
+        "A PVC asks for a volume without a StorageClass",
+        "An empty name is not the default class. The PVC stays Pending, and its pod too, unless the cluster has a "
+        "PersistentVolume without a class. Custom resources and the Helm values of GitOps objects are checked as well.",
+        "Remove storageClassName to get the default class, or name a class.",
+        _without_class,
     ),
     Rule(
         "data-directory-shared",

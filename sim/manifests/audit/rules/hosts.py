@@ -9,6 +9,8 @@ from functools import cache, lru_cache
 
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.discover.commands import logins_in
+from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
@@ -54,7 +56,17 @@ def _uses(audited: Audited) -> Sequence[_Use]:
                 if (known, ("data", key), host) not in seen:
                     service = resolve(host, known.created_in, audited.services)
                     found.append(_Use(known, ("data", key), key, host, int(port) if port else None, service))
+    found += (each for each in _in_secrets(audited) if (each.subject, each.path, each.host) not in seen)
     return [each for each in found if not _API_SERVER.fullmatch(each.host)]
+
+
+def _in_secrets(audited: Audited) -> Iterator[_Use]:
+    """Also of keys that no pod here reads. Only full names: anything else may be part of a password."""
+    for known, data in audited.of("Secret"):
+        for key, text in content_of(known.kind, data).items():
+            path = ("stringData" if key in mapping(data.get("stringData")) else "data", key)
+            for host, port in (each for each in hosts_in(key, text) if _QUALIFIED.fullmatch(each[0])):
+                yield _Use(known, path, key, host, port, resolve(host, known.created_in, audited.services))
 
 
 def _in_variables(audited: Audited) -> Iterator[_Use]:
@@ -80,11 +92,12 @@ def _in_variables(audited: Audited) -> Iterator[_Use]:
 
 
 def _in_commands(audited: Audited) -> Iterator[_Use]:
-    """Only URLs, and only of the cluster: a script names many things."""
+    """Only URLs and the hosts of servers' clients, and only of the cluster: a script names many things."""
     for workload, container in audited.containers():
         text = " ".join(word.text or "" for word in container.words if word.source is None)
         path = (*container.path, "args" if "://" in str(container.spec.get("args")) else "command")
-        for host, port in dict.fromkeys(hosts_in("", text) if "://" in text else ()):
+        written = [(each.host, None) for each in logins_in(container) if each.host in text]
+        for host, port in dict.fromkeys((*(hosts_in("", text) if "://" in text else ()), *written)):
             if host in host_aliases(workload):
                 continue
             service = resolve(host, workload.namespace, audited.services)
@@ -217,8 +230,8 @@ RULES = (
         Severity.WARNING,
         "A host name belongs to no Service",
         "Unless the cluster has that Service already, the name does not resolve. Names are taken from variables, from "
-        "URLs in commands, and, if they contain `.svc`, from every ConfigMap. A short name resolves only in the pod's "
-        "own namespace.",
+        "URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret. A short "
+        "name resolves only in the pod's own namespace.",
         "Use the Service's name, with its namespace if that is another; kustomize renames nothing inside values.",
         _without_service,
     ),

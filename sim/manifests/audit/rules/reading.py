@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from sim import result
 from sim.manifests.audit.model import Rule, Severity
+from sim.manifests.audit.rules import custom_resources
 from sim.manifests.read.manifest_set import Cause
 
 NOT_BUILT = Rule(
@@ -48,13 +49,6 @@ VALUE_IGNORED = Rule(
     "Or a key is given twice, and only the later one counts.",
     "Correct the key, write the template, or remove the value.",
 )
-OVERLAP = Rule(
-    "gitops-overlap",
-    Severity.WARNING,
-    "Two GitOps objects deploy the same object",
-    "Each takes it from the other at every sync, and one that prunes deletes it for both.",
-    "Let only one of them deploy it.",
-)
 CONTRADICTION = Rule(
     "gitops-contradiction",
     Severity.WARNING,
@@ -68,11 +62,11 @@ UNAVAILABLE = result.Rule(
 """It never fails."""
 RULE_OF_CAUSE: Mapping[Cause, result.Rule] = {
     Cause.UNAVAILABLE: UNAVAILABLE,
-    Cause.OVERLAP: OVERLAP,
+    Cause.OVERLAP: custom_resources.OVERLAP,
     Cause.CONTRADICTION: CONTRADICTION,
     Cause.IGNORED: VALUE_IGNORED,
     Cause.NOT_BUILT: NOT_BUILT,
     Cause.INVALID: REFUSED,
     Cause.DUPLICATE: DUPLICATED,
 }
-RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED, OVERLAP, CONTRADICTION)
+RULES = (NOT_BUILT, REFUSED, DUPLICATED, SERVER_WARNING, VALUE_IGNORED, CONTRADICTION)

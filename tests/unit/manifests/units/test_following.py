@@ -71,7 +71,7 @@ def test_a_circle_of_applications_is_followed_once():
 def test_two_applications_that_deploy_one_object_overlap(second):
     both = application("one", "web") + application("two", "web", second)
     found = verified(IN_GIT | {"argocd/both.yaml": both, "web/web.yaml": app("web")})
-    assert (found.errors, "gitops-overlap" in found.warnings) == ([], second == "shop")
+    assert (found.errors, "applications-overlap" in found.warnings) == ([], second == "shop")
 
 
 @pytest.mark.parametrize("namespace", ["shop", "other"])

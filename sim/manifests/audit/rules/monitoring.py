@@ -1,0 +1,104 @@
+"""Finds monitors that Prometheus does not pick up, or whose targets network policies keep it from."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from sim.manifests.audit.audited import Audited, Data, members
+from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.rules.services import monitored
+from sim.manifests.discover.model import Workload
+from sim.manifests.read.values import labels, mapping, selector
+from sim.topology.object_id import ObjectId
+from sim.topology.plain import at
+
+_SELECTORS = {
+    "ServiceMonitor": "serviceMonitorSelector",
+    "PodMonitor": "podMonitorSelector",
+    "PrometheusRule": "ruleSelector",
+}
+_POD_LABELS = {"app.kubernetes.io/name": "prometheus"}
+_API_PORTS = (443, 6443, 8443)
+
+
+@dataclass(frozen=True, slots=True)
+class _Prometheus:
+    """``known`` is its resource, or the GitOps object whose values for kube-prometheus-stack describe it."""
+
+    known: ObjectId
+    namespace: str
+    spec: Data
+
+
+def _servers(audited: Audited) -> list[_Prometheus]:
+    found = [
+        _Prometheus(known, known.created_in, mapping(data.get("spec"))) for known, data in audited.of("Prometheus")
+    ]
+    for known, _, keys, spec in audited.settings:
+        if keys[-1] == "prometheusSpec":
+            own = mapping(audited.objects[known].get("spec"))
+            namespace = at(own, "destination", "namespace") or own.get("targetNamespace") or known.created_in
+            found.append(_Prometheus(known, str(namespace), spec))
+    return found
+
+
+def _not_selected(audited: Audited) -> Iterator[Remark]:
+    servers = _servers(audited)
+    for kind, key in _SELECTORS.items():
+        wanted = [selector(each.spec.get(key)) for each in servers]
+        for known, data in audited.of(kind) if servers else ():
+            if not any(each.matches(labels(at(data, "metadata", "labels"))) for each in wanted):
+                yield Remark(known, f"the {key} of {servers[0].known} asks for {wanted[0]}", ("metadata", "labels"))
+
+
+def _scraped(audited: Audited) -> Iterator[tuple[ObjectId, tuple[str | int, ...], Workload, int]]:
+    """Each monitor's endpoint, with each workload and port that it leads to."""
+    for known, data, selected in monitored(audited):
+        key = "podMetricsEndpoints" if known.kind == "PodMonitor" else "endpoints"
+        for path, endpoint in members(data, (), "spec", key):
+            for each in selected or ():
+                yield from ((known, path, *found) for found in _ports(audited, each, endpoint.get("port")))
+
+
+def _ports(audited: Audited, selected: ObjectId, name: object) -> Iterator[tuple[Workload, int]]:
+    if service := audited.services.get((selected.created_in, selected.name)) if selected.kind == "Service" else None:
+        found = ((one, port.target_in(one)) for one in service.workloads for port in service.ports if port.name == name)
+        yield from ((workload, port) for workload, port in found if port)
+    elif workload := audited.workloads.get((selected.created_in, selected.kind, selected.name)):
+        yield from ((workload, port) for each in workload.containers for port, own in each.ports.items() if own == name)
+
+
+def _blocked(audited: Audited) -> Iterator[Remark]:
+    isolation = audited.isolation
+    servers = _servers(audited) if isolation.policies else []
+    for each in servers:
+        if not any(isolation.may_send(each.namespace, _POD_LABELS, port) for port in _API_PORTS):
+            yield Remark(each.known, "no egress rule lets Prometheus reach the API server, so it finds no target")
+    namespaces = [each.namespace for each in servers]
+    for known, path, workload, port in _scraped(audited) if isolation.policies else ():
+        if not isolation.may_admit(workload, port, namespaces):
+            yield Remark(known, f"no policy lets Prometheus in to port {port} of {workload.id}", path)
+        elif namespaces and not any(isolation.may_send(each, _POD_LABELS, port, workload) for each in namespaces):
+            yield Remark(known, f"no egress rule lets Prometheus out to port {port}", path)
+
+
+RULES = (
+    Rule(
+        "monitor-not-selected",
+        Severity.WARNING,
+        "Prometheus does not pick up a monitor or its rules",
+        "Nothing is scraped and no alert fires, without any message. The selectors are those of a Prometheus resource, "
+        "or of a GitOps object's values for kube-prometheus-stack.",
+        "Give it the labels that the selector asks for.",
+        _not_selected,
+    ),
+    Rule(
+        "monitor-blocked",
+        Severity.WARNING,
+        "Policies shut out the monitoring",
+        "The target is down for Prometheus, or never found. Alerts on its metrics cannot fire.",
+        "Admit Prometheus' namespace on the container's port, and allow its egress there and to the API server.",
+        _blocked,
+    ),
+)
