@@ -118,7 +118,7 @@ def test_a_rollout_under_requests(tmp_path: Path) -> None:
 
     found = _verify(tmp_path, "rollout", objects)
 
-    found.pop(("requests-dropped", "deaf"), None)  # SIGKILL cuts off what its kept connections happen to be doing
+    found.pop(("requests-dropped", "deaf"), None)  # SIGKILL may cut off a request on a kept connection
     assert _failures(found) == {
         ("requests-dropped", "abrupt"): "error",
         ("traffic-before-ready", "early"): "error",

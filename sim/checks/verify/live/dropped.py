@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
+from statistics import median
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, busy_note, counted
@@ -92,6 +93,7 @@ def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacemen
     for request in failed(sent):
         failure = request.detail["failure"]
         in_time = any(request.t_s - _ROUTED_S <= end_s <= request.t_s + _open_s(request) for end_s in ends_s)
+        in_time &= not _was_stalled(request, sent)
         if how_it_failed(request.detail) in as_new_pods:
             unready.append(request)
         elif not failure and (request.detail["probe"] or not is_alone):
@@ -106,6 +108,13 @@ def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacemen
 def _open_s(request: Observation) -> float:
     """The watch may report a pod's end a moment after its requests have failed."""
     return float(request.detail["latency_s"]) + _ROUTED_S
+
+
+def _was_stalled(request: Observation, sent: Sequence[Observation]) -> bool:
+    """A pod without CPU may not get to a request before its preStop pause is over."""
+    alike = (each for each in sent if each.outcome is Outcome.OK and each.detail["path"] == request.detail["path"])
+    usual_s: float = median([each.detail["latency_s"] for each in alike] or [0.0])
+    return bool(request.detail["latency_s"] > usual_s + _ROUTED_S)
 
 
 def _loses_connections(turn: Turn, subject: str) -> bool:
@@ -161,5 +170,5 @@ def _early_traffic(subject: str, replacements: Sequence[_Replacement], details: 
             **{"severity": Severity.ERROR, "numbers": {"dropped": len(unready)}} | details,
         )
     elif greeted and all(each.outcome is Outcome.OK for each in greeted):
-        pods = counted(len({each.detail["pod"] for each in greeted}), "new pod")
-        yield rule.passed(subject, f"{pods} answered as soon as they were Ready.", **details)
+        pods = counted(len({each.detail["pod"] for each in greeted}), "pod")
+        yield rule.passed(subject, f"Each new pod answered as soon as it was Ready ({pods}).", **details)
