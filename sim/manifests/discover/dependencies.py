@@ -11,6 +11,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import texts
 from sim.servers.container import Container
+from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 
 _NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"
@@ -23,9 +24,10 @@ _VARIABLE = re.compile(r"\$[{(]?(\w+)")
 
 
 def is_program(workload: Workload, inventory: Inventory) -> bool:
-    """A server as a sidecar does not make it a server."""
+    """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
     servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
-    return any(each.name not in servers for each in workload.containers[:1])
+    others = (each for each in workload.containers[:1] if each.name not in servers)
+    return any(not any(store.is_companion(each) for store in STORES.values()) for each in others)
 
 
 def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:

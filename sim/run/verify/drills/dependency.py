@@ -14,7 +14,7 @@ from sim.checks.verify.live import operations as ops
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import reachable
+from sim.manifests.discover.dependencies import is_program, reachable
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import probe_number, tolerated_s
 from sim.run.verify.drills.drill import Attempt, Hit, Hits, Target
@@ -70,8 +70,8 @@ def in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Collectio
 
 def stands_alone(survey: Survey, workload: Workload) -> bool:
     """A server with one pod that no replica or sentinel watches: stopping it starts no failover."""
-    watchers = (each.workload.id for each in survey.servers if each.workload.id not in survey.needs)
-    is_watched = any(workload.id in survey.named.get(each, ()) for each in watchers)
+    members = (each.id for each in survey.inventory.workloads if not is_program(each, survey.inventory))
+    is_watched = any(workload.id in survey.named[each] for each in members)
     return survey.server_of(workload) is not None and workload.replicas == 1 and not is_watched
 
 
@@ -127,7 +127,7 @@ def _needed_s(platform: Deployed, client: Workload) -> dict[str, float]:
 def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
     """Its pods refuse new connections, and reset each open one when it is next used, as a stopped server's node does.
 
-    The kubelet and the servers are exempt. So it keeps its data and its cluster, and is back at once. Raises SimError.
+    The kubelet, servers and Sentinels are exempt: it keeps its data and its cluster. Raises SimError.
     """
     view, services = platform.view, platform.inventory.services
     own = (each for each in services if any(one.id == workload.id for one in each.workloads))
@@ -137,8 +137,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
     ports += [
         each.port for each in platform.real_servers() if each.workload.id == workload.id and each.port not in ports
     ]
-    programs = {each.id for each in platform.programs()}
-    members = [workload, *(each.workload for each in platform.real_servers() if each.workload.id not in programs)]
+    members = [workload, *(each for each in platform.workloads if not is_program(each, platform.inventory))]
     peers = {address for each in members for pod in view.pods(each) if (address := pod["status"].get("podIP"))}
     pods = view.ready_pods(workload)
     open_ports = [

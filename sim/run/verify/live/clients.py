@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.history import Outcome
-from sim.manifests.discover.dependencies import dependencies
+from sim.manifests.discover.dependencies import dependencies, is_program
 from sim.manifests.discover.model import Workload
 from sim.run.verify.context import LiveOptions
 from sim.run.verify.live.deployed import Deployed
@@ -28,7 +28,7 @@ def needs_of(platform: Deployed) -> Needs:
     """A server that no program names is taken to serve its namespace: its host may be set in their images."""
     named, programs = dependencies(platform.inventory), platform.programs()
     present = {each.id for each in platform.workloads if not each.runs_to_completion}
-    known = {one for each in named.values() for one in each}
+    known = {one for each in platform.workloads if is_program(each, platform.inventory) for one in named[each.id]}
     unnamed = {each.workload.id for each in platform.real_servers() if each.services} - known
     return {
         each.id: sorted(

@@ -136,8 +136,9 @@ def test_servers_go_away_together_unless_one_program_needs_both() -> None:
     ]
 
 
-def test_servers_without_a_program_get_none_of_these_drills() -> None:
-    platform = Sample().run(deployment("store", "redis:7"), service("store", 6379))
+def test_servers_and_sentinels_without_a_program_get_none_of_these_drills() -> None:
+    sentinel = deployment("sentinel", "redis:7", args=["redis-sentinel", "/conf"], env=env(PRIMARY_HOST="store"))
+    platform = Sample().run(deployment("store", "redis:7"), service("store", 6379), sentinel)
     survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None, needs_of(platform))
     assert not any(
         each.targets for each in plan([outage.DRILL, hang.DRILL, cold_start.DRILL], survey, platform.workloads)
