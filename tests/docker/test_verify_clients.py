@@ -100,7 +100,7 @@ def _verify(folder: Path, drills: str, objects: list[Object]) -> dict[tuple[str,
         (each["rule"], each["subject"].rpartition("/")[2]): each["severity"]
         if each["status"] == "FAIL"
         else each["status"]
-        for each in reversed(json.loads(done.stdout)["results"])
+        for each in sorted(json.loads(done.stdout)["results"], key=lambda each: each["status"] == "FAIL")
     }
 
 
