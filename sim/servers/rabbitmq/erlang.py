@@ -8,11 +8,14 @@ from sim.servers.endpoint import Exec
 # As ``rabbitmqctl eval``, which needs more than a second of CPU time; ``erl_call`` comes with Erlang and needs
 # milliseconds. It reads the cookie from a file in its home, which the process list does not show.
 _EVALUATE = r"""
-if [ -z "$RABBITMQ_ERLANG_COOKIE" ] || ! command -v erl_call > /dev/null; then exec rabbitmqctl eval "$1"; fi
+cookie=${RABBITMQ_ERLANG_COOKIE:-$(cat "$HOME/.erlang.cookie" 2> /dev/null)}
+if [ -z "$cookie" ] || ! command -v erl_call > /dev/null; then exec rabbitmqctl eval "$1"; fi
+node=${RABBITMQ_NODENAME:-rabbit}
+case $node in *@*.*) names=-name ;; *) names=-sname ;; esac
 umask 077 && HOME=$(mktemp -d) && export HOME && trap 'rm -r "$HOME"' EXIT
-printf %s "$RABBITMQ_ERLANG_COOKIE" > "$HOME/.erlang.cookie"
+printf %s "$cookie" > "$HOME/.erlang.cookie"
 printf 'io:format("~p~n", [begin %s end]).\n' "${1%.}" |
-  erl_call -name "$RABBITMQ_NODENAME" -fetch_stdout -no_result_term -e
+  erl_call $names "$node" -fetch_stdout -no_result_term -e
 """
 
 

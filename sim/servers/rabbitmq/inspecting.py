@@ -57,7 +57,7 @@ def _value(command: Command, expression: str) -> Any:
     """As JSON in base64, which Erlang prints without escapes."""
     encoded = f"base64:encode(iolist_to_binary(rabbit_json:encode({' '.join(expression.split())})))."
     said = ""
-    with suppress(Unreachable):  # the quick way needs the cookie and a long node name in variables
+    with suppress(Unreachable):  # the quick way does not find every node's name
         said = evaluate(lambda _node, argv, _environment: command(argv), "RabbitMQ", encoded)
     if not _ANSWER.search(said):
         _, said = command(("rabbitmqctl", "eval", encoded))
