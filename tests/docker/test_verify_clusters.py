@@ -45,7 +45,7 @@ def of_redis(tmp_path_factory):
         [*redis("quorum"), *sentinels("quorum", quorum=4), client("quorum", REDIS_HOST="main")],
         [*redis("pinned"), *sentinels("pinned"), client("pinned", REDIS_HOST="main")],
         [*redis("locked-out", primary_can_follow=False), *sentinels("locked-out")],
-        [*redis("mixed"), client("mixed", REDIS_HOST="both")],
+        [*redis("mixed"), *sentinels("mixed"), client("mixed", REDIS_HOST="both")],
     )
 
 

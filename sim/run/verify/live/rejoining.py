@@ -29,15 +29,21 @@ _RESTARTS_S = 300.0
 """Members that are equals heal by a restart of the losing side."""
 _CONFIRMED_S = 10.0
 _POLL_S = 1.0
+_PROMPT_LOOKS = 60
+"""Pods that have all answered so often have had the CPU time to replicate a few entries."""
 
 
 @dataclass(frozen=True, slots=True)
 class Split:
-    """``is_known``: the servers have said so. ``setting``: the one for which it stays so."""
+    """``is_known``: the servers have said so. ``setting``: the one for which it stays so.
+
+    ``may_be_slow``: a busy machine could explain it.
+    """
 
     how: str
     is_known: bool = True
     setting: str = ""
+    may_be_slow: bool = True
 
 
 def until_set(stopping: threading.Event) -> Callable[[], None]:
@@ -72,6 +78,7 @@ class Rejoining:
     server: Server
     check: Callable[[], None]
     _marks: set[str] = field(default_factory=set)
+    _full_looks: int = 0
 
     def wait(self, deadline_s: float) -> Split | None:
         """None once they are one server."""
@@ -101,7 +108,7 @@ class Rejoining:
             waited_s=round(recorder.clock.now_s() - began_s, 1),
             message=split.how if split else "",
             setting=split.setting if split else "",
-            outside_share=outside_share() if split else None,
+            outside_share=outside_share() if split and split.may_be_slow else None,
         )
         return split
 
@@ -134,6 +141,7 @@ class Rejoining:
                     has[backend.pod] = self._marks.intersection(copy.inventory())
             except SimError as error:
                 return Split(f"{backend.pod} cannot be read: {error.what} {error.evidence}", is_known=False)
+        self._full_looks += 1
         if len(has) < 2:
             return Split("fewer than two of its pods are ready", is_known=False)
         if set.intersection(*has.values()):
@@ -142,4 +150,6 @@ class Rejoining:
         primaries = [pod for pod, is_replica in roles.items() if is_replica is False]
         behind = [pod for pod, marks in has.items() if marks.isdisjoint(most)] or list(has)
         how = f"what is written does not reach {', '.join(behind)}"
-        return Split(f"{' and '.join(primaries)} are primaries, and {how}" if len(primaries) > 1 else how)
+        if len(primaries) > 1:  # their monitors may be the slow ones
+            return Split(f"{' and '.join(primaries)} are primaries, and {how}")
+        return Split(how, may_be_slow=self._full_looks < _PROMPT_LOOKS)

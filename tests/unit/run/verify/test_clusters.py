@@ -36,6 +36,7 @@ class Pair:
     entries: dict[str, set[str]] = field(default_factory=lambda: {"main": set(), "copy": set()})
     logins: set[str] = field(default_factory=set)
     obstacle: str = ""
+    is_linked: bool = True
 
     def at(self, login: Login) -> str:
         self.logins.add(name := login.server.removesuffix("-0"))
@@ -48,7 +49,7 @@ class Session:
     name: str
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
-        for each in (self.name, *self.pair.replicas):
+        for each in (self.name, *(self.pair.replicas if self.pair.is_linked else ())):
             self.pair.entries[each].add(id)
         return OperationResult(id, Outcome.OK)
 
@@ -131,6 +132,16 @@ def test_two_primaries_are_a_split_and_a_primary_with_its_replica_is_none(pair: 
     split = Rejoining(platform, platform.inventory.servers[0], lambda: None).wait(5.0)
     assert split is not None
     assert split.how == "main-0 and copy-0 are primaries, and what is written does not reach copy-0"
+
+
+@pytest.mark.parametrize(("deadline_s", "may_be_slow"), [(30.0, True), (120.0, False)])
+def test_a_replica_that_answers_promptly_and_gets_nothing_is_not_just_slow(
+    pair: Pair, deadline_s: float, may_be_slow: bool
+) -> None:
+    platform, pair.is_linked = tried(Sample(shared=False)), False
+    split = Rejoining(platform, platform.inventory.servers[0], lambda: None).wait(deadline_s)
+    assert split is not None
+    assert split.may_be_slow is may_be_slow
 
 
 @pytest.mark.parametrize(
