@@ -14,6 +14,7 @@ from sim.checks.verify.live import operations as ops
 from sim.history import Outcome, only
 from sim.manifests.discover.clusters import clusters_of
 from sim.run.verify.drills.full_stop import _Start
+from sim.run.verify.live.clients import needs_of
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, try_ledger
 from sim.run.verify.live.rejoining import Rejoining
@@ -24,7 +25,7 @@ from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis import ledger
-from tests.unit.samples.cluster_manifests import broker, redis, sentinels
+from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels
 from tests.unit.samples.verify_cluster_sample import Sample
 
 
@@ -160,3 +161,8 @@ def test_a_deadlock_takes_a_wait_in_vain_for_pods_that_cannot_come(policy: str, 
         sample.store(PODS).update("DELETED", sample.pod(name))
     sample.put(PODS, sample.pod("broker-0") | {"status": {}})
     assert _Start(platform, platform.workloads[0]).is_decided() is is_deadlock
+
+
+def test_a_sentinel_is_no_client_of_its_server() -> None:
+    needs = needs_of(Sample(shared=False).run(*redis(), *sentinels(), client("shop", REDIS_HOST="both")))
+    assert {known.name: len(needed) for known, needed in needs.items()} == {"sentinel": 0, "web": 2}
