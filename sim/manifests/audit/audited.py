@@ -64,7 +64,9 @@ class Audited:
             each for each in own if each.namespace == known.created_in and self.found.manifests[each.id].part == part
         )
         is_alone = self.found.assembled and not any(beside)
-        return is_alone and not near(name, [each.name for each in own])
+        siblings = (each for each, _ in self.of(known.kind) if self.found.manifests[each].part == part)
+        is_for_a_known_one = any(each.name in self.found.beyond.names for each in siblings)
+        return is_alone and not is_for_a_known_one and not near(name, [each.name for each in own])
 
     @cached_property
     def templates(self) -> Sequence[Workload]:
