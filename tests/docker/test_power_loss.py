@@ -12,6 +12,8 @@ import yaml
 
 from sim.backends.containers import labels
 from sim.backends.containers.engine import connect
+from sim.backends.containers.power_loss import disk
+from sim.backends.power_loss import NoDiskError
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
@@ -79,14 +81,18 @@ def _are_gone(before):
     return poll(lambda: _loop_devices() <= before, SystemClock(), deadline_s=DEADLINE_S)
 
 
+def _verify(folder, names, drills):
+    objects = json.loads(json.dumps([each for name in names for each in _objects(name)]))
+    (folder / "stores.yaml").write_text(yaml.safe_dump_all(objects))
+    command = [*SIM, "verify", str(folder / "stores.yaml"), "--no-topology", "--no-server", "--only", "1,3,5"]
+    return [*command, "--drills", drills, "--report", str(folder / "reports")]
+
+
 @pytest.fixture(scope="module")
 def found(tmp_path_factory):
     """By a server's name and a rule. One cluster for all: its start takes longer than a drill."""
     folder, before = tmp_path_factory.mktemp("power"), _loop_devices()
-    objects = json.loads(json.dumps([each for name in _SERVERS for each in _objects(name)]))
-    (folder / "stores.yaml").write_text(yaml.safe_dump_all(objects))
-    command = [*SIM, "verify", str(folder / "stores.yaml"), "--no-topology", "--no-server", "--only", "1,3,5", "--json"]
-    command += ["--drills", "power-loss,memory", "--report", str(folder / "reports")]
+    command = [*_verify(folder, _SERVERS, "power-loss,memory"), "--json"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.stdout, done.stderr
     assert _are_gone(before)
@@ -130,11 +136,36 @@ def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_ba
     assert [each["status"] for each in found("redis-never", "does-not-recover")] == ["PASS"]
 
 
+def test_the_object_store_may_lose_its_latest_uploads_by_design(found):
+    assert [each["severity"] for each in found("minio", "unsafe-flush")] == ["warning"]
+    assert found("minio", "writes-lost") == []
+
+
+@pytest.mark.parametrize("sent", [signal.SIGKILL, signal.SIGINT], ids=["kill", "ctrl-c"])
+def test_no_loop_device_outlives_a_verification_that_gets_a_signal(tmp_path, sent):
+    before = _loop_devices()
+    with subprocess.Popen(_verify(tmp_path, ["redis"], "power-loss"), stderr=subprocess.PIPE, text=True) as process:
+        assert any("restarting on a disk" in line for line in process.stderr), "it ended before its drill"
+        assert _loop_devices() - before
+        process.send_signal(sent)
+        assert "Traceback" not in process.stderr.read()
+    assert _are_gone(before)
+
+
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory):
     options = ("--env", "staging", "--only", "questions-service-mysql,contacts-service-mysql")
     with kept_stack(tmp_path_factory.mktemp("state"), _STACK, *options) as started:
         yield started
+
+
+def test_a_kept_stack_is_not_touched_where_loop_devices_are_denied(stack, monkeypatch):
+    monkeypatch.setattr(disk, "_LOOP_DEVICES", ())
+    server = stack.plan.of_kind("mysql")[0].name
+    before = stack.control.state(server)
+    with pytest.raises(NoDiskError, match=r"loop device .*not permitted"):
+        stack.control.volatile_disks([server])
+    assert stack.control.state(server) == before
 
 
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL, None], ids=["ctrl-c", "kill", "to its end"])

@@ -63,6 +63,7 @@ def _objects(software, volume):
 
 def _verified(manifests, reports):
     command = [*SIM, "verify", str(manifests), "--no-topology", "--only", "starts,survives", "--json"]
+    command += ["--drills", "kill,drain,delete,rollout"]
     done = subprocess.run([*command, "--report", str(reports)], capture_output=True, text=True, check=False)
     assert done.stdout, done.stderr
     assert _PASSWORD not in done.stdout + done.stderr
