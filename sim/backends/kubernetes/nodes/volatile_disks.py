@@ -49,6 +49,8 @@ class PodDisks:
 
     def move_onto_disks(self) -> None:
         """Raises NoDiskError before it has touched a pod."""
+        if not self._pods:
+            raise RigError("It had no ready pod.")
         mounted = [each for pod in self._pods for each in self._mounted(pod)]
         if {uid_of(each.pod) for each in mounted} != set(map(uid_of, self._pods)):
             raise NoDiskError("its data is on no volume of the cluster's default class")

@@ -13,7 +13,7 @@ from sim.checks.verify.live.survives import not_back
 from sim.checks.verify.predicted.flush import UNSAFE_FLUSH, at_stake, named, to_fix
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
-from sim.result import Details, Result, Severity, measured
+from sim.result import Details, Origin, Result, Severity, measured
 from sim.servers.tuning import Unsynced
 from sim.verdict import Status
 
@@ -48,6 +48,10 @@ def _not_started(tuned: Tuned, unsynced: Sequence[Unsynced], drill: Drill, subje
     subject = str(tuned.server.workload.id)
     details = tuned.details | Details(aspect=drill.name, place=subjects.place(subject))
     down = not_back(drill.healed, drill.facts.not_back, details, subjects)
+    if down.status is Status.FAIL and any(each.init for each in tuned.server.workload.containers):
+        doubt = "its init containers may repair that: they run again after a node's reboot, and did not here"
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+        return down.rule.unknown(subject, down.message, *down.evidence, doubt, **details)
     to_blame = [each for each in unsynced if each.tears_its_log or not each.window]
     if down.status is not Status.FAIL or not to_blame or drill.healed.detail["reason"] != "CrashLoopBackOff":
         return down

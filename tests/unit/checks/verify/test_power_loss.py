@@ -18,6 +18,8 @@ from tests.unit.samples.verify_live_sample import inventory_of, seen
 MYSQL, POSTGRES = on_pvc("mysql:8.0", "/var/lib/mysql"), on_pvc("postgres:16", "/var/lib/postgresql/data")
 REDIS = on_pvc("redis:7", "/data", args=["--appendonly", "yes"])
 MINIO = on_pvc("minio/minio", "/data", args=["server", "/data"])
+REPAIRED = on_pvc("mysql:8.0", "/var/lib/mysql")
+REPAIRED["spec"]["template"]["spec"]["initContainers"] = [{"name": "repair", "image": "busybox"}]
 SAFE, ONCE_A_SECOND = ({"innodb_flush_log_at_trx_commit": each} for each in "12")
 
 
@@ -79,6 +81,7 @@ def test_a_loss_inside_a_configured_window_is_a_warning_and_any_other_is_not(ser
     [
         (REDIS, {"appendonly": "yes", "appendfsync": "everysec"}, {("unsafe-flush", "warning")}),
         (REDIS, {"appendonly": "yes", "appendfsync": "always"}, {("does-not-recover", "error")}),
+        (REPAIRED, SAFE, set()),
         (POSTGRES, {"fsync": "off"}, {("unsafe-flush", "critical")}),
         (MYSQL, ONCE_A_SECOND, {("does-not-recover", "error"), ("unsafe-flush", "warning")}),
     ],
