@@ -35,9 +35,10 @@ _READ_LOGS_EVERY_S = 2.0
 
 
 def _suits(survey: Survey, workload: Workload) -> bool:
-    """A stand-in waits for nobody."""
+    """A stand-in waits for nobody. Monitors stop with their server."""
+    is_monitor = any(each.workload.id == workload.id for cluster in survey.clusters for each in cluster.watchers)
     runs_itself = workload.id in survey.needs or survey.server_of(workload) is not None
-    return runs_itself and controller_of(workload)[0] == "StatefulSet" and workload.replicas > 1
+    return (runs_itself or is_monitor) and controller_of(workload)[0] == "StatefulSet" and workload.replicas > 1
 
 
 def _all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:

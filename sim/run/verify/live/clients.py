@@ -9,7 +9,6 @@ from dataclasses import asdict, dataclass, field
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.history import Outcome
-from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.dependencies import dependencies, is_program
 from sim.manifests.discover.model import Workload
 from sim.run.verify.context import LiveOptions
@@ -29,17 +28,14 @@ def needs_of(platform: Deployed) -> Needs:
     """A server that no program names is taken to serve its namespace: its host may be set in their images."""
     named, programs = dependencies(platform.inventory), platform.programs()
     present = {each.id for each in platform.workloads if not each.runs_to_completion}
-    # A monitor is a part of its server, and no client whose answers could show anything.
-    monitors = {each.workload.id for cluster in clusters_of(platform.inventory) for each in cluster.watchers}
-    clients = (each for each in platform.workloads if is_program(each, platform.inventory) and each.id not in monitors)
-    known = {one for each in clients for one in named[each.id]}
+    known = {one for each in platform.workloads if is_program(each, platform.inventory) for one in named[each.id]}
     unnamed = {each.workload.id for each in platform.real_servers() if each.services} - known
     return {
         each.id: sorted(
             (named[each.id] | {one for one in unnamed if one.created_in == each.namespace}) & present - {each.id}
         )
         for each in programs
-    } | {each.id: [] for each in programs if each.id in monitors}
+    }
 
 
 @dataclass(slots=True)

@@ -13,8 +13,9 @@ from sim.backends.kubernetes.shared.consent import LABEL, NEVER
 from sim.checks.verify.live import operations as ops
 from sim.history import Outcome, only
 from sim.manifests.discover.clusters import clusters_of
+from sim.run.verify.drills import full_stop, partition
 from sim.run.verify.drills.full_stop import _Start
-from sim.run.verify.live.clients import needs_of
+from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledgers import open_ledger, try_ledger
 from sim.run.verify.live.rejoining import Rejoining
@@ -25,7 +26,7 @@ from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Login
 from sim.servers.messaging_protocol import OperationResult
 from sim.servers.redis import ledger
-from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels
+from tests.unit.samples.cluster_manifests import broker, redis, sentinels, stateful_set
 from tests.unit.samples.verify_cluster_sample import Sample
 
 
@@ -163,6 +164,13 @@ def test_a_deadlock_takes_a_wait_in_vain_for_pods_that_cannot_come(policy: str, 
     assert _Start(platform, platform.workloads[0]).is_decided() is is_deadlock
 
 
-def test_a_sentinel_is_no_client_of_its_server() -> None:
-    needs = needs_of(Sample(shared=False).run(*redis(), *sentinels(), client("shop", REDIS_HOST="both")))
-    assert {known.name: len(needed) for known, needed in needs.items()} == {"sentinel": 0, "web": 2}
+def test_the_drills_suit_only_what_they_can_tell_something_about() -> None:
+    other = stateful_set("shop", "stand-in", 3, 80, "Parallel", image="shop/app:1")
+    platform = Sample(shared=False).run(*redis(), *sentinels(), *redis("unwatched"), *broker(), *other)
+    survey = Survey(platform.view, platform.inventory, platform.real_servers(), (), None)
+
+    def suited(drill: Any) -> set[str]:
+        return {f"{each.namespace}/{each.name}" for each in platform.workloads if drill.suits(survey, each)}
+
+    assert suited(partition.DRILL) == {"shop/main", "shop/broker"}
+    assert suited(full_stop.DRILL) == {"shop/sentinel", "shop/broker"}
