@@ -34,7 +34,9 @@ class Coverage:
 
 def no_evidence(step: Step) -> Rule:
     """The rule of the UNKNOWN of a step that had something to show, and showed none of it."""
-    return Rule(f"{step}-without-evidence", step, Severity.ERROR, "The step has no evidence")
+    return Rule(
+        f"{step}-without-evidence", step, Severity.ERROR, "The step has no evidence", promise="The step has evidence"
+    )
 
 
 def is_measurement(result: Result) -> bool:

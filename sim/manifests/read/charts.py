@@ -108,13 +108,22 @@ def _rendered(
         rendered = _run(copy, replace(options, inline=inline), namespace)
         if not rendered.returncode or options.is_complete or not _DEMANDED.search(rendered.stderr):
             return rendered, list(demanded.values())
-        place = _failure(folder, options, rendered.stderr).location
-        found = _REQUIRED_VALUE.search("".join(text_of(place.file).split("\n")[place.line - 1 : place.line]))
-        name = (found[1] or found[2]) if found else ""
+        name, place = _required(folder, rendered.stderr, _failure(folder, options, rendered.stderr).location)
         if not name or name in demanded or len(demanded) >= _MOST_MADE_UP:
             return rendered, list(demanded.values())
         message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
         demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE")
+
+
+def _required(folder: Path, stderr: str, named: Location) -> tuple[str, Location]:
+    """For a value that a helper requires, helm names the line that includes the helper. Its message finds the other."""
+    said = stderr.partition("): ")[2].partition("\n")[0]
+    for file in (named.file, *sorted(filter(Path.is_file, folder.glob("templates/**/*")))):
+        for number, line in enumerate(text_of(file).split("\n"), 1):
+            is_meant = Location(file, number) == named or (bool(said) and f'"{said}"' in line)
+            if is_meant and (found := _REQUIRED_VALUE.search(line)):
+                return found[1] or found[2], Location(file, number)
+    return "", named
 
 
 def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.CompletedProcess[str]:

@@ -167,7 +167,7 @@ class ManifestSet:
     @property
     def is_whole(self) -> bool:
         """But for what is known to have none of the user's workloads, such as a chart from a chart repository."""
-        return all(each.cause is not Cause.INVALID and each.names == frozenset() for each in self.failures)
+        return all(each.names == frozenset() for each in self.failures)
 
     def locate(self, known: ObjectId, *path: str | int) -> Location:
         return self.manifests[known].locate(*path)

@@ -141,9 +141,11 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
 
 
 def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
-    place, names = Location(file, error.line), frozenset(() if error.repeated_key else _WORD.findall(error.text))
-    # An ApplicationSet's templates work only inside strings.
-    if error.repeated_key or _APPLICATION_SET.search(error.text):
+    place, names = Location(file, error.line), frozenset(_WORD.findall(error.text))
+    if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
+        next_step = "remove one of them: the earlier has no effect"
+        return Unread(Cause.INVALID, place, error.message, next_step, doubtful=True, names=frozenset())
+    if _APPLICATION_SET.search(error.text):  # its templates work only inside strings
         return Unread(Cause.INVALID, place, error.message, names=names)
     action = _ACTION.search(error.text)
     if action:

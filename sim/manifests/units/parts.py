@@ -152,7 +152,7 @@ def _chart_parts(folder: Path, scope: Scope, namespace: str, *, is_named: bool) 
         return Part(folder, in_namespace(read_chart(folder, options, namespace), namespace), values)
 
     default = part(None)
-    files = [] if is_named else sorted(_values_files(folder))
+    files = [] if is_named and (default.manifests.read or scope.charts.values) else sorted(_values_files(folder))
     variants = [
         each
         for each in map(part, files)

@@ -11,7 +11,7 @@ import click
 
 from sim.report.findings_text import FindingsText, styled
 from sim.report.printable import one_line, printable
-from sim.report.verify.groups import Alike, Group, grouped, short_name, split_findings, what_differs
+from sim.report.verify.groups import Alike, Group, alike, grouped, short_name, split_findings, what_differs
 from sim.report.verify.model import Report
 from sim.report.verify.words import SYMBOLS, replacement_rows, single_points, some, with_place
 from sim.result import Step
@@ -85,8 +85,14 @@ class View(FindingsText):
         self._lines.append("")
 
     def _not_checked(self, report: Report) -> None:
-        rows = (row for group in grouped(report.beyond) for row in group.rows)
-        self.listing("Not checked", list(map(_not_checked, rows)))
+        whole_rules = [each for each in report.beyond if not each.subject and not each.place.file]
+        many = [each for each in alike(whole_rules, lambda each: each.message) if len(each.results) > _TABLE_ROWS]
+        folded = {id(one) for each in many for one in each.results}
+        rows = (
+            row for group in grouped(each for each in report.beyond if id(each) not in folded) for row in group.rows
+        )
+        lines = [f"{len(each.results)} rules: {each.first.message}" for each in many]
+        self.listing("Not checked", [*map(_not_checked, rows), *lines])
 
     def _measurements(self, report: Report) -> None:
         fast = (each for each in report.results if each.rule.step is Step.FAST and each.status is Status.PASS)

@@ -22,6 +22,7 @@ _VERSIONS = {
     "ClusterIssuer": "cert-manager.io/v1",
     "Application": "argoproj.io/v1alpha1",
     "AppProject": "argoproj.io/v1alpha1",
+    "TrafficSplit": "split.smi-spec.io/v1alpha2",
     "Rollout": "argoproj.io/v1alpha1",
     "HTTPRoute": "gateway.networking.k8s.io/v1",
 }
@@ -379,6 +380,7 @@ MISTAKES = [
 
 # Manifests that are close to a mistake above and have none.
 CORRECT = {
+    "the apex of a traffic split": _SERVED + service("all") + manifest("TrafficSplit", "all", "spec: {service: all}"),
     "scraped through policies": _SCRAPED
     + _PROMETHEUS % "a"
     + _policy("in", "web", _FROM % "watch")

@@ -23,7 +23,8 @@ REFUSED = Rule(
     "An API server refuses a manifest",
     "The file is no valid YAML, or a strict server-side dry run refuses the object: an unknown field, a wrong type, a "
     "bad quantity, a mount without a volume. `kubectl apply` stops half-way. Without an API server only YAML, names, "
-    "labels, selectors, ports and network policies are checked, and the rule never counts as passed.",
+    "labels, selectors, ports and network policies are checked, and the rule never counts as passed. A key that a "
+    "plain file has twice is a warning: kubectl takes the later value.",
     "Correct the named field; `kubectl explain` says what it takes.",
     lambda audited: audited.syntax.refused,
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -74,8 +75,24 @@ def monitored(audited: Audited) -> Iterator[tuple[ObjectId, Data, Sequence[Objec
             yield known, data, None if elsewhere and not selected else selected
 
 
+def _routed_by_a_mesh(audited: Audited) -> Iterator[str]:
+    """The names of the Services whose traffic goes to other Services, so that they need no pods."""
+    for _, data in audited.of("TrafficSplit"):
+        yield str(at(data, "spec", "service"))
+    for _, data in audited.of("VirtualService"):
+        targets = str([at(data, "spec", key) for key in ("http", "tcp", "tls")])
+        names = (each.partition(".")[0] for each in texts(at(data, "spec", "hosts")))
+        yield from (each for each in names if not re.search(rf"'host': '{re.escape(each)}[.']", targets))
+    for known, data in audited.of("ServiceProfile"):
+        yield from [known.name.partition(".")[0]] * bool(at(data, "spec", "dstOverrides"))
+    for _, data in audited.of("HTTPRoute", "GRPCRoute"):
+        parents = (each for _, each in members(data, (), "spec", "parentRefs"))
+        yield from (str(each.get("name")) for each in parents if each.get("kind") == "Service")
+
+
 def _without_pods(audited: Audited) -> Iterator[Remark]:
-    for known, (wanted, selected) in audited.selecting.items():
+    routed = set(_routed_by_a_mesh(audited))
+    for known, (wanted, selected) in (each for each in audited.selecting.items() if each[0].name not in routed):
         # Whatever else is deployed, it was written for the workload of its name.
         named = (audited.workloads.get((known.created_in, kind, known.name)) for kind in ("Deployment", "StatefulSet"))
         is_plain = any(named) and not audited.pods.is_operated(known.created_in, known.name)

@@ -60,6 +60,12 @@ def test_a_value_that_is_given_at_the_installation_is_named_and_the_rest_is_chec
     assert (given.not_read, "Zq81" in str(given.report)) == ("", False)
 
 
+def test_a_value_that_a_helper_requires_is_found_by_its_message():
+    helper = {"web/templates/_key.tpl": '{{ define "key" }}{{ required "give a key" .Values.key }}{{ end }}'}
+    found = verified(chart("web", app("web") + '# {{ include "key" . }}\n') | helper)
+    assert (found.report["workloads"], "the value key is given" in found.not_read) == (1, True)
+
+
 @_BOTH
 def test_a_dependency_in_the_repository_is_rendered_from_a_copy(target):
     needs = [{"name": "thumbs", "version": "0.1.0", "repository": "file://../thumbs"}]

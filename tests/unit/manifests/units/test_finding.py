@@ -118,6 +118,11 @@ def test_a_broken_manifest_is_an_error_and_its_service_gets_none():
     assert verified(files).errors == [("manifest-refused", "web.yaml")]
 
 
+def test_a_key_that_is_given_twice_is_a_warning_since_kubectl_takes_the_later():
+    found = verified({"web.yaml": app("web").replace("  replicas: 2", "  replicas: 1\n  replicas: 2")})
+    assert (found.exit_code, found.warnings) == (0, {"manifest-refused"})
+
+
 def test_without_a_workload_there_is_no_pass():
     found = verified({"settings.yaml": made("v1", "ConfigMap", "settings", data={"A": "b"})})
     assert (found.exit_code, found.of("UNKNOWN", "error")[-1]["message"]) == (3, "No workload was found.")
