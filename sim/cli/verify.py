@@ -62,7 +62,7 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
 @click.option(
     "--pull/--no-pull",
     default=None,
-    help="Pull and run any image of the manifests, and download charts' dependencies. Default: only official images.",
+    help="Pull any image of the manifests and charts' dependencies, or nothing. Default: only official images.",
 )
 @click.option("--build", is_flag=True, help="Build the images that Compose or sim.toml pairs with a Dockerfile.")
 @options.topology_option

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
@@ -10,6 +11,7 @@ from typing import Any
 
 import click
 
+from sim.backends.images import offline
 from sim.cli.options import named_images
 from sim.cli.spinner import is_animated
 from sim.errors import BadInput, SimError
@@ -23,6 +25,8 @@ _LISTED = 12
 
 def image_options(given: Mapping[str, Any], inventory: Inventory) -> ImageOptions:
     """Raises BadInput if ``--build`` has nothing to build."""
+    if given["pull"] is False:
+        os.environ[offline.VARIABLE] = "1"
     project, first, paired = find_project(), given["paths"][0], {}
     try:
         paired = paired_builds(inventory, first if first.is_dir() else Path(first).parent, project.build)

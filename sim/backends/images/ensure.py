@@ -22,6 +22,7 @@ from sim.backends.images.building import Builder, elapsed_text
 from sim.backends.images.candidate import Candidate, base_pulls, candidates
 from sim.backends.images.fetching import fetch
 from sim.backends.images.lock import Lock, load_lock
+from sim.backends.images.offline import is_offline
 from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
@@ -70,6 +71,7 @@ def ensure_images(
     }
     _check_requests(lock, from_source)
     client = client or connect()
+    offline = offline or is_offline()
     due = [] if offline or from_source else [name for name in wanted if ask_again or _is_due(name)]
     return ensure_ways(
         wanted, say=say, client=client, lock=lock, offline=offline, from_source=from_source, given=given, due=due

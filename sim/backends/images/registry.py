@@ -18,6 +18,7 @@ from docker.utils.json_stream import json_stream
 from requests.exceptions import RequestException
 
 from sim.backends.images.events import error_in
+from sim.backends.images.offline import is_offline
 from sim.backends.images.reference import registry_of
 from sim.backends.images.registry_errors import (
     BROKE_OFF,
@@ -71,7 +72,7 @@ class Registries:
             new = {host: reference for host, reference in first.items() if host not in self._unavailable}
             if not new:
                 return
-            if self.offline:
+            if self.offline or is_offline():
                 self._unavailable |= dict.fromkeys(new, "not used (offline)")
                 return
             self._asked_about |= new
