@@ -51,5 +51,5 @@ def _of_workload(subject: str, drill: Drill, subjects: Subjects) -> Result:
     else:
         why = f"its pods have no DNS names before they are Ready, and {listed(held['unready'])} are not"
         details["mend"] = f"S{publish}"
-    evidence = (stopped, cause["message"], *log_lines(cause))
+    evidence = (stopped, cause["message"], *(() if cause["reason"] == DEADLOCK else log_lines(cause)))
     return _RULE.failed(subject, f"{drill.facts.not_back}: {why}.", *evidence, **details)

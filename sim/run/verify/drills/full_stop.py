@@ -124,12 +124,13 @@ class _Start:
         unready = [name_of(pod) for pod in platform.view.pods(workload) if not is_ready(pod)]
         if server is None or not (in_vain := server.store.clustering.waited_in_vain) or not unready:
             return None
-        if not all(re.search(in_vain, self._log(pod, server.container.name)) for pod in unready):
+        said = [re.findall(rf"(?:{in_vain}).{{0,80}}", self._log(pod, server.container.name)) for pod in unready]
+        if not all(said):
             return None
         held = self.held_back()
         if not held["uncreated"] and not held["unpublished"]:
             return None
-        message = f"{unready[0]} has waited for its peers until it timed out"
+        message = f"{unready[0]} has waited for its peers until it timed out: {said[0][0].strip()}"
         return Cause(DEADLOCK, message, float("inf"), unready[0], server.container.name)
 
     def _log(self, pod: str, container: str) -> str:
