@@ -120,6 +120,8 @@ def _not_disrupted(before: Observation, seen: Sequence[Observation], subjects: S
     why = "no drill of it was finished" if before.outcome is Outcome.OK else "it was not running"
     details: Details = {"place": subjects.place(before.target)}
     details["beyond_fidelity"] = any(each.detail.get("operators_object") for each in only(seen, ops.START))
+    if before.outcome is Outcome.OK and before.detail.get("no_drill"):
+        why, details = "none of the drills that ran applies to it", details | _NOT_CHECKED
     return NO_RETURN.unknown(before.target, f"It was not disrupted: {why}.", **details)
 
 

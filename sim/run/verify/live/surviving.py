@@ -95,7 +95,8 @@ def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
         for workload, reason in each.spared:
             _record_spared(platform, each.drill, workload, reason)
             left_alone.add(workload.id)
-    left_alone -= {target.workload.id for each in planned for target in each.targets}
+    aimed_at = {target.workload.id for each in planned for target in each.targets}
+    left_alone -= aimed_at
     for workload in (each for each in platform.workloads if not each.runs_to_completion and each.id not in left_alone):
         port = answering_port(platform, workload)
         recorder.record(
@@ -103,6 +104,7 @@ def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
             str(workload.id),
             outcome_of(workload.id in running),
             wanted=platform.view.wanted(workload),
+            no_drill=workload.id not in aimed_at,
             fidelity=platform.fidelity(workload).value,
             service=port[0].id.name if port else "",
             real_server=any(each.workload.id == workload.id for each in platform.real_servers()),

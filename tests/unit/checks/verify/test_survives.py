@@ -151,3 +151,13 @@ def test_load_goes_only_to_a_service_of_the_manifests(url: str) -> None:
     assert target_of("http://web.shop/cart?full=1", SHOP).path == "/cart?full=1"
     with pytest.raises(BadInput):
         target_of(url, SHOP)
+
+
+@pytest.mark.parametrize(
+    ("no_drill", "runs", "is_excused"), [(True, True, True), (False, True, False), (True, False, False)]
+)
+def test_a_running_workload_that_no_chosen_drill_suits_is_not_checked(
+    no_drill: bool, runs: bool, is_excused: bool
+) -> None:
+    (found,) = judge_survives([seen(ops.SUBJECT, WEB, ok=runs, no_drill=no_drill)], SHOP)
+    assert (found.status, found.beyond_fidelity) == (Status.UNKNOWN, is_excused)
