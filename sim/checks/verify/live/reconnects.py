@@ -45,6 +45,11 @@ def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequen
     message += f" after {named} was back."
     evidence = [f"{how}, on {seen['pods']} of {seen['wanted']} pods{', which stayed Ready' * seen['ready']}"]
     details: Details = {"place": subjects.place(subject), "origin": Origin.IMAGES}
+    if subject in turn.hit and turn.facts.stops_all_pods and turn.facts.replaces_pod and others:
+        message = (
+            f"It started before {named} ({turn.drill}), and still failed {seen['after_s']:.0f} s after that was up."
+        )
+        details["mend"] = "Have it retry what it does at its start until its servers answer, or exit if that fails."
     if stuck.outcome is Outcome.OK:
         evidence.append("it worked again once sim had restarted those pods")
     elif stuck.outcome is Outcome.FAILED:

@@ -45,7 +45,7 @@ def turn(
     began_s: float = 0.0,
 ) -> list[Observation]:
     """Web needs store, and answers well for 30 s, but for what happens ``during`` the drill."""
-    facts = {"when": "", "is_routine": drill == "rollout", "stops_all_pods": drill in {"outage", "hang"}}
+    facts = {"when": "", "is_routine": drill == "rollout", "stops_all_pods": drill in {"outage", "hang", "cold start"}}
     ended: Object = {"began_s": began_s, "fault_s": _FAULT_S, "hit": list(map(subject, hit)), "facts": facts}
     history = [
         seen(ops.SUBJECT, WEB, wanted=wanted, fidelity="documented"),
@@ -134,6 +134,12 @@ def test_a_program_that_never_reconnects_is_reported_once_with_its_first_drill()
     (found,) = judge_reconnects(history, SHOP)
     assert "before store was disrupted (pod killed)" in found.message
     assert "the same after: outage" in found.evidence
+
+
+def test_a_program_that_stays_broken_after_a_cold_start_is_told_to_retry_its_start() -> None:
+    (found,) = judge_reconnects(turn(stuck(Outcome.OK), drill="cold start", hit=[WEB, STORE]), SHOP)
+    assert found.message.startswith("It started before store (cold start)")
+    assert "retry" in found.mend
 
 
 def outage(*during: Observation, needs_s: float = 18, busy: float = 0.0) -> list[Observation]:
