@@ -161,7 +161,9 @@ class ManifestSet:
     @cached_property
     def unread(self) -> Sequence[Unread]:
         """Everything that keeps ``manifests`` from being all that the paths hold."""
-        twice = (_duplicate(earlier, later, doubtful=self.assembled) for earlier, later in self.conflicts)
+        # Folders that are applied one by one often each declare their namespace.
+        conflicts = (each for each in self.conflicts if not (self.assembled and each[0].id.kind == "Namespace"))
+        twice = (_duplicate(earlier, later, doubtful=self.assembled) for earlier, later in conflicts)
         return [*self.failures, *twice]
 
     @property
