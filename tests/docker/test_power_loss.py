@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import signal
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -45,6 +46,12 @@ _SERVERS = {
     "rabbitmq": (_RABBITMQ, ""),
     "minio": (_MINIO, "server /data"),
 }
+_FRAGILE = """
+find /data -name 'note-*' -empty | grep -q . && echo a note is empty && exit 1
+while sleep 0.3; do echo text > /data/new; mv /data/new /data/note-`date +%s%N`; done &
+exec redis-server --appendonly yes --appendfsync always --maxmemory 32mb
+"""
+"""It renames files that it has not synced, and a power loss leaves those empty."""
 _STACK = "power-loss"
 
 
@@ -74,7 +81,12 @@ def _objects(name):
 
 
 def _loop_devices():
-    return {each.parts[3] for each in Path("/sys/block").glob("loop*/loop/backing_file")}
+    """By their backing files: other runs on this machine use the same numbers."""
+    found = set()
+    for each in Path("/sys/block").glob("loop*/loop/backing_file"):
+        with suppress(OSError):  # it has just been detached
+            found.add(each.read_text())
+    return found - {""}
 
 
 def _are_gone(before):
@@ -139,6 +151,21 @@ def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_ba
 def test_the_object_store_may_lose_its_latest_uploads_by_design(found):
     assert [each["severity"] for each in found("minio", "unsafe-flush")] == ["warning"]
     assert found("minio", "writes-lost") == []
+
+
+def test_a_server_that_cannot_start_on_what_is_left_is_an_error_and_gets_its_files_back(tmp_path):
+    command = _verify(tmp_path, ["redis"], "power-loss")
+    server, service = yaml.safe_load_all((tmp_path / "stores.yaml").read_text())
+    server["spec"]["template"]["spec"]["containers"][0] |= {"command": ["sh", "-c", _FRAGILE], "args": []}
+    (tmp_path / "stores.yaml").write_text(yaml.safe_dump_all([server, service]))
+
+    done = subprocess.run([*command, "--json"], capture_output=True, text=True, check=False)
+
+    (down,) = (each for each in json.loads(done.stdout)["results"] if each["rule"] == "does-not-recover")
+    assert (done.returncode, down["status"], down["aspect"]) == (1, "FAIL", "power lost")
+    assert "a note is empty" in " ".join(down["evidence"])
+    history = map(json.loads, (tmp_path / "reports" / "latest" / "history.jsonl").read_text().splitlines())
+    assert [each["detail"]["change"] for each in history if each["op"] == "pod"][-1] == "ready"
 
 
 @pytest.mark.parametrize("sent", [signal.SIGKILL, signal.SIGINT], ids=["kill", "ctrl-c"])
