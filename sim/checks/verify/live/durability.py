@@ -136,5 +136,7 @@ def _fix(server: Server, drill: Drill) -> tuple[str, FieldPath]:
         return _volume_fix(server)
     if settings.lost_with_pod:
         return settings.lost_with_pod.fix, server.workload.path
+    if any(each.scenario == drill.name for each in only(drill.seen, ops.REJOINED)):  # recorded after a failover
+        return "Have the primary acknowledge a write only once a replica has it.", server.container.path
     fix = "Have it write to its volume before it acknowledges, and never run two pods on that volume."
     return fix, server.container.path
