@@ -10,6 +10,7 @@ from tests.bench import (
     auditing,
     backing_up,
     compare,
+    drilling,
     drivers,
     gateway,
     ingress,
@@ -39,6 +40,7 @@ _WITHOUT_ENGINE = {
     "protocols": protocols.measure,
 }
 _ON_A_STACK = {
+    "drills": drilling.measure,
     "gateway": gateway.measure,
     "services": services.measure,
     "drivers": drivers.measure,

@@ -1,4 +1,4 @@
-"""A web program or Job for ``test_verify_clients.py``. Each word of ``DEFECTS`` switches one defect on."""
+"""A web program or Job for ``client_manifests.py``. Each word of ``DEFECTS`` switches one defect on."""
 
 from __future__ import annotations
 
@@ -40,6 +40,9 @@ def work() -> None:
             ask("PING", _KEPT[0])
     elif "REDIS_HOST" in os.environ:
         ask("PING")
+    elif "MYSQL_HOST" in os.environ:
+        with socket.create_connection((os.environ["MYSQL_HOST"], 3306), 1) as link:
+            link.recv(100)  # the server's greeting
     else:
         time.sleep(0.7)
 
