@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from sim.checks.verify.live import operations as ops
-from sim.checks.verify.live.subjects import Subjects, container_named, counted
+from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted
 from sim.checks.verify.live.turns import Change
 from sim.checks.verify.predicted.sigterm import IGNORES_SIGTERM
 from sim.history import Observation, only
@@ -23,6 +23,7 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
     for each in only(observations, ops.POD):
         if each.detail["change"] in {Change.KILLED, Change.STOPPED} and each.detail["grace_s"] >= _SHORTEST_S:
             ends[each.target, each.detail["container"]].append(each)
+    turn_ends = only(observations, ops.TURN)
     for (subject, name), seen in ends.items():
         container = container_named(subjects.workloads[subject], name) if subject in subjects.workloads else None
         if container is None:
@@ -32,6 +33,15 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
             grace_s, drills = killed[0].detail["grace_s"], ", ".join(dict.fromkeys(each.scenario for each in killed))
             message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
             evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
-            yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
+            busy = [_busy_note_of(each, turn_ends) for each in killed]
+            if len(killed) < len(seen) and all(busy):  # it does stop on SIGTERM when it gets the CPU
+                message = f"Container {name} was killed after {grace_s} s, but {busy[0]}."
+                yield rule.unknown(subject, message, f"{evidence} ({drills})", **details | {"beyond_fidelity": True})
+            else:
+                yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
         else:
             yield rule.passed(subject, f"Container {name} stopped within its grace period.", **details)
+
+
+def _busy_note_of(end: Observation, turn_ends: Sequence[Observation]) -> str:
+    return next((busy_note(each.detail) for each in turn_ends if each.t_s >= end.t_s), "")

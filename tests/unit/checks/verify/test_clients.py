@@ -190,6 +190,15 @@ def test_a_container_that_is_killed_after_its_grace_period_ignores_sigterm(
     assert outcomes(results, "sigterm-ignored") == [(expected, "web")] * bool(expected)
 
 
+@pytest.mark.parametrize(
+    ("second", "busy", "expected"),
+    [("stopped", BUSY, "UNKNOWN"), ("killed", BUSY, "warning"), ("stopped", 0, "warning")],
+)
+def test_one_slow_stop_among_others_is_doubted_on_a_busy_machine(second: str, busy: float, expected: str) -> None:
+    history = turn(pod("killed", 20, grace_s=10), pod(second, 25, "web-1", grace_s=10), busy=busy)
+    assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [(expected, "web")]
+
+
 def cold(workload: Object, *needs: Object, back: bool) -> list[Observation]:
     cause: Object = {"reason": "Unhealthy", "message": "Readiness probe failed", "definite": False}
     history = [
