@@ -7,7 +7,7 @@ from functools import partial
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 from sim.topology.references import OTHERS
-from sim.topology.requirements import Requirement, services
+from sim.topology.requirements import Requirement, persistent_volumes, services
 
 from . import (
     access,
@@ -280,13 +280,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         section="12",
         run=maintenance.drain_while_buying,
         judge=shopping_checks.judge_drain,
-        requires=(
-            *_CHECKOUT,
-            Requirement(
-                "persistent volumes in this environment (--env staging has them)",
-                is_met_in=lambda topology, name: topology.environments[name].storage != "emptyDir",
-            ),
-        ),
+        requires=(*_CHECKOUT, persistent_volumes()),
         expected_duration_s=300.0,
         source="Kubernetes documentation, Safely Drain a Node",
     ),

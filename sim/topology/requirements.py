@@ -92,7 +92,7 @@ def disruption_budget() -> Requirement:
 
 def persistent_volumes() -> Requirement:
     return Requirement(
-        "persistent volumes in this environment",
+        "persistent volumes in this environment (--env staging has them)",
         is_met_in=lambda topology, name: topology.environments[name].storage == "persistentVolume",
     )
 

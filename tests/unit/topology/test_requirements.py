@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from scenarios import SCENARIOS, scenarios_for
@@ -30,14 +32,15 @@ def test_every_scenario_applies_to_the_packaged_topology_in_production() -> None
     assert _left_out(packaged()) == {}
 
 
-def test_point_in_time_recovery_scenarios_are_left_out_in_development() -> None:
-    """Only production promises it, so the reason names ``--env production``."""
+def test_point_in_time_recovery_and_power_loss_are_left_out_in_development() -> None:
+    """Only production promises the first, and the second needs volumes. The reason names such an environment."""
     others = tuple(scenario for scenario in SCENARIOS.values() if scenario.name != "kubernetes/drain-while-buying")
     _, left_out = applicable(others, packaged(), "development", _kinds(packaged()))
-    assert {one.name for one in left_out} == {
-        f"recovery/{name}" for name in ("binary-log", "dropped-table", "bad-migration", "lost-volume", "one-instant")
+    recovery = ("binary-log", "dropped-table", "bad-migration", "lost-volume", "one-instant")
+    assert {one.name: re.search(r"--env (\w+)", one.reason)[1] for one in left_out} == {
+        **{f"recovery/{name}": "production" for name in recovery},
+        **{f"failover/{name}-power-loss": "staging" for name in ("mysql", "broker")},
     }
-    assert all("--env production" in one.reason for one in left_out)
 
 
 def test_scenarios_that_need_a_removed_service_are_left_out() -> None:

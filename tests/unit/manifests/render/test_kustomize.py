@@ -25,7 +25,7 @@ from sim.servers.planning.pods import build_plan
 from sim.servers.vault.entries import vault_places
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
-from sim.topology.policy.kustomize import Recipe
+from sim.topology.policy.kustomize import ORIGIN, Recipe
 from sim.topology.policy.kustomize import build as build_recipe
 from sim.topology.policy.loading import Manifests
 from sim.topology.policy.matching import resolve
@@ -382,6 +382,7 @@ def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[s
     budgets = [spec for kind, spec in specs if kind == "PodDisruptionBudget"]
     assert [(spec.get("minAvailable"), spec["maxUnavailable"]) for spec in budgets] == [(None, 1)]
     changed = {"replicas", "minReplicas", "minAvailable", "maxUnavailable", "readinessProbe"}
+    changed.add(ORIGIN)  # the two trees are in different folders
 
     def rest(value: Any) -> Any:
         if isinstance(value, dict):
