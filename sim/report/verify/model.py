@@ -11,6 +11,7 @@ from sim.checks.verify.against import Changes
 from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
+from sim.report.verify.fixes import Fix
 from sim.result import Place, Replacement, Result, Severity, Step, StepRun
 from sim.verdict import Status
 
@@ -80,6 +81,7 @@ class Report:
     coverage: Coverage | None = None
     units: tuple[UnitRow, ...] = ()
     why_no_topology: str = "no topology"
+    fixes: tuple[Fix, ...] = ()
 
     @property
     def results(self) -> list[Result]:
