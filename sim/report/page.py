@@ -21,10 +21,13 @@ from sim.report.summary import (
 from sim.report.verify.words import some
 
 TEMPLATES = Path(__file__).parent / "templates"
+SHARED_STYLESHEET = "charts.css"
+"""The colours and the charts. It comes before a page's own."""
 
 
 def write_page(template: str, stylesheet: str = "report.css", /, **values: object) -> str:
-    css = Markup((TEMPLATES / stylesheet).read_text(encoding="utf-8"))  # noqa: S704 - our own file
+    sheets = ((TEMPLATES / name).read_text(encoding="utf-8") for name in (SHARED_STYLESHEET, stylesheet))
+    css = Markup("".join(sheets))  # noqa: S704 - our own files
     return page_environment().get_template(template).render(css=css, **values)
 
 

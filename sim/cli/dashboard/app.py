@@ -29,7 +29,7 @@ from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import PARTS, View, page
 from sim.errors import BadInput, SimError
-from sim.report.page import TEMPLATES, page_environment
+from sim.report.page import SHARED_STYLESHEET, TEMPLATES, page_environment
 
 _OWN = Path(__file__).parent / "templates"
 _HOSTS = ("127.0.0.1", "localhost")
@@ -105,7 +105,7 @@ class Dashboard:
         return Response((_OWN / "dashboard.js").read_text("utf-8"), media_type="text/javascript")
 
 
-_STYLES = ((TEMPLATES, "report.css"), (_OWN, "dashboard.css"))
+_STYLES = ((TEMPLATES, SHARED_STYLESHEET), (TEMPLATES, "report.css"), (_OWN, "dashboard.css"))
 
 
 @cache

@@ -45,7 +45,10 @@ _WORSE = {state: place for place, state in enumerate(State)}
 
 @dataclass(frozen=True, slots=True)
 class AccessResult:
-    """One question: ``source`` to ``target`` (in ``group``), and ``what`` exactly: a port, an action or a schema."""
+    """One question: ``source`` to ``target`` (in ``group``), and ``what`` exactly: a port, an action or a schema.
+
+    ``basis`` is the word for what the answer is held against.
+    """
 
     source: str
     target: str
@@ -54,6 +57,7 @@ class AccessResult:
     state: State
     code: str
     note: str = ""
+    basis: str = "documented"
 
     def __str__(self) -> str:
         where = self.target if self.group in {"", self.target} else f"{self.target} on {self.group}"
@@ -65,7 +69,12 @@ class AccessResult:
 
     @property
     def answer(self) -> str:
-        return f"{self.state}{f' ({self.code})' if self.code not in {'', '0'} else ''}"
+        return f"{worded(self.state, self.basis)}{f' ({self.code})' if self.code not in {'', '0'} else ''}"
+
+
+def worded(text: str, basis: str) -> str:
+    """``text`` is a state, or another of our own phrases."""
+    return text.replace("documented", basis)
 
 
 def worst(states: Iterable[State]) -> State:
@@ -112,7 +121,7 @@ def _login(observation: Observation) -> AccessResult:
         observation.target,
         "",
         f"naming {schema}" if schema else "",
-        _state(documented=bool(detail["owner"]), let_in=let_in),
+        state_of(documented=bool(detail["owner"]), let_in=let_in),
         code,
     )
 
@@ -144,7 +153,7 @@ class _Tables:
         if key in self._expected:
             code = str(detail.get("code", ""))
             let_in = True if code in self._let_in else False if code in self._refused else None
-            yield _asked(key, _state(documented=self._expected[key], let_in=let_in), code, "")
+            yield _asked(key, state_of(documented=self._expected[key], let_in=let_in), code, "")
 
 
 def _asked(key: tuple[str, str, str, str], state: State, code: str, note: str) -> AccessResult:
@@ -160,7 +169,7 @@ def _probed(observation: Observation, counted: Mapping[tuple[str, str], int]) ->
         for place in places:
             rule = decided.get(place)
             if rule is not None:
-                state = _state(documented=rule.startswith(_ALLOWED), let_in=let_in)
+                state = state_of(documented=rule.startswith(_ALLOWED), let_in=let_in)
                 note = _counted(rule, (observation.actor, observation.target), counted)
                 yield AccessResult(observation.actor, observation.target, "", place, state, outcome, note)
 
@@ -176,7 +185,7 @@ def _counted(rule: str, pair: tuple[str, str], counted: Mapping[tuple[str, str],
     return f"{verdict}: {'; '.join(counts)}" if counts else verdict
 
 
-def _state(*, documented: bool, let_in: bool | None) -> State:
+def state_of(*, documented: bool, let_in: bool | None) -> State:
     if let_in is None:
         return State.INCONCLUSIVE
     if let_in:
@@ -189,6 +198,7 @@ def summary(questions: Iterable[AccessResult]) -> str:
     every = tuple(questions)
     differing = [question for question in every if question.state in DIFFERENCES]
     inconclusive = sum(question.state is State.INCONCLUSIVE for question in every)
-    said = f"{len(every) - len(differing) - inconclusive} of {len(every)} questions answered as documented"
+    said = f"{len(every) - len(differing) - inconclusive} of {len(every)} questions answered as "
+    said += every[0].basis if every else "documented"
     said += f", {inconclusive} without a clear answer" if inconclusive else ""
     return f"{said}; {len(differing)} differ." if differing else f"{said}."

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.report.charts.isolation import DIFFERENCES, AccessResult, State, summary, worst
+from sim.report.charts.isolation import DIFFERENCES, AccessResult, State, summary, worded, worst
 from sim.report.charts.svg import element
 
 _MOST_DIFFERENCES = 100
@@ -74,13 +74,16 @@ class _Axis:
         return found
 
 
-def isolation_matrix(questions: Sequence[AccessResult]) -> Markup:
-    """The differences as text, the table, and the legend."""
+def isolation_matrix(
+    questions: Sequence[AccessResult], *, most_differences: int = _MOST_DIFFERENCES, by_name: bool = False
+) -> Markup:
+    """The differences as text, the table, and the legend. ``by_name``: the targets are sorted."""
     pairs: dict[tuple[str, str], list[AccessResult]] = defaultdict(list)
     for question in questions:
         pairs[question.source, question.target].append(question)
     sources = _axis("from", [(q.source, _namespace(q.source)) for q in questions])
-    targets = _axis("to", [(q.target, q.group or _namespace(q.target)) for q in questions])
+    asked = [(q.target, q.group or _namespace(q.target)) for q in questions]
+    targets = _axis("to", sorted(asked) if by_name else asked)
     turned = len(targets.names) > max(_MANY_TARGETS, 2 * len(sources.names))
     rows, columns = (targets, sources) if turned else (sources, targets)
     cells = {(target, source) if turned else (source, target): results for (source, target), results in pairs.items()}
@@ -90,7 +93,7 @@ def isolation_matrix(questions: Sequence[AccessResult]) -> Markup:
     scroll = element(
         "div", table, class_="access-scroll", tabindex="0", role="group", aria_label="the matrix, scrollable"
     )
-    return Markup("").join((_differences(questions), scroll, _legend(questions)))
+    return Markup("").join((_differences(questions, most_differences), scroll, _legend(questions)))
 
 
 def common_suffix(names: Sequence[str]) -> str:
@@ -178,7 +181,7 @@ def _cell(row: str, column: str, results: Sequence[AccessResult]) -> Markup:
     tip = _tip(f"{results[0].source} → {results[0].target}", _answers(results))
     if state is State.REFUSED:
         return element("td", element("span", mark), tip, class_=class_)
-    label = f"{row}, {column}: {state}"
+    label = f"{row}, {column}: {worded(state, results[0].basis)}"
     return element("td", element("button", mark, type="button", aria_label=label), tip, class_=class_)
 
 
@@ -202,18 +205,18 @@ def _counted(results: Sequence[AccessResult]) -> list[str]:
     counts: dict[State, int] = defaultdict(int)
     for question in results:
         counts[question.state] += 1
-    return [f"{counts[state]} {state}" for state in reversed(State) if counts[state]]
+    return [f"{counts[state]} {worded(state, results[0].basis)}" for state in reversed(State) if counts[state]]
 
 
-def _differences(questions: Sequence[AccessResult]) -> Markup:
+def _differences(questions: Sequence[AccessResult], most: int) -> Markup:
     """The differences as text before the table, so that readers who cannot see the table miss nothing important."""
     differing = sorted((q for q in questions if q.state in DIFFERENCES), key=lambda q: q.state is State.BLOCKED)
     if not differing:
         return Markup("")
-    lines = [_difference(question) for question in differing[:_MOST_DIFFERENCES]]
-    if len(differing) > _MOST_DIFFERENCES:
-        lines.append(element("li", f"{len(differing) - _MOST_DIFFERENCES} more in the table", class_="quiet"))
-    return element("ul", *lines, class_="differences", aria_label="differences from the document")
+    lines = [_difference(question) for question in differing[:most]]
+    if len(differing) > most:
+        lines.append(element("li", f"{len(differing) - most} more in the table", class_="quiet"))
+    return element("ul", *lines, class_="differences", aria_label=f"differences from what is {differing[0].basis}")
 
 
 def _difference(question: AccessResult) -> Markup:
@@ -227,7 +230,11 @@ def _legend(questions: Sequence[AccessResult]) -> Markup:
     if {"open", "closed"} <= states:
         states.add(_PARTLY_CLASS)
     shown = [
-        element("li", element("span", mark, class_=f"mark {class_}", aria_hidden="true"), f" {words}")
+        element(
+            "li",
+            element("span", mark, class_=f"mark {class_}", aria_hidden="true"),
+            f" {worded(words, questions[0].basis)}",
+        )
         for class_, mark, words in _LEGEND
         if class_ in states
     ]

@@ -12,6 +12,8 @@ from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.report.verify.fixes import Fix
+from sim.report.verify.pictures.measured import Measured
+from sim.report.verify.pictures.workloads import WorkloadRow
 from sim.result import Place, Replacement, Result, Severity, Step, StepRun
 from sim.verdict import Status
 
@@ -82,6 +84,8 @@ class Report:
     units: tuple[UnitRow, ...] = ()
     why_no_topology: str = "no topology"
     fixes: tuple[Fix, ...] = ()
+    workload_rows: tuple[WorkloadRow, ...] = ()
+    measured: Measured | None = None
 
     @property
     def results(self) -> list[Result]:

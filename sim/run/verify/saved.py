@@ -22,6 +22,7 @@ from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.report.verify.model import Against, Report
+from sim.report.verify.pictures.measured import measured_in
 from sim.result import Result, StepRun
 from sim.topology.load import parse_topology
 
@@ -57,7 +58,7 @@ class Saved:
     old: OldSide | None
 
     def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
-        """With accepted findings, the comparison and the coverage."""
+        """With accepted findings, the comparison, the coverage and what the pictures show."""
         runs = [
             replace(run, results=with_acceptances(run.results, self.acceptances, self.today)) for run in settled(runs)
         ]
@@ -65,7 +66,8 @@ class Saved:
         if old := self.old:
             against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))
         coverage = coverage_of(evidence.observations, evidence.inventory) if evidence else None
-        return replace(self.heading, steps=tuple(runs), against=against, coverage=coverage)
+        measured = measured_in(evidence.observations, evidence.inventory, results) if evidence else None
+        return replace(self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage)
 
 
 def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, redact: Callable[[str], str]) -> None:

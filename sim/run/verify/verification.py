@@ -12,6 +12,7 @@ from sim.checks.verify.live.judging import LIVE_STEPS
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput, RigError
 from sim.report.verify.model import Report, server_rows, unit_rows
+from sim.report.verify.pictures.workloads import workload_rows
 from sim.report.verify.redaction import Redactor
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.run.verify.context import Verification
@@ -81,6 +82,7 @@ def verify(
         workloads=len(context.inventory.workloads),
         units=unit_rows(context.units),
         servers=server_rows(context.inventory),
+        workload_rows=workload_rows(context.inventory),
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
         interrupted=interrupted,

@@ -62,7 +62,8 @@ def _rule(decision: ConnectionResult) -> str:
 
 
 def main(path: Path) -> None:
-    css = (Path(__file__).parents[3] / "sim/report/templates/report.css").read_text(encoding="utf-8")
+    templates = Path(__file__).parents[3] / "sim/report/templates"
+    css = "".join((templates / name).read_text(encoding="utf-8") for name in ("charts.css", "report.css"))
     questions = access_results(network_observations())
     figure = f'<div class="figure">{isolation_matrix(questions)}</div>'
     head = '<meta charset="utf-8"><meta name="viewport" content="width=device-width">'

@@ -109,6 +109,11 @@ def _as_written(probes: Sequence[Observation], subjects: Subjects, *, shared: bo
     return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
 
 
+def connection_key(probe: Observation) -> str:
+    """As a failure's ``extent`` has it."""
+    return f"{probe.detail['source']} → {probe.target}:{probe.detail['port']}"
+
+
 def _ends(probes: Sequence[Observation]) -> set[str]:
     return {end for each in probes for end in (each.detail["source"], each.target)}
 
@@ -157,7 +162,7 @@ class _Ban:
         sources = subjects.names(each.detail["source"] for each in probes)
         details: Details = {
             "numbers": {"connections": float(len(probes))},
-            "extent": {f"{each.detail['source']} → {each.target}:{each.detail['port']}": 1.0 for each in probes},
+            "extent": dict.fromkeys(map(connection_key, probes), 1.0),
         }
         evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in probes[:3]]
         if cause in subjects.workloads:

@@ -1,0 +1,65 @@
+"""The map of ``sim verify``: a box for each workload, and an arrow to each that it needs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from itertools import pairwise
+
+from markupsafe import Markup
+
+from sim.report.charts.layers import MANY_EDGES, Layout, laid_out
+from sim.report.charts.server_boxes import BOX_HEIGHT, Box, draw_box
+from sim.report.charts.svg import drawing, element, path
+
+_COLUMNS = 4
+_BOX_WIDTH, _PITCH, _MARGIN = 200.0, 256.0, 4.0
+_BULGE = 26.0
+
+
+def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]], label: str) -> Markup:
+    """Arrows to what many need are faint. Pointing at a box shows all of its own."""
+    layout = laid_out(needs, _COLUMNS)
+    has_arc = any(layout.column[a] == layout.column[b] == 0 for a, own in needs.items() for b in own)
+    left = _MARGIN + _BULGE * has_arc
+    pitch = _PITCH if layout.columns >= _COLUMNS else (_PITCH * (_COLUMNS - 1) - left) / max(layout.columns - 1, 2)
+    xs = [left + pitch * at for at in range(layout.columns)]
+    incoming: dict[str, list[str]] = defaultdict(list)
+    own: dict[str, list[str]] = defaultdict(list)
+    for source, targets in needs.items():
+        for target in targets:
+            arrow = _arrow(layout, xs, source, target)
+            incoming[target].append(arrow)
+            own[source].append(arrow)
+    arrows = [path("".join(each), "need faint" if len(each) > MANY_EDGES else "need") for each in incoming.values()]
+    nodes = [
+        element(
+            "g",
+            path("".join((*own[name], *incoming.get(name, ()))), "need own"),
+            draw_box(xs[at], layout.y[at, name] - BOX_HEIGHT / 2, _BOX_WIDTH, boxes[name]),
+            class_="node",
+        )
+        for name, at in layout.column.items()
+    ]
+    return drawing(xs[-1] + _BOX_WIDTH + _MARGIN, layout.height, label, *arrows, *nodes)
+
+
+def _arrow(layout: Layout, xs: list[float], source: str, target: str) -> str:
+    """Within one column it is an arc on the left."""
+    route = layout.route(source, target)
+    x, y = xs[route[0][0]], layout.y[route[0]]
+    head = "m-6-3.5l6 3.5l-6 3.5"
+    if layout.column[source] == layout.column[target]:
+        end_y = layout.y[route[-1]]
+        return (
+            f"M{x:.0f} {y + 6:.0f}C{x - _BULGE:.0f} {y + 6:.0f} {x - _BULGE:.0f} {end_y:.0f} {x:.0f} {end_y:.0f}{head}"
+        )
+    parts = []
+    for before, after in pairwise(route):
+        from_x, to_x, from_y, to_y = xs[before[0]] + _BOX_WIDTH, xs[after[0]], layout.y[before], layout.y[after]
+        middle = (from_x + to_x) / 2
+        parts.append(
+            f"{'H' if parts else 'M'}{from_x:.0f}{'' if parts else f' {y:.0f}'}"
+            f"C{middle:.0f} {from_y:.0f} {middle:.0f} {to_y:.0f} {to_x - 7:.0f} {to_y:.0f}h7"
+        )
+    return "".join((*parts, head))

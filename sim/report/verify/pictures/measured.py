@@ -1,0 +1,28 @@
+"""All that the pictures take from a history."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from sim.history import Observation
+from sim.manifests.discover.inventory import Inventory
+from sim.report.verify.pictures.blast import Blast, blasts_in
+from sim.report.verify.pictures.connections import Connection, connections_in
+from sim.report.verify.pictures.timelines import Timeline, timelines_in
+from sim.result import Result
+
+
+@dataclass(frozen=True, slots=True)
+class Measured:
+    connections: tuple[Connection, ...] = ()
+    timelines: tuple[Timeline, ...] = ()
+    blasts: tuple[Blast, ...] = ()
+
+
+def measured_in(observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]) -> Measured:
+    return Measured(
+        connections_in(observations, inventory, results),
+        timelines_in(observations, inventory, results),
+        blasts_in(observations, inventory),
+    )
