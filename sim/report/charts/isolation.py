@@ -74,7 +74,9 @@ class AccessResult:
 
 def worded(text: str, basis: str) -> str:
     """``text`` is a state, or another of our own phrases."""
-    return text.replace("documented", basis)
+    return (
+        text if basis == "documented" else text.replace("documented as", f"{basis} to be").replace("documented", basis)
+    )
 
 
 def worst(states: Iterable[State]) -> State:

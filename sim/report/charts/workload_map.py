@@ -15,14 +15,17 @@ from sim.report.charts.svg import drawing, element, path
 _COLUMNS = 4
 _BOX_WIDTH, _PITCH, _MARGIN = 200.0, 256.0, 4.0
 _BULGE = 26.0
+_TALL, _WIDE_PITCH = 400.0, 368.0
+"""Steep arrows need more room between the columns."""
 
 
 def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]], label: str) -> Markup:
-    """Arrows to what many need are faint. Pointing at a box shows all of its own."""
+    """Where a box has many arrows, they are faint. Pointing at a box shows all of its own."""
     layout = laid_out(needs, _COLUMNS)
     has_arc = any(layout.column[a] == layout.column[b] == 0 for a, own in needs.items() for b in own)
     left = _MARGIN + _BULGE * has_arc
-    pitch = _PITCH if layout.columns >= _COLUMNS else (_PITCH * (_COLUMNS - 1) - left) / max(layout.columns - 1, 2)
+    is_tall = layout.height > _TALL and layout.columns < _COLUMNS
+    pitch = _WIDE_PITCH if is_tall else _PITCH
     xs = [left + pitch * at for at in range(layout.columns)]
     incoming: dict[str, list[str]] = defaultdict(list)
     own: dict[str, list[str]] = defaultdict(list)
@@ -31,7 +34,9 @@ def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]],
             arrow = _arrow(layout, xs, source, target)
             incoming[target].append(arrow)
             own[source].append(arrow)
-    arrows = [path("".join(each), "need faint" if len(each) > MANY_EDGES else "need") for each in incoming.values()]
+    faint = {each for bundle in (*incoming.values(), *own.values()) if len(bundle) > MANY_EDGES for each in bundle}
+    plain = [each for bundle in own.values() for each in bundle if each not in faint]
+    arrows = [path("".join(sorted(faint)), "need faint"), path("".join(plain), "need")]
     nodes = [
         element(
             "g",

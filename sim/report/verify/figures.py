@@ -29,7 +29,7 @@ from sim.verdict import Fidelity, Status
 _MARKS = {
     "down": ("✗", "did not start"),
     "spof": ("!", "single point of failure"),
-    "lone": ("1", "one pod that others need; not drilled"),
+    "lone": ("1", "one pod that others need; downtime not measured"),
     "absent": ("", "a stand-in ran"),
     "store": ("", "server"),
 }
@@ -174,7 +174,7 @@ def _lane_words(lane: Lane, *, is_failing: bool) -> list[tuple[str, str]]:
     """That it was not back is red only if a check has found an error: the machine may have been busy."""
     words, noun = [], _NOUNS.get(lane.asked, lane.asked)
     if (writes := lane.writes) and writes.lost_s:
-        lost = f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'acknowledged write')} lost"
+        lost = f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'write')} lost"
         words.append(("harm", lost) if writes.is_finding else ("", f"{lost}, as its settings allow"))
     words += [("harm" * is_failing, "not back in time")] * (not lane.is_back)
     if not lane.done:

@@ -105,7 +105,9 @@ def test_probes_prove_nothing_where_the_cluster_ignores_a_policy() -> None:
 def test_a_large_matrix_merges_equal_workloads_and_keeps_the_odd_one() -> None:
     names = [f"w{n:02}" for n in range(40)]
     pairs = [(a, b) for a in names for b in names if a != b]
-    matrix = connection_matrix([Connection(*each, 80, each != ("w07", "w09"), True, "") for each in pairs], {})
+    matrix = connection_matrix(
+        [Connection(*each, 80, each != ("w07", "w09"), is_open=True, why="") for each in pairs], {}
+    )
     assert (list(matrix.rows), list(matrix.columns)) == (["w00 +38"], ["w00 +38"])
     assert matrix.picture.count('<td class="breach">') == 1
     assert "w07 → w09" in matrix.picture
@@ -125,11 +127,16 @@ def test_a_timeline_has_the_fault_failures_restarts_lost_writes_and_the_recovery
 
 @pytest.mark.parametrize(
     ("loses", "read", "said"),
-    [(True, True, ["5 of 13 acknowledged writes lost"]), (False, True, ["none of 13 writes lost"]), (True, False, [])],
+    [(True, True, ["5 of 13 writes lost"]), (False, True, ["none of 13 writes lost"]), (True, False, [])],
 )
 def test_lost_writes_are_counted_only_where_the_data_was_read(loses: bool, read: bool, said: list[str]) -> None:
     words = lanes(SHOP.report(*SHOP.deletion(loses=loses, read=read)))["pod deleted", "db0"]
     assert [each for each in words.split(", ") if "lost" in each] == said
+
+
+def test_what_happened_while_a_drill_prepared_its_fault_is_not_counted() -> None:
+    late = [replace(each, t_s=10) if each.detail.get("phase") == "inject" else each for each in SHOP.outage()]
+    assert lanes(SHOP.report(*late))["outage", "api0"] == "2 of 15 requests failed"
 
 
 def test_the_blast_radius_tells_failing_clients_from_answering_and_unasked_ones() -> None:

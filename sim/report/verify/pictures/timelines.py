@@ -103,17 +103,24 @@ def _of_turn(
     drills = {each: drill for each in turn.hit for drill in drills_in(seen.get(each, ())) if drill.took_place}
     if not drills:
         return
+    # A drill may first restart pods to prepare its fault.
+    first_s = min(each.injected.t_s for each in drills.values())
     for subject in sorted({*drills, *turn.services, *(target for op, target in turn.seen if op == ops.POD)}):
         own, drill = seen.get(subject, ()), drills.get(subject)
         needs = [name for name in drills for held in turn.of(ops.HELD, name) if subject in held.detail["clients"]]
         faults = [drill] if drill else [drills[name] for name in needs or drills]
         fault_s = min(each.injected.t_s for each in faults), max(each.healed.t_s for each in faults)
         sent = [each for service in turn.services.get(subject, ()) for each in turn.of(ops.REQUEST, service)]
-        lane = _lane(subject, own, _with_baseline(sent, turn.fault_s), (*fault_s, turn.ended.t_s), counts)
+        sent = [
+            each
+            for each in _with_baseline(sent, turn.fault_s)
+            if each.outcome is Outcome.OK or each.t_s + each.detail["latency_s"] >= first_s
+        ]
+        lane = _lane(subject, own, sent, (*fault_s, turn.ended.t_s), counts)
         downtime_s = (drill.outage_s if drill and not drill.facts.stops_all_pods else None) or 0.0
         lane = replace(
             lane,
-            restarts_s=tuple(each.t_s for each in turn.changes(subject, Change.RESTARTED)),
+            restarts_s=tuple(each.t_s for each in turn.changes(subject, Change.RESTARTED) if each.t_s >= first_s),
             new_pods_s=tuple(each.t_s for each in turn.changes(subject, Change.CREATED)),
             without=() if drill else tuple(needs or drills),
             downtime_s=downtime_s if math.isfinite(downtime_s) else 0.0,
