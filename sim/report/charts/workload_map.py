@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from itertools import pairwise
 
 from markupsafe import Markup
 
 from sim.report.charts.layers import MANY_EDGES, Layout, laid_out
 from sim.report.charts.server_boxes import BOX_HEIGHT, Box, draw_box
-from sim.report.charts.svg import drawing, element, path
+from sim.report.charts.svg import clipped, drawing, element, path
 
 _COLUMNS = 4
 _BOX_WIDTH, _PITCH, _MARGIN = 200.0, 256.0, 4.0
 _BULGE = 26.0
-_TALL, _WIDE_PITCH = 400.0, 368.0
-"""Steep arrows need more room between the columns."""
+_TALL, _WIDE_BOX, _WIDE_PITCH = 400.0, 250.0, 360.0
+"""A tall map with few columns has room for longer names, and needs it for its steep arrows."""
+_BESIDE_NAME, _CHARACTER = 54.0, 6.9
 
 
 def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]], label: str) -> Markup:
@@ -25,13 +27,14 @@ def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]],
     has_arc = any(layout.column[a] == layout.column[b] == 0 for a, own in needs.items() for b in own)
     left = _MARGIN + _BULGE * has_arc
     is_tall = layout.height > _TALL and layout.columns < _COLUMNS
-    pitch = _WIDE_PITCH if is_tall else _PITCH
+    width, pitch = (_WIDE_BOX, _WIDE_PITCH) if is_tall else (_BOX_WIDTH, _PITCH)
+    room = int((width - _BESIDE_NAME) / _CHARACTER)
     xs = [left + pitch * at for at in range(layout.columns)]
     incoming: dict[str, list[str]] = defaultdict(list)
     own: dict[str, list[str]] = defaultdict(list)
     for source, targets in needs.items():
         for target in targets:
-            arrow = _arrow(layout, xs, source, target)
+            arrow = _arrow(layout, xs, width, source, target)
             incoming[target].append(arrow)
             own[source].append(arrow)
     faint = {each for bundle in (*incoming.values(), *own.values()) if len(bundle) > MANY_EDGES for each in bundle}
@@ -41,15 +44,20 @@ def workload_map(boxes: Mapping[str, Box], needs: Mapping[str, Collection[str]],
         element(
             "g",
             path("".join((*own[name], *incoming.get(name, ()))), "need own"),
-            draw_box(xs[at], layout.y[at, name] - BOX_HEIGHT / 2, _BOX_WIDTH, boxes[name]),
+            draw_box(
+                xs[at],
+                layout.y[at, name] - BOX_HEIGHT / 2,
+                width,
+                replace(boxes[name], name=clipped(boxes[name].name, room)),
+            ),
             class_="node",
         )
         for name, at in layout.column.items()
     ]
-    return drawing(xs[-1] + _BOX_WIDTH + _MARGIN, layout.height, label, *arrows, *nodes)
+    return drawing(xs[-1] + width + _MARGIN, layout.height, label, *arrows, *nodes)
 
 
-def _arrow(layout: Layout, xs: list[float], source: str, target: str) -> str:
+def _arrow(layout: Layout, xs: list[float], width: float, source: str, target: str) -> str:
     """Within one column it is an arc on the left."""
     route = layout.route(source, target)
     x, y = xs[route[0][0]], layout.y[route[0]]
@@ -59,9 +67,9 @@ def _arrow(layout: Layout, xs: list[float], source: str, target: str) -> str:
         return (
             f"M{x:.0f} {y + 6:.0f}C{x - _BULGE:.0f} {y + 6:.0f} {x - _BULGE:.0f} {end_y:.0f} {x:.0f} {end_y:.0f}{head}"
         )
-    parts = []
+    parts: list[str] = []
     for before, after in pairwise(route):
-        from_x, to_x, from_y, to_y = xs[before[0]] + _BOX_WIDTH, xs[after[0]], layout.y[before], layout.y[after]
+        from_x, to_x, from_y, to_y = xs[before[0]] + width, xs[after[0]], layout.y[before], layout.y[after]
         middle = (from_x + to_x) / 2
         parts.append(
             f"{'H' if parts else 'M'}{from_x:.0f}{'' if parts else f' {y:.0f}'}"
