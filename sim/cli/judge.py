@@ -26,14 +26,15 @@ _OF_A_VERIFICATION = "verify.json"
 @scenarios_option
 @click.option("--strict", is_flag=True, help="Count what these images cannot show, and known contradictions.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
+@click.option("--all", "everything", is_flag=True, help="Print every finding of a verification in full.")
 @click.pass_context
-def judge(context: click.Context, directory: Path, *, strict: bool, as_json: bool) -> None:
+def judge(context: click.Context, directory: Path, *, strict: bool, as_json: bool, everything: bool) -> None:
     """Judge the run or the verification in DIR again from its files; no engine is needed and nothing is rewritten."""
     run = find_run(directory)
     if (run / _OF_A_VERIFICATION).is_file():
         from sim.cli.judge_verification import judge_verification  # noqa: PLC0415 - slow to load
 
-        context.exit(judge_verification(run, strict=strict, as_json=as_json))
+        context.exit(judge_verification(run, strict=strict, as_json=as_json, everything=everything))
     recorded = read_record(run / RECORD_FILE)
     again = judge_run(
         run, known_scenarios(), strict=True if strict else None, added=lambda topology: scenarios_for(topology).values()

@@ -20,7 +20,7 @@ from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
 
 
-def judge_verification(folder: Path, *, strict: bool, as_json: bool) -> int:
+def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything: bool = False) -> int:
     """Returns the exit code that the run had."""
     report = judge_folder(folder, strict=strict)
     recorded = [each for run in stored_steps(folder / JSON_FILE) for each in run.results]
@@ -30,7 +30,7 @@ def judge_verification(folder: Path, *, strict: bool, as_json: bool) -> int:
         document = json.loads(render_json(report, folder)) | {"recorded_verdict": verdict, "differences": changes}
         click.echo(json.dumps(document, indent=2, ensure_ascii=False))
     else:
-        print_report(report, folder / PAGE_FILE, everything=False)
+        print_report(report, folder / PAGE_FILE, everything=everything)
         for change in changes:
             click.echo(one_line(f"{change['name']}: recorded {change['recorded']}, now {change['now']}"))
         if changes:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -26,6 +27,7 @@ from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.units.finding import Unit
 from sim.report.printable import one_line
 from sim.report.verify import write
+from sim.report.verify.causes_text import News
 from sim.report.verify.model import Report, unit_rows
 from sim.report.verify.terminal import View
 from sim.report.write import new_run_directory, point_latest
@@ -35,6 +37,7 @@ from sim.run.verify.sources import Sources
 from sim.run.verify.verification import verify
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import find_project
+from sim.support.waiting_text import without_time_left
 from sim.support.wrapping import wrapped
 from sim.topology.problems import suggest
 from sim.verdict import Status
@@ -43,6 +46,8 @@ _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 _LISTED_UNITS = 25
+_TYPED = click.core.ParameterSource.COMMANDLINE
+_REPEATED = {"paths", "values", "release", "namespace", "units", "only", "skip", "drills", "no_topology", "server"}
 _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
 
 
@@ -213,13 +218,13 @@ def verify_manifests(**given: Any) -> int:
                 given["strict"],
                 why_no_topology=compared.why_not,
             )
-            report = verify(context, heading, acceptances, baseline)
+            report = verify(context, heading, acceptances, baseline, _news())
             files = write.write_report(report, folder)
     point_latest(given["reports"], folder)
     if given["as_json"]:
         click.echo(files[write.JSON_FILE], nl=False)
     else:
-        print_report(report, folder / write.PAGE_FILE, everything=given["everything"])
+        print_report(report, folder / write.PAGE_FILE, everything=given["everything"], command=_command(sources, given))
     for option, name in _COPIES.items():
         if given[option] is not None:
             write_output(given[option], files[name])
@@ -349,12 +354,39 @@ def _progress() -> Iterator[Callable[[str], None]]:
     with spinner("reading the manifests") as shown:
 
         def progress(text: str) -> None:
+            before = shown.text
             shown.show(one_line(text))
-            if not is_animated():
-                say(one_line(text))
+            if not is_animated() and without_time_left(before) != without_time_left(shown.text):
+                say(shown.text)
 
         yield progress
 
 
-def print_report(report: Report, page: Path, *, everything: bool) -> None:
-    echo_text(View(text_columns(), everything=everything).text(report, page))
+def _news() -> Callable[[Report], None]:
+    """On standard error, so that ``--json`` stays one document."""
+    news = News(text_columns())
+
+    def tell(so_far: Report) -> None:
+        if text := news.text(so_far):
+            say(text if is_animated() and not os.environ.get("NO_COLOR") else click.unstyle(text))
+
+    return tell
+
+
+def _command(sources: Sources, given: dict[str, Any]) -> str:
+    """Repeats this verification; empty on the user's cluster. Other options are not printed: one may be a secret."""
+    line = click.get_current_context()
+    typed = {each.name for each in line.command.params if line.get_parameter_source(each.name or "") is _TYPED}
+    if typed - _REPEATED:
+        return "" if given["context_name"] else "the same command with"
+    lists = {name: ",".join(options.split_names(*given[name])) for name in ("only", "skip", "drills") if given[name]}
+    words = [sources.command(), *(f"--{name} {text}" for name, text in lists.items())]
+    words += ["--no-topology"] * given["no_topology"]
+    return " ".join(words + {True: ["--server"], False: ["--no-server"], None: []}[given["server"]])
+
+
+def print_report(report: Report, page: Path, *, everything: bool, command: str = "") -> None:
+    view = View(text_columns(), everything=everything, command=command)
+    if report.notes:
+        say(click.unstyle(view.notes(report)))
+    echo_text(view.text(report, page))

@@ -50,8 +50,8 @@ class FindingsText:
             break_on_hyphens=False,
             break_long_words=False,
         ) or [plain]
-        shown = [click.style(line, dim=True) if dim else line for line in (lines[0][len(plain) :], *lines[1:])]
-        self._lines += [first + shown[0], *shown[1:]]
+        shown = [click.style(line, dim=True) if dim and line else line for line in (lines[0][len(plain) :], *lines[1:])]
+        self._lines += [(first + shown[0]).rstrip(), *shown[1:]]
 
     def _most(self, items: Sequence[object], usual: int) -> int:
         most = len(items) if self._everything else usual
@@ -71,7 +71,7 @@ class FindingsText:
                 self.add(row.first.mend, f"    {styled('Fix:', 'pass')} ", "    ")
         if left := [each for row in rows[most:] for each in row.results]:
             names = list(dict.fromkeys(short_name(each.subject) or str(each.place) for each in left))
-            self.add(f"and {len(left)} more: {', '.join(names[:2])}{', …' * (len(names) > 2)}", "  ")
+            self.add(f"and {len(left)} more: {', '.join(names[:2])}{' and others' * (len(names) > 2)}", "  ")
         if has_fix and group.mend:
             self.add(group.mend, f"  {styled('Try:' if word == 'unknown' else 'Fix:', 'pass')} ", "  ")
         self.add(f"{group.rule.name}, about {group.whose}", "  ", dim=True)
@@ -88,7 +88,7 @@ class FindingsText:
             self._lines.append(
                 "  " * (1 + bool(first.subject))
                 + click.style(printable(str(first.place)), fg="cyan")
-                + ", …" * (len(row.results) > 1)
+                + " and others" * (len({each.place for each in row.results}) > 1)
             )
         self.add(first.message, "    ")
         for line in first.evidence[: self._most(first.evidence, _EVIDENCE_LINES)]:

@@ -1,11 +1,12 @@
 """Prints a run's results on the terminal: one line per scenario, then failures in full, then the verdict.
 
 Without a terminal or with ``NO_COLOR`` set, rich prints plain text. Verdicts are always words and symbols, not only
-colours.
+colours. In a pipe or a CI log, a row is one whole line, with words in place of marks.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -48,6 +49,7 @@ _SUBJECT_MARKS = {
     Subject.STAND_IN: "S",
     Subject.SIM_ITSELF: "I",
 }
+_APART = {"beyond": "not provable on these images", "known": "known contradiction"}
 _MOST_CAUSES = 5
 _MAX_NAME_COLUMNS = 46
 _FEWEST_REASON_COLUMNS = 16
@@ -58,12 +60,7 @@ _EVIDENCE_LINES = 6
 
 def print_record(console: Console, record: Record, report: Path | None = None) -> None:
     """Prints the whole table. ``report`` is the path of the HTML report."""
-    names = [len(r.name) for r in record.scenarios]
-    name_columns = min(max(names, default=0), _MAX_NAME_COLUMNS)
-    for members in by_group(record.scenarios).values():
-        for result in members:
-            _print_row(console, record, result, name_columns)
-    _print_legend(console, record)
+    _print_rows(console, record)
     for title, apart in (
         ("Not provable on these images", not_provable(record)),
         ("Known contradictions in the document", known_contradictions(record)),
@@ -84,6 +81,18 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
             _line(console, Text())
             _detail(console, result, result.evidence)
     _verdict(console, record, report)
+
+
+def _print_rows(console: Console, record: Record) -> None:
+    results = [each for members in by_group(record.scenarios).values() for each in members]
+    if _is_log(console):
+        for result in results:
+            _print_whole_row(console, record, result)
+        return
+    name_columns = min(max((len(each.name) for each in results), default=0), _MAX_NAME_COLUMNS)
+    for result in results:
+        _print_row(console, record, result, name_columns)
+    _print_legend(console, record)
 
 
 def _print_legend(console: Console, record: Record) -> None:
@@ -137,6 +146,23 @@ def _print_row(console: Console, record: Record, result: ScenarioResult, name_co
         _wrapped(console, Text(reason), indent=2)
 
 
+def _is_log(console: Console) -> bool:
+    return not console.is_terminal or bool(os.environ.get("CI"))
+
+
+def _print_whole_row(console: Console, record: Record, result: ScenarioResult) -> None:
+    kind, number = word(result), key_number(result)
+    notes = [_APART[kind]] if kind in _APART else []
+    if has_fidelity(result) or in_memory(record):
+        notes.append(f"servers: {fidelity_word(record, result.fidelity)}")
+    if result.about:
+        notes.append(f"about: {SUBJECT_WORDS[result.about]}")
+    said = "; ".join(filter(None, (number, one_line(result.reason))))
+    row = Text(f"{result.verdict:<7}", style=_STYLES[kind])
+    row.append(_fit(console, f" {result.name}: {said}" + f" [{'; '.join(notes)}]" * bool(notes)), style="default")
+    console.print(row, soft_wrap=True, highlight=False)
+
+
 def _mark(console: Console, record: Record, result: ScenarioResult) -> str:
     if in_memory(record) or not has_fidelity(result):
         return "-"
@@ -145,7 +171,8 @@ def _mark(console: Console, record: Record, result: ScenarioResult) -> str:
 
 def _detail(console: Console, result: ScenarioResult, evidence: Iterable[str]) -> None:
     kind = word(result)
-    head = Text(f"{_symbol(console, kind)} {result.verdict} ", style=_STYLES[kind])
+    symbol = "" if _is_log(console) else f"{_symbol(console, kind)} "
+    head = Text(f"{symbol}{result.verdict} ", style=_STYLES[kind])
     head.append(f"{_fit(console, result.name)} [section {result.section}]", style="bold")
     if result.stack:
         head.append(f" on stack {_fit(console, result.stack)}")
@@ -181,6 +208,9 @@ def _fit(console: Console, text: str) -> str:
 
 
 def _line(console: Console, text: Text) -> None:
+    if _is_log(console):
+        console.print(text, soft_wrap=True, highlight=False)
+        return
     # ASCII has no ellipsis.
     console.print(text, no_wrap=True, overflow="crop" if console.options.ascii_only else "ellipsis", highlight=False)
 

@@ -9,6 +9,7 @@ from sim.backends.containers.engine import connect
 from tests.bench import (
     auditing,
     backing_up,
+    causes,
     compare,
     drilling,
     drivers,
@@ -33,6 +34,7 @@ from tests.bench import (
 _KINDS = ("initialising", "golden")
 _WITHOUT_ENGINE = {
     "audit": auditing.measure,
+    "causes": causes.measure,
     "repositories": repositories.measure,
     "policies": policies.measure,
     "load": load.measure,

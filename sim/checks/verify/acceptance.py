@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from fnmatch import fnmatchcase
@@ -18,11 +18,16 @@ FILE = "sim-accepted.yaml"
 _EXAMPLE = (
     "a list of entries such as '- {rule: data-on-emptydir, subject: Deployment shop/redis, reason: only a cache}'"
 )
+CauseOf = Callable[[Result], str]
+"""A failure → the key of its cause."""
 
 
 @dataclass(frozen=True, slots=True)
 class Acceptance:
-    """``subject`` and ``aspect`` are shell patterns. ``until`` is the last day on which it applies."""
+    """``subject`` and ``aspect`` are shell patterns. ``until`` is the last day on which it applies.
+
+    It names a ``rule``, or the key of a ``cause`` with all its consequences.
+    """
 
     rule: str
     subject: str
@@ -30,11 +35,12 @@ class Acceptance:
     reason: str
     until: date | None
     where: str
+    cause: str = ""
 
-    def covers(self, result: Result) -> bool:
+    def covers(self, result: Result, cause_of: CauseOf) -> bool:
         return (
             result.status is Status.FAIL
-            and result.rule.name == self.rule
+            and (cause_of(result) == self.cause if self.cause else result.rule.name == self.rule)
             and (result.subject == self.subject or fnmatchcase(result.subject, self.subject))
             and (result.aspect == self.aspect or fnmatchcase(result.aspect, self.aspect))
         )
@@ -59,11 +65,14 @@ def parse_acceptances(text: str, file: str) -> list[Acceptance]:
 
 
 def _entry(entry: Field, file: str) -> Acceptance:
-    entry.mapping(("rule", "subject", "aspect", "reason", "until"))
-    texts = {key: (entry.child(key).text() or "").strip() for key in ("rule", "subject", "aspect", "reason")}
-    for key in ("rule", "reason"):
-        if not texts[key] and isinstance(entry.data, dict):
-            entry.child(key).refuse("required")
+    keys = ("rule", "cause", "subject", "aspect", "reason")
+    entry.mapping((*keys, "until"))
+    texts = {key: (entry.child(key).text() or "").strip() for key in keys}
+    if isinstance(entry.data, dict):
+        if bool(texts["rule"]) == bool(texts["cause"]):
+            entry.child("rule").refuse("name a rule or a cause, not both" if texts["rule"] else "required, or a cause")
+        if not texts["reason"]:
+            entry.child("reason").refuse("required")
     until = entry.child("until").text(_date_fault)
     return Acceptance(
         texts["rule"],
@@ -72,6 +81,7 @@ def _entry(entry: Field, file: str) -> Acceptance:
         texts["reason"],
         date.fromisoformat(until) if until else None,
         f"{file}:{entry.document.position(entry.path).value.line}",
+        texts["cause"],
     )
 
 
@@ -83,21 +93,31 @@ def _date_fault(text: str) -> str | None:
     return None
 
 
-def with_acceptances(results: Iterable[Result], entries: Sequence[Acceptance], today: date) -> tuple[Result, ...]:
+def with_acceptances(
+    results: Iterable[Result], entries: Sequence[Acceptance], today: date, cause_of: CauseOf = lambda _: ""
+) -> tuple[Result, ...]:
     def marked(result: Result) -> Result:
-        entry = next((each for each in entries if not each.expired(today) and each.covers(result)), None)
+        entry = next((each for each in entries if not each.expired(today) and each.covers(result, cause_of)), None)
         return result if entry is None else replace(result, accepted=entry.reason)
 
     return tuple(map(marked, results))
 
 
-def notes_on(entries: Sequence[Acceptance], results: Sequence[Result], today: date, *, all_steps: bool) -> list[str]:
+def notes_on(
+    entries: Sequence[Acceptance],
+    results: Sequence[Result],
+    today: date,
+    *,
+    all_steps: bool,
+    cause_of: CauseOf = lambda _: "",
+) -> list[str]:
     """Entries that have expired or accept nothing. The rule of one may belong to a step that did not run."""
     checked = {each.rule.name for each in results}
     notes = []
     for entry in entries:
+        name = entry.cause or entry.rule
         if entry.expired(today):
-            notes.append(f"{entry.where}: the acceptance of {entry.rule} ended on {entry.until}")
-        elif (all_steps or entry.rule in checked) and not any(map(entry.covers, results)):
-            notes.append(f"{entry.where}: no finding of {entry.rule} matches this entry; remove it")
+            notes.append(f"{entry.where}: the acceptance of {name} ended on {entry.until}")
+        elif (all_steps or entry.rule in checked) and not any(entry.covers(each, cause_of) for each in results):
+            notes.append(f"{entry.where}: no finding of {name} matches this entry; remove it")
     return notes

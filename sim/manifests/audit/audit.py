@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from sim import result
@@ -22,7 +23,7 @@ from sim.manifests.units.results import across
 from sim.result import Origin, Place, Result
 from sim.verdict import Status
 
-__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_units", "with_findings"]
+__all__ = ["REFUSED", "RULES", "Audit", "audit_manifests", "audit_set", "audit_units", "auditor_of", "with_findings"]
 
 NOT_ASKED = "no API server was asked"
 _RANKS = {rule.name: rank for rank, rule in enumerate(RULES)}
@@ -65,8 +66,20 @@ def audit_units(
 
 def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = None, why_not: str = NOT_ASKED) -> Audit:
     """Audit one deployment, and name files relative to ``base``. ``why_not`` says why there are no ``answers``."""
+    return auditor_of(found, base)(answers, why_not)
+
+
+def auditor_of(found: ManifestSet, base: Path) -> Callable[[ServerAnswers | None, str], Audit]:
+    """``audit_set`` for before and after an API server has answered. The rules run only once."""
     audited = Audited(found)
     remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
+    return partial(_audit, audited, base, remarks)
+
+
+def _audit(
+    audited: Audited, base: Path, remarks: dict[Rule, list[Remark]], answers: ServerAnswers | None, why_not: str
+) -> Audit:
+    found = audited.found
     if answers is not None:
         remarks = with_answers(remarks, answers, audited)
     unread = [_unread(each, base) for each in (*found.unread, *found.ignored)]

@@ -2,16 +2,43 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from sim.report.verify.groups import grouped
-from sim.report.verify.model import Report
+from sim.checks.verify.causes import edits
+from sim.checks.verify.causes.edits import Edit, found_in
+from sim.checks.verify.causes.tracing import Tracer
+from sim.report.verify.groups import Alike, alike, precedence, short_name
+from sim.report.verify.model import Report, counted
 from sim.result import Place, Result, Severity, Step
+from sim.servers.kinds import STORES
+from sim.verdict import Status
+
+_HYGIENE = frozenset(
+    {"image-not-pinned", "password-literal", "secret-in-manifest", "placeholder-value", "container-privileged"}
+    | {"client-is-administrator", "role-too-wide", "binding-without-pods", "server-warning", "value-ignored"}
+    | {"helm-value-without-effect", "namespace-missing", "namespace-omitted", "policy-without-pods", "replicas-reset"}
+    | {"peer-without-pods", "monitor-without-target", "monitor-not-selected", "applications-overlap"}
+)
+"""Rules whose warnings foresee no outage and no loss. So are the differences from the topology."""
+_OF_ONE_OBJECT = {
+    edits.OPEN_POLICY: "NetworkPolicy {} allows too much",
+    edits.INGRESS_BLOCKED: "No NetworkPolicy admits the clients of {}",
+    edits.PUBLIC_BUCKET: "The bucket {} is open without credentials",
+}
+_TITLES = {
+    edits.NO_POLICY: "No NetworkPolicy isolates pods in namespace {}",
+    edits.EGRESS_BLOCKED: "NetworkPolicies block egress that pods in namespace {} need",
+    edits.OLD_API: "{} is no longer served",
+    "reference-missing": "{} does not exist",
+    "key-missing": "{} lacks a key that pods need",
+}
 
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """``key`` is the same in every run. ``results``: its consequences, worst first."""
+    """``key`` is the same in every run. ``places``: where to edit. ``results``: its consequences, worst first."""
 
     key: str
     title: str
@@ -23,20 +50,115 @@ class Cause:
     is_measured: bool
     is_hygiene: bool
 
+    @property
+    def consequences(self) -> list[Alike]:
+        """One for each rule, worst first."""
+        return alike(self.results, lambda each: (each.rule.name, was_measured(each)))
+
+    @property
+    def where(self) -> str:
+        more = len(self.places) - 1
+        return f"{self.places[0]}{f' and {more} more' * bool(more)}" if self.places else ""
+
 
 def causes_of(report: Report) -> list[Cause]:
     """Ranked. Each of the report's failures is in exactly one."""
-    return [
-        Cause(
-            f"{group.rule.step}/{group.rule.name}/{group.word}",
-            group.title,
-            group.results[0].severity,
-            group.results[0].mend,
-            tuple(dict.fromkeys(each.place for each in group.results if each.place.file)),
-            tuple(dict.fromkeys(each.subject for each in group.results if each.subject)),
-            tuple(group.results),
-            is_measured=group.rule.step.number > Step.DOCUMENTED.number,
-            is_hygiene=group.rule.step is Step.ACCEPTED and group.results[0].severity is Severity.WARNING,
-        )
-        for group in grouped(report.failures)
-    ]
+    tracer = _tracer(report)
+    members: dict[str, list[Result]] = defaultdict(list)
+    for each in report.failures:
+        members[tracer.edit(each).key].append(each)
+    return sorted((_cause(own, tracer) for own in members.values()), key=_rank)
+
+
+def cause_keys(report: Report) -> Callable[[Result], str]:
+    """A failure of that report → the key of its cause."""
+    tracer = _tracer(report)
+    return lambda failure: tracer.edit(failure).key
+
+
+def known_fixes(report: Report) -> Callable[[Result], str]:
+    """A result of that report → the fix of the finding that it follows from, or else its own."""
+    tracer = _tracer(report)
+    return lambda result: tracer.root(result).mend if result.status is Status.FAIL else result.mend
+
+
+def was_measured(result: Result) -> bool:
+    return result.rule.step.number > Step.DOCUMENTED.number and not result.message.startswith("Predicted")
+
+
+def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
+    """The results of one rule in one sentence: lost writes are added up, and of others the worst is quoted."""
+    first, results = consequence.first, consequence.results
+    losses = [each.numbers for each in results if each.numbers.get("lost") and "acknowledged" in each.numbers]
+    if len(losses) > 1:
+        lost, written = (sum(each[key] for each in losses) for key in ("lost", "acknowledged"))
+        what = found_in(first.message, r"acknowledged (\w+) were lost") or "writes"
+        drills = ", ".join(dict.fromkeys(each.aspect for each in results if each.aspect))
+        return f"{lost:.0f} of {written:.0f} acknowledged {what} were lost{f' ({drills})' * bool(drills)}."
+    subject = f"{short_name(first.subject)}: " * bool(with_subject and first.subject)
+    return subject + first.message + f" (and {len(results) - 1} more)" * (len(results) > 1)
+
+
+def own_fixes(cause: Cause) -> list[str]:
+    """Where the findings of the rule that knows the fix need different ones, the others."""
+    rule = next((each.rule for each in cause.results if each.mend == cause.fix), None)
+    fixes = (each.mend for each in cause.results if each.rule == rule and each.mend not in {"", cause.fix})
+    return list(dict.fromkeys(fixes))
+
+
+def _tracer(report: Report) -> Tracer:
+    servers = {each.subject: STORES[each.kind].title if each.kind in STORES else each.kind for each in report.servers}
+    return Tracer(report.results, servers, report.units[0].name if report.units else "")
+
+
+def _cause(failures: Sequence[Result], tracer: Tracer) -> Cause:
+    edit = tracer.edit(failures[0])
+    results = sorted(failures, key=lambda each: (each.severity.rank, not was_measured(each), precedence(each.rule)))
+    roots = sorted(
+        map(tracer.root, results),
+        key=lambda each: (edits.RULE_ORDER.get(each.rule.name, 0), each.rule.step.number, each.severity.rank),
+    )
+    lead, severity = roots[0], results[0].severity
+    # Several steps see one edit, each at a line of its own.
+    best = {each.subject: each.rule for each in reversed(roots)}
+    edited = [each for each in roots if each.rule == (lead.rule if edit.kind in _OF_ONE_OBJECT else best[each.subject])]
+    is_measured = any(map(was_measured, results))
+    is_minor = lead.rule.name in _HYGIENE or (lead.rule.name == edit.kind and lead.rule.step is Step.DOCUMENTED)
+    return Cause(
+        edit.key,
+        _title(edit, Alike(edited)),
+        severity,
+        next(filter(None, (each.mend for each in (*roots, *results))), ""),
+        tuple(dict.fromkeys(each.place for each in edited if each.place.file)),
+        tuple(dict.fromkeys(each.subject for each in (*edited, *results) if each.subject)),
+        tuple(results),
+        is_measured,
+        is_hygiene=is_minor and severity is Severity.WARNING and not is_measured,
+    )
+
+
+def _title(edit: Edit, edited: Alike) -> str:
+    if edit.target and edit.kind in _OF_ONE_OBJECT:
+        return _OF_ONE_OBJECT[edit.kind].format(edit.target)
+    if edit.kind == edits.NO_PVC:
+        return _storage_title(edit.target, edited)
+    title = _TITLES[edit.kind].format(edit.target) if edit.target and edit.kind in _TITLES else edited.first.rule.title
+    subjects = edited.subjects if all(each.subject for each in edited.results) else ""
+    return f"{title} ({subjects})" if subjects else title
+
+
+def _storage_title(software: str, edited: Alike) -> str:
+    count, server = len({each.subject for each in edited.results}), f"{software} server".strip()
+    who = f"{counted(count, server)} keep their" if count > 1 else f"The {server} {edited.names[0]} keeps its"
+    on_empty_dir = all("emptyDir" in "".join((each.message, *each.evidence)) for each in edited.results)
+    return f"{who} data {'on emptyDir' if on_empty_dir else 'without a PVC'}"
+
+
+def _rank(cause: Cause) -> tuple[bool, bool, bool, int, int, int]:
+    """What fails the verification comes before warnings, and within each, measured harm before the rest."""
+    is_warning = cause.severity is Severity.WARNING
+    has_harmed = any(
+        was_measured(each) and (is_warning or each.severity is not Severity.WARNING) for each in cause.results
+    )
+    first = min(precedence(each.rule) for each in cause.results)
+    return is_warning, cause.is_hygiene, not has_harmed, cause.severity.rank, first, -len(cause.subjects)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -11,6 +11,7 @@ from sim.checks.verify.outcome import counted_status
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.printable import printable
 from sim.report.sarif import sarif_result, write_sarif
+from sim.report.verify.causes import known_fixes
 from sim.report.verify.groups import alike, whose
 from sim.report.verify.model import Report
 from sim.result import Result, unfinished
@@ -19,16 +20,16 @@ from sim.verdict import Status
 
 def render_junit(report: Report) -> str:
     """A suite for each step and a case for each rule. It has failures or errors exactly if the exit code is not 0."""
-    suites = []
+    suites, fix_of = [], known_fixes(report)
     for run in report.steps:
         results = run.results or (unfinished(run.step).unknown("", "The step has no results."),)
-        cases = [_case(each.results, report) for each in alike(results, lambda each: each.rule.name)]
+        cases = [_case(each.results, report, fix_of) for each in alike(results, lambda each: each.rule.name)]
         suites.append(Suite(f"{run.step.number} {run.step.question}", cases, {"time": f"{run.duration_s:.2f}"}))
     return write_junit("sim verify", suites)
 
 
-def _case(results: Sequence[Result], report: Report) -> Case:
-    rule = results[0].rule
+def _case(results: Sequence[Result], report: Report, fix_of: Callable[[Result], str]) -> Case:
+    rule, in_full = results[0].rule, lambda each: _in_full(each, fix_of(each))
     case = partial(Case, f"verify.{rule.step}", rule.name)
     if report.against:
         failed, unknown = ([each for each in own if each.rule == rule] for own in (report.failures, report.undecided))
@@ -40,17 +41,17 @@ def _case(results: Sequence[Result], report: Report) -> Case:
     skipped = results if all(each.beyond_fidelity for each in results) else []
     for ending, own in ((Ending.FAILURE, failed), (Ending.ERROR, unknown), (Ending.SKIPPED, skipped)):
         if own:
-            return case(ending, f"{rule.title}: {_sentence(own[0])}", "\n".join(map(_in_full, own)))
-    return case(text="\n".join(_in_full(each) for each in results if each.status is not Status.PASS or each.numbers))
+            return case(ending, f"{rule.title}: {_sentence(own[0])}", "\n".join(map(in_full, own)))
+    return case(text="\n".join(in_full(each) for each in results if each.status is not Status.PASS or each.numbers))
 
 
 def _sentence(result: Result) -> str:
     return f"{result.subject}: {result.message}" if result.subject else result.message
 
 
-def _in_full(result: Result) -> str:
+def _in_full(result: Result, fix: str) -> str:
     lines = [f"{result.place}: {_sentence(result)}" if result.place.file else _sentence(result), *result.evidence]
-    lines += [f"Fix: {result.mend}"] * bool(result.mend) + [f"Accepted: {result.accepted}"] * bool(result.accepted)
+    lines += [f"Fix: {fix}"] * bool(fix) + [f"Accepted: {result.accepted}"] * bool(result.accepted)
     return printable("\n  ".join([*lines, f"About: {whose(result)}"]))
 
 
@@ -58,11 +59,13 @@ def render_sarif(report: Report) -> str:
     results = [*report.failures, *(() if report.against else report.accepted)]
     rules = {each.rule.name: each.rule for each in results}
     notifications = [{"level": "error", "message": {"text": printable(_sentence(each))}} for each in report.undecided]
-    return write_sarif("sim verify", rules.values(), [_sarif_result(each, report) for each in results], notifications)
+    fix_of = known_fixes(report)
+    written = [_sarif_result(each, report, fix_of(each)) for each in results]
+    return write_sarif("sim verify", rules.values(), written, notifications)
 
 
-def _sarif_result(result: Result, report: Report) -> dict[str, Any]:
-    text = "\n".join([_sentence(result), *result.evidence, *[f"Fix: {result.mend}"] * bool(result.mend)])
+def _sarif_result(result: Result, report: Report, fix: str) -> dict[str, Any]:
+    text = "\n".join([_sentence(result), *result.evidence, *[f"Fix: {fix}"] * bool(fix)])
     identity = "\n".join((*result.key, "" if result.aspect else result.message))
     return {
         **sarif_result(result, text, otherwise_in=report.paths[0]),

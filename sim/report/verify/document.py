@@ -11,8 +11,10 @@ import msgspec
 
 from sim import __version__
 from sim.errors import BadInput
+from sim.report.verify.causes import Cause, cause_keys, causes_of, summary_of, was_measured
 from sim.report.verify.model import Report
 from sim.result import Result, Step, StepRun
+from sim.verdict import Status
 
 SCHEMA = 1
 FORMAT = "sim-verify"
@@ -20,6 +22,7 @@ FORMAT = "sim-verify"
 
 def render_json(report: Report, folder: Path) -> str:
     changes = report.against.changes if report.against else None
+    cause_of = cause_keys(report)
     document = {
         "format": FORMAT,
         "schema": SCHEMA,
@@ -51,7 +54,11 @@ def render_json(report: Report, folder: Path) -> str:
             "undecided": [_result(each) for each in changes.undecided],
             "unchanged": changes.unchanged,
         },
-        "results": [_result(each) for each in report.results],
+        "causes": [_cause(each) for each in causes_of(report)],
+        "fixes": [asdict(each) for each in report.fixes],
+        "results": [
+            _result(each) | {"cause": cause_of(each) if each.status is Status.FAIL else None} for each in report.results
+        ],
         "replacements": [asdict(each) for each in report.replacements],
         "notes": report.notes,
     }
@@ -62,6 +69,30 @@ def _encodable(document: dict[str, Any]) -> Any:
     """Without halves of surrogate pairs, which YAML can spell, and without NaN."""
     text = json.dumps(document, ensure_ascii=False).encode("utf-8", "replace")
     return json.loads(text, parse_constant=lambda _: None)
+
+
+def _cause(cause: Cause) -> dict[str, Any]:
+    return {
+        "key": cause.key,
+        "title": cause.title,
+        "severity": cause.severity,
+        "fix": cause.fix,
+        "places": [asdict(each) for each in cause.places],
+        "subjects": cause.subjects,
+        "measured": cause.is_measured,
+        "hygiene": cause.is_hygiene,
+        "consequences": [
+            {
+                "rule": each.first.rule.name,
+                "step": each.first.rule.step,
+                "severity": each.first.severity,
+                "measured": was_measured(each.first),
+                "findings": len(each.results),
+                "summary": summary_of(each),
+            }
+            for each in cause.consequences
+        ],
+    }
 
 
 def _result(result: Result) -> dict[str, Any]:

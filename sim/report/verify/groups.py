@@ -102,6 +102,11 @@ def short_name(subject: str) -> str:
     return subject.rpartition(" ")[2].rpartition("/")[2]
 
 
+def precedence(rule: Rule) -> int:
+    """Its place among the rules of one severity."""
+    return _FIRST.index(rule.name) if rule.name in _FIRST else len(_FIRST)
+
+
 def grouped(results: Iterable[Result]) -> list[Group]:
     """Worst first."""
     members: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
@@ -109,10 +114,10 @@ def grouped(results: Iterable[Result]) -> list[Group]:
         members[each.rule.step, each.rule.name, word_of(each)].append(each)
 
     def order(group: Group) -> tuple[int, int, int]:
-        first, name = group.results[0], group.rule.name
+        first = group.results[0]
         if first.status is not Status.FAIL:
             return len(Severity), 0, group.rule.step.number
-        return first.severity.rank, _FIRST.index(name) if name in _FIRST else len(_FIRST), group.rule.step.number
+        return first.severity.rank, precedence(group.rule), group.rule.step.number
 
     return sorted((Group(own[0].rule, own) for own in members.values()), key=order)
 

@@ -6,9 +6,11 @@ import re
 from collections.abc import Iterator, Sequence
 
 from sim.report.printable import one_line
-from sim.report.verify.groups import Alike, Group, alike, grouped, split_findings, what_differs
+from sim.report.verify.causes import Cause, causes_of, own_fixes, summary_of, was_measured
+from sim.report.verify.fixes import Fix
+from sim.report.verify.groups import Alike, Group, alike, grouped, short_name, split_findings, what_differs, whose
 from sim.report.verify.model import Report
-from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points, some
+from sim.report.verify.words import LABELS, SYMBOLS, fix_details, replacement_rows, single_points, some
 
 MOST_CHARACTERS = 60_000
 """GitHub refuses a comment of more than 65,536."""
@@ -30,20 +32,16 @@ def render_markdown(report: Report) -> str:
 def _blocks(report: Report) -> Iterator[str]:
     yield f"## {SYMBOLS[report.status.lower()]} sim verify: {report.status}"
     yield f"{_text(report.sentence)}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
-    steps = [
-        (f"{each.step.number} {each.step.question}", f"{SYMBOLS[each.word]} {each.text}") for each in report.step_lines
-    ]
-    yield _table(("Step", "Result"), steps)
+    yield from _causes_and_fixes(report)
+    steps = [(f"{each.step.number} {each.step.question}", LABELS[each.word], each.text) for each in report.step_lines]
+    yield "### Steps"
+    yield _table(("Step", "Outcome", "Results"), steps)
     if len(report.units) > 1:
         yield "\n".join(f"- {_text(str(each))}" for each in report.units[:_UNITS])
         yield from [_text(report.on_units)] * bool(report.on_units)
     if names := single_points(report):
         yield f"Single points of failure: {_text(some(names, 12))}"
-    findings, differences = split_findings(report.failures)
-    if findings:
-        yield "### Worse" if report.against else "### What is wrong"
-        yield from map(_group, findings)
-    if differences:
+    if differences := split_findings(report.failures)[1]:
         yield "### Differences from the topology"
         rows = [
             (_text(what_differs(each.first)), _where(each), _text(each.first.documented), _text(each.first.found))
@@ -67,16 +65,39 @@ def _blocks(report: Report) -> Iterator[str]:
         yield "\n".join(f"- Note: {_text(note)}" for note in report.notes)
 
 
-def _group(group: Group) -> str:
-    lines = [f"**{LABELS[group.word]}: {_text(group.title)}** ({_code(group.rule.name)}, about {group.whose})", ""]
-    rows = group.rows
-    for row in rows[:_ROWS]:
-        lines.append(f"- {_told(row, row.first.message)}")
-        lines += (f"  - {_code(line)}" for line in row.first.evidence[:_EVIDENCE_LINES])
-        lines += [f"  - Fix: {_text(row.first.mend)}"] * bool(row.first.mend and not group.mend)
-    if more := sum(len(row.results) for row in rows[_ROWS:]):
-        lines.append(f"- and {more} more")
-    return "\n".join([*lines, *["", f"Fix: {_text(group.mend)}"] * bool(group.mend)])
+def _causes_and_fixes(report: Report) -> Iterator[str]:
+    if causes := causes_of(report):
+        yield "### Worse" if report.against else "### What to change"
+        yield from (_cause(each) for each in causes if not each.is_hygiene)
+    if hygiene := [each for each in causes if each.is_hygiene]:
+        yield "**Hygiene warnings**"
+        yield "\n".join(f"- {_text(each.title)}{_at(each)} ({_code(each.key)})" for each in hygiene)
+    if report.fixes:
+        yield "### Fixes"
+        yield from map(_fix, report.fixes)
+
+
+def _cause(cause: Cause) -> str:
+    about = f"{_code(cause.key)}, about {whose(*cause.results)}"
+    lines = [f"**{LABELS[cause.severity]}: {_text(cause.title)}**{_at(cause)} ({about})", ""]
+    for each in cause.consequences:
+        how = "Measured" if was_measured(each.first) else "Found"
+        lines.append(f"- {how} ({_code(each.first.rule.name)}): {_text(summary_of(each))}")
+        lines += (f"  - {_code(line)}" for line in each.first.evidence[:_EVIDENCE_LINES])
+    if len(cause.subjects) > 1:
+        lines.append(f"- Concerns {_text(some(list(dict.fromkeys(map(short_name, cause.subjects))), 12))}")
+    fixes = filter(None, (cause.fix, *own_fixes(cause)[:_ROWS]))
+    return "\n".join([*lines, *(f"\nFix: {_text(each)}" for each in fixes)])
+
+
+def _at(cause: Cause) -> str:
+    more = len(cause.places) - 1
+    return f" at {_code(str(cause.places[0]))}{f' and {more} more' * bool(more)}" if cause.places else ""
+
+
+def _fix(fix: Fix) -> str:
+    details = (f"- {label}: {_text(text)}" for label, text in fix_details(fix))
+    return "\n".join([f"**{fix.state.upper()}: {_text(fix.title)}**", "", *details]).rstrip()
 
 
 def _brief(group: Group) -> str:
@@ -91,7 +112,7 @@ def _told(row: Alike, text: str) -> str:
 
 
 def _where(row: Alike) -> str:
-    place = f" ({_code(str(row.first.place))}{', …' * (len(row.results) > 1)})" if row.first.place.file else ""
+    place = f" ({_code(str(row.first.place))}{' and others' * (len(row.results) > 1)})" if row.first.place.file else ""
     return f"{_text(row.subjects)}{place}".strip()
 
 

@@ -1,92 +1,173 @@
-"""The report of ``sim verify`` on the terminal: the findings, worst first, and the verdict last."""
+"""The report of ``sim verify`` on the terminal. It ends with one screen: the worst causes, and the verdict last."""
 
 from __future__ import annotations
 
-import textwrap
-from collections.abc import Sequence
-from itertools import zip_longest
+import shlex
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
 
-from sim.report.findings_text import FindingsText, styled
-from sim.report.printable import one_line, printable
-from sim.report.verify.groups import Alike, Group, alike, grouped, short_name, split_findings, what_differs
-from sim.report.verify.model import Report
-from sim.report.verify.words import SYMBOLS, replacement_rows, single_points, some, with_place
-from sim.result import Step
+from sim.report.findings_text import styled
+from sim.report.printable import printable
+from sim.report.verify.causes import Cause, causes_of
+from sim.report.verify.causes_text import CausesText
+from sim.report.verify.fixes import PATCH_FILE
+from sim.report.verify.groups import Alike, Group, alike, grouped, short_name
+from sim.report.verify.model import Report, counted
+from sim.report.verify.words import LABELS, replacement_rows, single_points, some, with_place
+from sim.result import Severity, Step
 from sim.verdict import Status
 
-_WARNINGS_IN_FULL = 5
-_TABLE_ROWS = 3
-_GAP = "  "
-_NARROWEST = 10
+_SCREEN_LINES = 23
+"""Of 24, the prompt takes one."""
+_MOST_CAUSES = 6
+_FEW_RULES = 3
 
 
-class View(FindingsText):
+class View:
+    """``command`` verifies the same manifests again; empty if that is not known."""
+
+    def __init__(self, columns: int, *, everything: bool, command: str = "") -> None:
+        self._columns, self._everything, self._command = columns, everything, command
+
     def text(self, report: Report, page: Path) -> str:
-        findings, differences = split_findings(report.failures)
-        warnings = [group for group in findings if group.word == "warning"]
-        brief = len(warnings) > _WARNINGS_IN_FULL and not (self._everything or report.against or report.strict)
-        for group in findings:
-            if not (brief and group.word == "warning"):
-                self.group(group, group.word)
-        if brief:
-            self._warnings(warnings)
-        if differences:
-            self._differences(differences, report)
+        causes, fixes = causes_of(report), self._part()
+        fixes.fixes(report.fixes)
+        if self._everything:
+            return _joined(self._all(report, causes), fixes, self._end(report, causes, page, table=True))
+        screen: Sequence[_Part] = ()
+        for screen in self._screens(report, causes, page):
+            if sum(each.height for each in screen) <= _SCREEN_LINES:
+                break
+        return _joined(fixes, *screen)
+
+    def notes(self, report: Report) -> str:
+        """On the run itself, such as a cluster that was kept. They take no room from the causes."""
+        part = _Part(self._columns, everything=True)
+        part.listing("Notes", report.notes)
+        return str(part)
+
+    def _part(self) -> _Part:
+        return _Part(self._columns, everything=self._everything)
+
+    def _all(self, report: Report, causes: Sequence[Cause]) -> _Part:
+        part = self._part()
+        for cause in causes:
+            part.in_full(cause)
+        for word, results in (
+            ("unknown", report.undecided),
+            ("better", report.against.changes.better if report.against else ()),
+            ("accepted", () if report.against else report.accepted),
+        ):
+            for group in grouped(results):
+                part.group(group, word)
+        part.circumstances(report)
+        return part
+
+    def _screens(self, report: Report, causes: Sequence[Cause], page: Path) -> Iterator[Sequence[_Part]]:
+        """From the fullest to the least that must be said: the worst cause, or why there is no verdict."""
+        short, long = (self._end(report, causes, page, table=table) for table in (False, True))
+        circumstances, rest, reason = self._part(), self._part(), self._part()
+        circumstances.circumstances(report)
         for group in grouped(report.undecided):
-            self.group(group, "unknown")
+            rest.group(group, "unknown")
         for group in grouped(report.against.changes.better if report.against else ()):
-            self.group(group, "better")
+            rest.group(group, "better")
+        if len(causes) <= _MOST_CAUSES:
+            whole = self._worst(report, causes, len(causes), len(causes), with_evidence=True)
+            yield from ((whole, rest, circumstances, long), (whole, rest, circumstances, short))
+            yield from ((whole, rest, long), (whole, rest, short))
+        if report.status is Status.UNKNOWN:
+            reason.undecided(grouped(report.undecided))
+        elif report.status is Status.PASS:
+            better = grouped(report.against.changes.better if report.against else ())
+            reason.listing("Better", [f"{each.title} ({len(each.results)})" for each in better])
+            reason.measurements(report)
+        failing = sum(each.severity is not Severity.WARNING for each in causes)
+        most = min(failing or len(causes), _MOST_CAUSES)
+        if failing < _MOST_CAUSES:
+            yield self._worst(report, causes, min(len(causes), _MOST_CAUSES), most), reason, short
+        for shown in range(most, 0, -1):
+            for told in range(shown, 0, -1):
+                yield self._worst(report, causes, shown, told), reason, short
+        yield self._worst(report, causes, min(failing, 1), 1), reason, short
+
+    def _worst(
+        self, report: Report, causes: Sequence[Cause], shown: int, told: int, *, with_evidence: bool = False
+    ) -> _Part:
+        """The first ``shown`` with their place, and the first ``told`` with their effect and their fix, too."""
+        part = self._part()
+        for at, cause in enumerate(causes[:shown]):
+            if cause.is_hygiene and not (report.strict or report.against):
+                part.title(cause)
+                continue
+            part.brief(cause)
+            if at < told:
+                part.effect(cause, with_evidence=with_evidence)
+                part.fix(cause.fix)
+        if left := Counter(each.severity for each in causes[shown:]):
+            counts = (
+                f"{left[each]} critical" if each is Severity.CRITICAL else counted(left[each], each)
+                for each in Severity
+                if left[each]
+            )
+            part.add(f"{counted(left.total(), 'more cause' if shown else 'cause')}: {', '.join(counts)}", dim=True)
+        part.gap()
+        return part
+
+    def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, table: bool) -> _Part:
+        part, folder = self._part(), page.parent
+        part.steps(report, table=table)
+        part.verdict(report, with_scope=table)
+        part.for_copying("Report:", str(page))
+        in_full = f"sim judge {shlex.quote(str(folder))} --all"
+        can_fix = self._command and not report.fixes and not report.against
+        if any(each.is_in_patch for each in report.fixes):
+            part.for_copying("Next:", f"git apply {shlex.quote(str(folder / PATCH_FILE))}")
+        elif can_fix and not all(each.is_hygiene for each in causes):
+            part.for_copying("Next:", f"{self._command} --fix")
+        elif not self._everything:
+            part.for_copying("Next:", in_full)
+        return part
+
+
+class _Part(CausesText):
+    @property
+    def height(self) -> int:
+        """The terminal breaks a long path or command."""
+        return sum(max(1, -(-len(click.unstyle(line)) // self._columns)) for line in self._lines)
+
+    def gap(self) -> None:
+        self._lines += [""] * bool(self._lines)
+
+    def for_copying(self, label: str, text: str) -> None:
+        self._lines.append(f"{label} {printable(text)}")
+
+    def undecided(self, groups: Sequence[Group]) -> None:
+        """The first of them."""
+        for group in groups[:1]:
+            first = group.results[0]
+            self.add(group.title, styled(LABELS["unknown"], "unknown") + "  ", "  ")
+            self.add(": ".join(filter(None, (first.subject, first.message))), "  ", "    ")
+            for line in first.evidence[:1]:
+                self.add(line, "    | ", "    |   ", dim=True)
+            if first.mend:
+                self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
+            if more := sum(len(each.results) for each in groups) - 1:
+                self.add(f"and {more} more undecided", dim=True)
+        self.gap()
+
+    def circumstances(self, report: Report) -> None:
         if not report.against:
-            for group in grouped(report.accepted if self._everything else ()):
-                self.group(group, "accepted")
             self._not_checked(report)
-            self._measurements(report)
+            self.measurements(report)
         self.listing("Replaced", [f"{wanted} by {used} ({why})" for wanted, used, why in replacement_rows(report)])
-        self.listing("Notes", report.notes)
-        self._summary(report, page)
-        return str(self)
-
-    def _warnings(self, groups: Sequence[Group]) -> None:
-        """In two lines each, so that they do not push the errors off the screen."""
-        self._shortened = True
-        self._lines.append(click.style("Warnings", bold=True))
-        for group in groups:
-            count, first = len(group.results), group.results[0]
-            self.add(group.title + f" ({count})" * (count > 1), styled(SYMBOLS["warning"], "warning") + " ")
-            where = printable(str(first.place) or first.subject)
-            self._lines.append("    " + click.style(where, fg="cyan") + ", …" * (count > 1))
-        self._lines.append("")
-
-    def _differences(self, rows: Sequence[Alike], report: Report) -> None:
-        by_what: dict[tuple[str, str], list[Alike]] = {}
-        for row in rows:
-            by_what.setdefault((row.first.rule.name, what_differs(row.first)), []).append(row)
-        table = [(" ", ("what", "where", "documented", "found"), "")]
-        for (_, what), own in by_what.items():
-            most = self._most(own, _TABLE_ROWS + (len(own) == _TABLE_ROWS + 1))
-            for row in own[:most]:
-                first, word = row.first, row.first.severity
-                where = row.subjects if len(row.results) > 1 else short_name(first.subject)
-                place = str(first.place) if report.against or self._everything else ""
-                table.append((styled(SYMBOLS[word], word), (what, where, first.documented, first.found), place))
-            if left := sum(len(row.results) for row in own[most:]):
-                table.append((" ", ("", f"and {left} more", "", ""), ""))
-        widths = _widths([cells for _, cells, _ in table], self._columns - len("x ") - 3 * len(_GAP))
-        self._lines.append(click.style(f"Differences from the topology ({report.environment})", bold=True))
-        for symbol, cells, place in table:
-            columns = [textwrap.wrap(one_line(cell), width) for cell, width in zip(cells, widths, strict=True)]
-            for at, parts in enumerate(zip_longest(*columns, fillvalue="")):
-                line = _GAP.join(map(str.ljust, parts, widths)).rstrip()
-                self._lines.append(f"{' ' if at else symbol} {click.style(line, dim=True) if symbol == ' ' else line}")
-            self._lines += ["    " + click.style(printable(place), fg="cyan")] * bool(place)
-        self._lines.append("")
 
     def _not_checked(self, report: Report) -> None:
         whole_rules = [each for each in report.beyond if not each.subject and not each.place.file]
-        many = [each for each in alike(whole_rules, lambda each: each.message) if len(each.results) > _TABLE_ROWS]
+        many = [each for each in alike(whole_rules, lambda each: each.message) if len(each.results) > _FEW_RULES]
         folded = {id(one) for each in many for one in each.results}
         rows = (
             row for group in grouped(each for each in report.beyond if id(each) not in folded) for row in group.rows
@@ -94,39 +175,42 @@ class View(FindingsText):
         lines = [f"{len(each.results)} rules: {each.first.message}" for each in many]
         self.listing("Not checked", [*map(_not_checked, rows), *lines])
 
-    def _measurements(self, report: Report) -> None:
+    def measurements(self, report: Report) -> None:
         fast = (each for each in report.results if each.rule.step is Step.FAST and each.status is Status.PASS)
         self.listing("Measured", [f"{short_name(each.subject)}: {each.message}" for each in fast])
 
-    def _summary(self, report: Report, page: Path) -> None:
+    def steps(self, report: Report, *, table: bool) -> None:
+        if not table:
+            numbers: dict[str, list[str]] = defaultdict(list)
+            for line in report.step_lines:
+                numbers[LABELS[line.word].lower()].append(str(line.step.number))
+            self.add("; ".join(f"{word}: {', '.join(own)}" for word, own in numbers.items()), "Steps  ")
+            return
+        widest = max(len(LABELS[line.word]) for line in report.step_lines)
         for line in report.step_lines:
-            label = f"{SYMBOLS[line.word]} {line.step.number} {line.step.question}".ljust(20)
+            label = f"{line.step.number} {line.step.question:<16}{styled(LABELS[line.word].ljust(widest), line.word)}  "
             took = f" ({line.duration_s:.0f} s)" * (line.duration_s >= 1)
-            self.add(line.text + took, styled(label, line.word), dim=line.word == "skipped")
-        self._lines.append("")
+            self.add(line.text.removeprefix("not run") + took, label, dim=line.word == "skipped")
+        self.gap()
         if names := single_points(report):
             self.add(f"Single points of failure: {some(names, 6)}", following="  ")
-            self._lines.append("")
+
+    def verdict(self, report: Report, *, with_scope: bool) -> None:
+        indent = " " * (len(report.status) + 2)
         self.add(report.sentence, styled(report.status, report.status.lower()) + "  ")
-        self.add(report.scope, " " * (len(report.status) + 2), dim=True)
+        if with_scope:
+            self.add(report.scope, indent, dim=True)
         if report.on_units:
-            self.add(report.on_units, " " * (len(report.status) + 2), dim=True)
-        self._lines.append(f"Report: {printable(str(page))}")
-        if self._shortened:
-            self.add("The page has every finding in full; --all prints them here.", dim=True)
+            self.add(report.on_units, indent, dim=True)
+        if states := Counter(each.state for each in report.fixes):
+            self.add(", ".join(f"{count} {state}" for state, count in states.items()), "Fixes: ")
+
+
+def _joined(*parts: _Part) -> str:
+    return "\n".join(str(each) for each in parts if each.height)
 
 
 def _not_checked(row: Alike) -> str:
     if row.first.place.file and not row.first.subject:
         return with_place(row.first)
     return f"{row.subjects or row.first.rule.name}: {row.first.message}"
-
-
-def _widths(rows: Sequence[Sequence[str]], room: int) -> list[int]:
-    """The columns' widths, narrowed until they fit: each time the column in which the fewest cells begin to wrap."""
-    lengths = [[len(one_line(cell)) for cell in column] for column in zip(*rows, strict=True)]
-    widths = [min(room, max(own)) for own in lengths]
-    while sum(widths) > room:
-        narrowable = (at for at, width in enumerate(widths) if width > _NARROWEST)
-        widths[min(narrowable, key=lambda at: sum(each >= widths[at] for each in lengths[at]) / widths[at] ** 3)] -= 1
-    return widths

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from sim.checks.verify.live.survives import SINGLE_POINT
+from sim.report.verify.fixes import Fix, FixState
 from sim.report.verify.groups import short_name
 from sim.report.verify.model import Report
 from sim.result import Result
@@ -45,6 +46,13 @@ def single_points(report: Report) -> list[str]:
     return [
         short_name(each.subject) for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL
     ]
+
+
+def fix_details(fix: Fix) -> list[tuple[str, str]]:
+    """What is known of it, each with its label."""
+    why = {FixState.ADVICE: "Advice", FixState.WITHDRAWN: "Why"}.get(fix.state, "Note")
+    details = {"Files": some(list(fix.files)), "Before": fix.before, "After": fix.after, "Cost": fix.cost, why: fix.why}
+    return [(label, text) for label, text in details.items() if text]
 
 
 def some(names: list[str], most: int = _NAMED) -> str:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 
 from sim.checks.verify.accounts import account_results
 from sim.checks.verify.chart_values import chart_value_results
@@ -12,7 +13,7 @@ from sim.checks.verify.predicted.table import PREDICTIONS
 from sim.checks.verify.stray_logins import stray_login_results
 from sim.errors import SimError
 from sim.manifests.audit.answers import ServerAnswers
-from sim.manifests.audit.audit import audit_set
+from sim.manifests.audit.audit import Audit, auditor_of
 from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
@@ -22,17 +23,34 @@ from sim.run.verify.context import Verification
 _REASONS = 3
 
 
+@dataclass(frozen=True, slots=True)
+class _Checked:
+    """What is known of a unit before an API server is asked. ``others``: the results of the rules beside the audit."""
+
+    unit: Unit
+    audit: Callable[[ServerAnswers | None, str], Audit]
+    others: Sequence[Result]
+
+    @classmethod
+    def of(cls, context: Verification, unit: Unit) -> _Checked:
+        others = () if _is_empty(context, unit) else tuple(_beside_audit(context, unit))
+        return cls(unit, auditor_of(unit.manifests, unit.base), others)
+
+
 def accepted(context: Verification) -> Iterator[Result]:
     answers, why_not, needed = dict[str, ServerAnswers](), "no API server was asked (--no-server)", False
     live = context.steps[-1].number > Step.DOCUMENTED.number and context.options.shared is None
+    checked = [_Checked.of(context, each) for each in context.units]
     if context.server is not False:
+        context.found(Step.ACCEPTED, _without_server(checked))  # a server takes up to minutes to start
         try:
             _ask(context, answers, live=live)
         except SimError as error:
             needed = live or context.server is True
             why_not = f"no API server was asked: {error.what}"
-    results = across([(each, _results(context, each, answers, why_not, needed=needed)) for each in context.units])
-    yield from results
+    yield from across(
+        [(each.unit, _results(context, each, answers.get(each.unit.name), why_not, needed=needed)) for each in checked]
+    )
     if not any(map(_has_workloads, context.units)):
         unread = [each.message for unit in context.units for each in unit.manifests.failures]
         yield no_evidence(Step.ACCEPTED).unknown(
@@ -40,25 +58,38 @@ def accepted(context: Verification) -> Iterator[Result]:
         )
 
 
+def _without_server(checked: Sequence[_Checked]) -> Iterator[Result]:
+    yield from across([(each.unit, (*each.audit(None, "").findings, *each.others)) for each in checked])
+
+
+def _is_empty(context: Verification, unit: Unit) -> bool:
+    """Nothing of it could be read, unlike other units."""
+    return not unit.manifests.read and any(each.manifests.read for each in context.units)
+
+
 def _has_workloads(unit: Unit) -> bool:
     return bool(unit.inventory.operated or Pods(unit.inventory.objects, unit.inventory.workloads).workloads)
 
 
 def _results(
-    context: Verification, unit: Unit, answers: Mapping[str, ServerAnswers], why_not: str, *, needed: bool
+    context: Verification, checked: _Checked, answers: ServerAnswers | None, why_not: str, *, needed: bool
 ) -> Iterator[Result]:
-    found = audit_set(unit.manifests, unit.base, answers.get(unit.name), why_not)
+    found = checked.audit(answers, why_not)
     yield from (*found.findings, *found.unavailable)
     context.notes += found.notes
-    if not unit.manifests.read and any(each.manifests.read for each in context.units):
+    if _is_empty(context, checked.unit):
         return
     failed = {each.rule for each in found.findings}
     for rule in found.judged:
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
     for rule, why in found.not_checked.items():
-        mend = "sim doctor" if needed else "" if unit.name in answers else "--server"
+        mend = "sim doctor" if needed else "--server" if answers is None else ""
         yield rule.unknown("", why, origin=Origin.SIM, beyond_fidelity=not needed, mend=mend)
+    yield from checked.others
+
+
+def _beside_audit(context: Verification, unit: Unit) -> Iterator[Result]:
     yield from account_results(unit.inventory)
     yield from stray_login_results(unit.inventory)
     yield from job_results(unit.inventory)

@@ -78,6 +78,8 @@ class Verification:
     """What the live steps have seen so far; None until one of them has a cluster."""
     predictions: Callable[[Unit], Iterable[Result]] = lambda _: ()
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
+    found: Callable[[Step, Iterable[Result]], None] = lambda _step, _results: None
+    """Is told all that a step has found so far. It may leave the results unread."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     @property

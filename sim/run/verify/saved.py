@@ -21,6 +21,7 @@ from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput
 from sim.history import read_history
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE, read_text
+from sim.report.verify.causes import cause_keys
 from sim.report.verify.model import Against, Report
 from sim.report.verify.pictures.measured import measured_in
 from sim.result import Result, StepRun
@@ -59,8 +60,10 @@ class Saved:
 
     def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
         """With accepted findings, the comparison, the coverage and what the pictures show."""
+        runs = settled(runs)
+        cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
         runs = [
-            replace(run, results=with_acceptances(run.results, self.acceptances, self.today)) for run in settled(runs)
+            replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
         ]
         against, results = None, [each for run in runs for each in run.results]
         if old := self.old:

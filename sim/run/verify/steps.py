@@ -58,12 +58,18 @@ def run_steps(context: Verification, last: Callable[[], None] = lambda: None) ->
             finally:
                 results[:0] = results_of(step, context, partial(_judged, step, finished=not results))
                 yield StepRun(step, tuple(results), time.monotonic() - began_s)
+            context.found(step, results)
         last()
     finally:
         try:
             context.resources.close()
         except SimError as error:
             context.notes.append(f"not everything was removed: {error.what} Try: sim sweep")
+
+
+def tell_so_far(step: Step, context: Verification) -> None:
+    """For a live step that takes minutes."""
+    context.found(step, results_of(step, context, partial(_judged, step, finished=False)))
 
 
 def _judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:

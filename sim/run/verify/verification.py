@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import date, datetime
 
 from sim.checks.verify.acceptance import Acceptance, notes_on
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import LIVE_STEPS
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput, RigError
+from sim.report.verify.causes import cause_keys
 from sim.report.verify.model import Report, server_rows, unit_rows
 from sim.report.verify.pictures.workloads import workload_rows
 from sim.report.verify.redaction import Redactor
@@ -33,9 +34,19 @@ class Baseline:
 
 
 def verify(
-    context: Verification, heading: Report, acceptances: Sequence[Acceptance], baseline: Baseline | None
+    context: Verification,
+    heading: Report,
+    acceptances: Sequence[Acceptance],
+    baseline: Baseline | None,
+    tell: Callable[[Report], None] | None = None,
 ) -> Report:
-    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then."""
+    """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then.
+
+    ``tell`` gets the report so far whenever there may be more in it. Not against an old side: that is verified last.
+    """
+    heading = replace(heading, units=unit_rows(context.units), servers=server_rows(context.inventory))
+    if tell and not baseline:
+        context.found = _telling(context, Saved(heading, (), tuple(acceptances), _today(), None), tell)
     sources = baseline.given if baseline and isinstance(baseline.given, Sources) else None
     old = _old_context(context, sources) if sources else None
     upgrade = Upgrade(context, old, sources) if baseline else None
@@ -60,10 +71,11 @@ def verify(
         )
         redactor.clean_folder(context.folder)
     runs = [replace(run, results=tuple(redactor.results(run.results))) for run in runs]
-    today, old_side = datetime.now().astimezone().date(), None
+    today, old_side = _today(), None
     notes = [*(note for each in context.units for note in each.manifests.notes), *context.notes]
     all_steps = len(context.steps) == len(Step) and not interrupted and not context.options.drills
-    notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps)
+    cause_of = cause_keys(replace(heading, steps=tuple(settled(runs))))
+    notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps, cause_of=cause_of)
     if baseline and not interrupted:
         old_side = OldSide(
             baseline.name,
@@ -80,8 +92,6 @@ def verify(
         heading,
         objects=len(context.inventory.objects),
         workloads=len(context.inventory.workloads),
-        units=unit_rows(context.units),
-        servers=server_rows(context.inventory),
         workload_rows=workload_rows(context.inventory),
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
@@ -98,6 +108,24 @@ def verify(
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
     return saved.report(runs, evidence)
+
+
+def _telling(
+    context: Verification, saved: Saved, tell: Callable[[Report], None]
+) -> Callable[[Step, Iterable[Result]], None]:
+    runs: dict[Step, StepRun] = {}
+
+    def found(step: Step, results: Iterable[Result]) -> None:
+        listed = list(results)
+        redactor = Redactor.of([each.inventory for each in context.units], context.secrets)
+        runs[step] = StepRun(step, tuple(redactor.results(listed)))
+        tell(saved.report(list(runs.values()), None))
+
+    return found
+
+
+def _today() -> date:
+    return datetime.now().astimezone().date()
 
 
 def _not_from_history(run: StepRun) -> StepRun:

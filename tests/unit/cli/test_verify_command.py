@@ -14,11 +14,15 @@ import pytest
 from click.testing import CliRunner, Result
 
 from sim.checks.verify.live.durability import WRITES_LOST
+from sim.checks.verify.live.starts import DEAD_PORT
 from sim.cli.verify import verify_manifests
 from sim.errors import BadInput, RigError
 from sim.result import Rule, Severity, Step
-from sim.run.verify import steps
+from sim.run.verify import accepted, steps
 from sim.run.verify.context import Verification
+from sim.run.verify.saved import judge_folder
+from sim.support.waiting_text import waiting_text
+from sim.verdict import Status
 from tests.unit.samples.verify_sample import SHOP, changed, written
 
 _WRONG_PORT = changed("targetPort: http", "targetPort: web")
@@ -57,7 +61,8 @@ def _junit_counts() -> tuple[str | None, str | None]:
 def test_warnings_pass_unless_strict() -> None:
     ran = _verify(SHOP)
     assert (ran.return_value, _junit_counts()) == (0, ("0", "0"))
-    assert "Not checked" in ran.stdout
+    assert "2 not checked" in ran.stdout
+    assert "Not checked" in _verify(SHOP, "--all").stdout
     assert _verify(SHOP, "--strict").return_value == 1
 
 
@@ -65,8 +70,9 @@ def test_a_finding_has_its_line_and_its_mend_in_every_format() -> None:
     ran = _verify(_WRONG_PORT, "--sarif", "out.sarif")
     line = _WRONG_PORT.count("\n")
     assert (ran.return_value, _junit_counts()) == (1, ("1", "0"))
-    assert ran.stdout.startswith("✗ ERROR")
+    assert ran.stdout.startswith("ERROR  ")
     assert max(map(len, ran.stdout.splitlines())) <= 80
+    assert ran.stdout.endswith("Next: sim verify k8s --only 1 --no-topology --no-server --fix\n")
     for text in (ran.stdout, *((_LATEST / name).read_text() for name in ("index.html", "junit.xml", "summary.md"))):
         assert f"k8s/shop.yaml:{line}" in text
         assert "Fix" in text
@@ -76,6 +82,43 @@ def test_a_finding_has_its_line_and_its_mend_in_every_format() -> None:
 
 def test_json_is_all_that_is_printed() -> None:
     assert json.loads(_verify(_WRONG_PORT, "--json").stdout)["verdict"] == "FAIL"
+
+
+def test_findings_are_told_once_and_before_an_api_server_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    def ask(context: Verification, *_: object, **__: object) -> None:
+        context.say("starting the API server")
+        raise RigError("No engine.")
+
+    monkeypatch.setattr(accepted, "_ask", ask)
+    ran = _verify(_WRONG_PORT, "--server", "--json")
+    assert ran.stderr.count("ERROR  A Service names a port") == 1
+    assert ran.stderr.index("ERROR  A Service names a port") < ran.stderr.index("starting the API server")
+    assert json.loads(ran.stdout)["causes"][0]["severity"] == "error"
+
+
+def test_a_log_gets_no_line_for_each_second_of_a_wait(step_five: Callable[[Any], None]) -> None:
+    def waiting(context: Verification) -> Any:
+        for left_s, names in ((60, "abc"), (59, "abc"), (58, "c")):
+            context.say(waiting_text("rollout", list(names), left_s))
+        return []
+
+    step_five(waiting)
+    assert [line for line in _verify(SHOP, only="5").stderr.splitlines() if line.startswith("rollout")] == [
+        "rollout: waiting up to 60 s for a, b and 1 more",
+        "rollout: waiting up to 58 s for c",
+    ]
+
+
+def test_a_cause_is_accepted_with_its_consequences(step_five: Callable[[Any], None]) -> None:
+    service = next(each for each in json.loads(_verify(_WRONG_PORT, "--json").stdout)["causes"])
+    step_five(lambda _: [DEAD_PORT.failed(service["subjects"][0], "Port 80 leads to port web.")])
+    Path("sim-accepted.yaml").write_text("- {rule: service-port-unknown, reason: a sidecar}\n")
+    assert _verify(_WRONG_PORT, only="1,5").return_value == 1
+    Path("sim-accepted.yaml").write_text(f"- {{cause: {service['key']}, reason: a sidecar}}\n")
+    ran = _verify(_WRONG_PORT, only="1,5")
+    assert (ran.return_value, "ERROR" in ran.stderr) == (0, False)
+    assert [each["cause"] for each in _document()["results"] if each["accepted"]] == [service["key"]] * 2
+    assert judge_folder(_LATEST).status is Status.PASS
 
 
 def test_a_broken_file_is_a_finding_and_the_rest_is_verified() -> None:
@@ -154,7 +197,16 @@ def test_an_accepted_finding_passes_until_its_day() -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["- {rule: a}", "- {rule: a, reason: b, until: soon}", "rule: a", "- {rule: a, reason: b, x: 1}", "- [", "- a"],
+    [
+        "- {rule: a}",
+        "- {reason: b}",
+        "- {rule: a, cause: a, reason: b}",
+        "- {rule: a, reason: b, until: soon}",
+        "rule: a",
+        "- {rule: a, reason: b, x: 1}",
+        "- [",
+        "- a",
+    ],
 )
 def test_a_wrong_file_of_accepted_findings_is_refused_with_its_line(text: str) -> None:
     Path("sim-accepted.yaml").write_text(text)
@@ -185,7 +237,8 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
 
     step_five(leaking)
     ran = _verify(changed("canary-sessions-c402", "mysql"), only="5")
-    texts = [ran.stdout, *(each.read_text() for each in _LATEST.iterdir())]
+    assert "mysql says [redacted]" in ran.stderr
+    texts = [ran.stdout, ran.stderr, *(each.read_text() for each in _LATEST.iterdir())]
     assert not [text for text in texts if "canary" in text or "password=mysql" in text or "\x1b" in text]
     assert "mysql says [redacted]" in ran.stdout
     assert "<b>@all" not in (_LATEST / "index.html").read_text()

@@ -21,10 +21,17 @@ def record() -> Record:
     return sample_record(sample_topology())
 
 
-def _printed(record: Record, *, encoding: str = "utf-8", terminal: bool = False, report: Path | None = None) -> str:
+@pytest.fixture(autouse=True)
+def _outside_ci(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("CI", raising=False)
+
+
+def _printed(
+    record: Record, *, encoding: str = "utf-8", terminal: bool = True, colours: bool = False, report: Path | None = None
+) -> str:
     buffer = io.BytesIO()
     stream = io.TextIOWrapper(buffer, encoding=encoding, newline="\n")
-    console = Console(file=stream, width=80, force_terminal=terminal, color_system="standard" if terminal else None)
+    console = Console(file=stream, width=80, force_terminal=terminal, color_system="standard" if colours else None)
     print_record(console, record, report)
     stream.flush()
     return buffer.getvalue().decode(encoding)
@@ -70,6 +77,20 @@ def test_key_number_comes_before_the_reason_which_is_cut_between_words(record: R
     assert re.fullmatch(r"✓ PASS +\S failover/x RTO 480 ms, 0 lost  (word )+…", line), line
 
 
+@pytest.mark.parametrize("in_ci", [False, True])
+def test_a_log_has_whole_lines_and_words_for_marks(
+    record: Record, monkeypatch: pytest.MonkeyPatch, *, in_ci: bool
+) -> None:
+    if in_ci:
+        monkeypatch.setenv("CI", "true")
+    long = replace(record.scenarios[0], reason="word " * 40)
+    text = _printed(replace(record, scenarios=(long, *record.scenarios[1:])), terminal=in_ci)
+    assert text.splitlines()[0].count("word") == 40
+    assert "[not provable on these images; servers: " in text
+    assert not set(text) & set("…✓✗≈≠")
+    assert "Servers: " not in text
+
+
 def test_key_number_of_an_alert_is_when_it_fired(record: Record) -> None:
     alert = replace(record.scenarios[0], numbers={"fired_after_ms": 480.0, "rto_ms": 14_500.0, "lost": 0.0})
     line = _printed(replace(record, scenarios=(alert,) * 4)).splitlines()[0]
@@ -83,13 +104,13 @@ def test_reason_of_a_single_scenario_is_printed_in_full(record: Record) -> None:
 
 
 def test_output_has_colour_codes_only_on_a_terminal(record: Record) -> None:
-    assert "\x1b" not in _printed(record)
-    assert "\x1b[" in _printed(record, terminal=True)
+    assert "\x1b" not in _printed(record, terminal=False)
+    assert "\x1b[" in _printed(record, colours=True)
 
 
 def test_no_color_variable_turns_colours_off(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NO_COLOR", "1")
-    text = _printed(record, terminal=True)
+    text = _printed(record, colours=True)
     assert "\x1b[31m" not in text
     assert "\x1b[32m" not in text
     assert "✗ FAIL" in text.replace("\x1b[1m", "").replace("\x1b[0m", "")

@@ -25,6 +25,7 @@ from sim.run.verify.live.mesh import mesh_of
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.replication import Replication
 from sim.run.verify.live.view import View
+from sim.support.waiting_text import waiting_text
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 
@@ -177,18 +178,17 @@ class Deployed:
         """
         clock, waiting = self.recorder.clock, list(workloads)
         waited_s = arrived_s = hopeful_s = 0.0
-        arrived_at_s, said = time.time(), 0
+        arrived_at_s, has_waited = time.time(), False
         while True:
             self.cluster.require_leave()
             check()
             before, waiting = len(waiting), [each for each in waiting if not has_arrived(each)]
             if not waiting:
+                if has_waited:
+                    self.say(f"{doing}: ready")
                 return {}
             if len(waiting) < before:
                 arrived_s, hopeful_s, arrived_at_s = waited_s, waited_s, time.time()
-            if len(waiting) != said:
-                said, more = len(waiting), f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
-                self.say(f"{doing}: waiting for {waiting[0].name}{more}")
             causes = {each.id: self.cause(each) for each in waiting}
             if any(cause.seen_at_s < arrived_at_s for cause in causes.values()):
                 hopeful_s = waited_s
@@ -199,8 +199,12 @@ class Deployed:
                 return causes
             if waited_s - arrived_s > _LONGEST_S:
                 return {known: _cut_short(cause, allowed_s[known]) for known, cause in causes.items()}
+            patience = self.patience()
+            left_s = min(max(allowed_s.values()), _LONGEST_S) - (waited_s - arrived_s)
+            self.say(waiting_text(doing, [each.name for each in waiting], left_s * patience))
+            has_waited = True
             clock.sleep_s(_POLL_S)
-            waited_s += _POLL_S / self.patience()
+            waited_s += _POLL_S / patience
 
     def _allowed_s(self, workload: Workload, cause: Cause) -> float:
         between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
@@ -23,6 +23,7 @@ from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.result import Step
 from sim.run.verify.context import Verification
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
 from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
@@ -39,6 +40,7 @@ from sim.run.verify.live.ledgers import open_ledger
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.sampling import answering_port, sampling
 from sim.run.verify.live.starting import deployed
+from sim.run.verify.steps import tell_so_far
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
@@ -71,7 +73,9 @@ def survives(context: Verification) -> None:
         if any(each.targets for each in planned):
             with observing(platform, recorder, context.options, survey.needs) as clients:
                 most_percent = remit.limits.error_percent if remit else 100.0
-                _Run(platform, survey, ledgers, clients, running, most_percent).follow(planned)
+                _Run(platform, survey, ledgers, clients, running, most_percent).follow(
+                    planned, lambda: tell_so_far(Step.SURVIVES, context)
+                )
 
 
 def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Workload]) -> Survey:
@@ -129,17 +133,20 @@ class _Run:
     running: list[Workload]
     most_error_percent: float
 
-    def follow(self, planned: Sequence[Planned]) -> None:
+    def follow(self, planned: Sequence[Planned], after_drill: Callable[[], None]) -> None:
         platform = self.platform
         programs = (each for each in self.running if not (self.survey.server_of(each) or platform.has_stand_in(each)))
         apart = {each.id for each in programs if each.replicas > 1}
-        for each in planned:
+        aimed = [each for each in planned if each.targets]
+        for number, each in enumerate(aimed, 1):
+            platform.say(f"drill {number} of {len(aimed)}")
             turns: dict[int, list[Target]] = {}
             for target in each.targets:
                 goes_first = each.drill.in_two_turns and target.workload.id in apart
                 turns.setdefault(-1 if goes_first else target.turn, []).append(target)
             for turn in sorted(turns):
                 self._drill(each.drill, self._still_wanted(turns[turn]))
+            after_drill()
         self._settle()
 
     def _still_wanted(self, targets: Sequence[Target]) -> list[Target]:

@@ -1,0 +1,1 @@
+"""Traces each failure to its cause: the thing that the user edits."""

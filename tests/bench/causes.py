@@ -1,0 +1,74 @@
+"""Grouping 1,000 results of ``sim verify`` by cause, and writing them in every format. Seconds."""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from sim.checks.verify.live.durability import WRITES_LOST
+from sim.checks.verify.live.starts import NOT_STARTED
+from sim.checks.verify.live.survives import SINGLE_POINT
+from sim.manifests.audit.audit import RULES
+from sim.report.verify.model import Report, ServerRow
+from sim.report.verify.terminal import View
+from sim.report.verify.write import PAGE_FILE, write_report
+from sim.result import Place, Result, Step, StepRun
+from tests.bench.measuring import Figure, keep
+
+_WORKLOADS = 100
+_AUDIT = {rule.name: rule for rule in RULES}
+
+
+def large_report(workloads: int = _WORKLOADS) -> Report:
+    """Ten failures for each workload. Some share a cause with all others, and some have one of their own."""
+    subjects = [f"Deployment shop/db-{number}" for number in range(workloads)]
+    results = [each for number, subject in enumerate(subjects) for each in _failures(subject, number)]
+    steps = (StepRun(step, tuple(each for each in results if each.rule.step is step)) for step in Step)
+    servers = (ServerRow("mysql", each, "mysql:8.4", 1, "emptyDir", "its image", Place("k8s", 1)) for each in subjects)
+    return Report(
+        ("k8s",),
+        "2030-01-01T00:00:00+00:00",
+        workloads=workloads,
+        servers=tuple(servers),
+        steps=tuple(each for each in steps if each.results),
+    )
+
+
+def _failures(subject: str, number: int) -> Iterator[Result]:
+    place = Place(f"k8s/db-{number}.yaml", 8)
+    for rule, message in (
+        ("data-not-persistent", "the data of MySQL in /var/lib/mysql is on emptyDir"),
+        ("key-missing", f"Secret db-{number} has no key password"),
+        ("server-unreachable", "accepts nobody on port 3306"),
+        ("image-not-pinned", "image mysql:latest: which version runs depends on the day and the node"),
+        ("password-literal", "MYSQL_PASSWORD holds a password or key in plain text"),
+        ("container-privileged", "runAsUser: 0"),
+    ):
+        yield _AUDIT[rule].failed(subject, message, place=place)
+    message = "It cannot be configured (CreateContainerConfigError)."
+    yield NOT_STARTED.failed(subject, message, f"couldn't find key password in Secret shop/db-{number}", place=place)
+    yield SINGLE_POINT.failed(subject, f"It has one pod: up to {number} s without service.", place=place)
+    for drill in ("pod deleted", "node drained"):
+        rows = 20 + number
+        yield WRITES_LOST.failed(
+            subject,
+            f"{rows} of {rows} acknowledged rows were lost when its {drill}.",
+            aspect=drill,
+            place=place,
+            mend="Keep /var/lib/mysql on a PersistentVolumeClaim.",
+            numbers={"lost": rows, "acknowledged": rows},
+        )
+
+
+def measure(rounds: int, reports: Path) -> None:
+    report, took_s = large_report(), []
+    for _ in range(rounds):
+        with tempfile.TemporaryDirectory(prefix="sim-bench-") as folder:
+            began_s = time.perf_counter()
+            write_report(report, Path(folder))
+            View(80, everything=False).text(report, Path(folder, PAGE_FILE))
+            took_s.append(time.perf_counter() - began_s)
+    figure = Figure(f"Seconds to group and write {len(report.results):,} results", "≤", 2, took_s)
+    keep("Causes", (figure,), {"took_s": took_s}, reports)
