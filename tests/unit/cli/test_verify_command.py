@@ -72,7 +72,7 @@ def test_a_finding_has_its_line_and_its_mend_in_every_format() -> None:
     assert (ran.return_value, _junit_counts()) == (1, ("1", "0"))
     assert ran.stdout.startswith("ERROR  ")
     assert max(map(len, ran.stdout.splitlines())) <= 80
-    assert ran.stdout.endswith("Next: sim verify k8s --only 1 --no-topology --no-server --fix\n")
+    assert ran.stdout.endswith("Next: the same command with --fix\n")
     for text in (ran.stdout, *((_LATEST / name).read_text() for name in ("index.html", "junit.xml", "summary.md"))):
         assert f"k8s/shop.yaml:{line}" in text
         assert "Fix" in text
@@ -123,7 +123,9 @@ def test_a_cause_is_accepted_with_its_consequences(step_five: Callable[[Any], No
 
 def test_a_broken_file_is_a_finding_and_the_rest_is_verified() -> None:
     written(Path("k8s")).joinpath("broken.yaml").write_text("kind: Service\nspec: [\n")
-    assert _verify(_WRONG_PORT).return_value == 1
+    ran = _verify(_WRONG_PORT)
+    assert ran.return_value == 1
+    assert ran.stdout.endswith("Next: sim verify k8s --only 1 --no-topology --no-server --fix\n")
     errors = [
         each["file"] for each in _document()["results"] if (each["status"], each["severity"]) == ("FAIL", "error")
     ]

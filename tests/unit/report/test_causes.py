@@ -69,9 +69,9 @@ def test_terminal_ends_with_the_causes_and_counts_the_subjects(record: Record) -
     printed = text.getvalue()
     assert printed.index(f"Cause: {_RIG}; 1 claim is undecided.") < printed.index(f"Cause: {_DOWN}; 3 claims fail.")
     assert printed.count("[section 9]") == 2
-    assert "-I isolation/filter" in printed
+    assert "about: sim itself]" in next(line for line in printed.splitlines() if " isolation/filter: " in line)
     assert all(count in printed for count in ("your manifests or images: 0", "stand-ins: 3", "sim itself: 1"))
-    assert max(len(line) for line in printed.splitlines() if not line.startswith("Run it again")) <= 80
+    assert max(len(line) for line in printed.partition("\n\n")[2].splitlines() if "Run it again" not in line) <= 80
 
 
 def test_every_scenario_says_what_it_is_about() -> None:

@@ -50,7 +50,7 @@ def test_terminal_page_and_junit_list_known_contradictions_apart_from_failures(s
     stream = io.StringIO()
     print_record(Console(file=stream, width=80), record)
     printed = stream.getvalue()
-    assert ("≠ FAIL" in printed) == ("Known contradictions in the document" in printed) or strict
+    assert ("[known contradiction" in printed) == ("Known contradictions in the document" in printed) or strict
     assert "1 known contradiction" in printed or strict
     page = render_html(record, None, (), {}, {})
     assert ('id="known"' in page) is not strict

@@ -24,7 +24,7 @@ from sim.report.verify.ci import render_sarif
 from sim.report.verify.document import render_json
 from sim.report.verify.fixes import Fix, FixState
 from sim.report.verify.markdown import render_markdown
-from sim.report.verify.model import Against, Report
+from sim.report.verify.model import Against, Report, ServerRow
 from sim.report.verify.terminal import View
 from sim.result import Place, Result, Severity, Step, StepRun, unfinished
 from tests.bench.causes import large_report
@@ -82,7 +82,8 @@ def audited(tmp_path_factory: pytest.TempPathFactory) -> list[Result]:
 
 def _report(*results: Result) -> Report:
     steps = (StepRun(step, tuple(each for each in results if each.rule.step is step)) for step in Step)
-    return Report(("k8s",), "2030-01-01T00:00:00+00:00", steps=tuple(each for each in steps if each.results))
+    servers = (ServerRow("mysql", _DB, "mysql:8.4", 1, "emptyDir", "its image", Place("shop.yaml", 1)),)
+    return Report(("k8s",), "2030-01-01", servers=servers, steps=tuple(each for each in steps if each.results))
 
 
 def _screen(report: Report, *, everything: bool = False) -> str:
@@ -112,7 +113,7 @@ def _unreachable(named: str, problem: str) -> Result:
         (_unreachable("CACHE_URL (cache.shop.svc:6379)", "the name does not resolve"), "host-without-service"),
         (_unreachable("MAIL (mail:25)", "the name does not resolve"), "host-unreachable/the-name-does-not-resolve"),
         (WRITES_LOST.failed(_DB, "Lost.", mend="Keep /data on a PersistentVolumeClaim."), "data-not-persistent/mysql"),
-        (WRITES_LOST.failed(_DB, "Lost.", mend="Turn on its log."), "writes-lost"),
+        (WRITES_LOST.failed(_DB, "Lost.", mend="Turn on its log."), "writes-lost/mysql"),
     ],
 )
 def test_a_live_failure_joins_a_cause_only_with_evidence(audited: list[Result], effect: Result, key: str) -> None:
