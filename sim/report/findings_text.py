@@ -53,6 +53,9 @@ class FindingsText:
         shown = [click.style(line, dim=True) if dim and line else line for line in (lines[0][len(plain) :], *lines[1:])]
         self._lines += [(first + shown[0]).rstrip(), *shown[1:]]
 
+    def place(self, text: str) -> None:
+        self._lines.append("  " + click.style(printable(text), fg="cyan"))
+
     def _most(self, items: Sequence[object], usual: int) -> int:
         most = len(items) if self._everything else usual
         self._shortened |= len(items) > most

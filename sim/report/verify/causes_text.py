@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-import click
-
 from sim.report.findings_text import FindingsText, styled
-from sim.report.printable import printable
 from sim.report.verify.causes import Cause, causes_of, own_fixes, summary_of, was_measured
 from sim.report.verify.fixes import Fix, FixState
 from sim.report.verify.groups import Alike, whose
@@ -26,7 +23,7 @@ class CausesText(FindingsText):
     def brief(self, cause: Cause) -> None:
         self.title(cause)
         if cause.where:
-            self._lines.append("  " + click.style(printable(cause.where), fg="cyan"))
+            self.place(cause.where)
 
     def effect(self, cause: Cause, *, with_evidence: bool = False) -> None:
         """Its worst consequence."""

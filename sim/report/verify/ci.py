@@ -29,7 +29,7 @@ def render_junit(report: Report) -> str:
 
 
 def _case(results: Sequence[Result], report: Report, fix_of: Callable[[Result], str]) -> Case:
-    rule, in_full = results[0].rule, lambda each: _in_full(each, fix_of(each))
+    rule, in_full = results[0].rule, partial(_in_full, fix_of)
     case = partial(Case, f"verify.{rule.step}", rule.name)
     if report.against:
         failed, unknown = ([each for each in own if each.rule == rule] for own in (report.failures, report.undecided))
@@ -49,7 +49,8 @@ def _sentence(result: Result) -> str:
     return f"{result.subject}: {result.message}" if result.subject else result.message
 
 
-def _in_full(result: Result, fix: str) -> str:
+def _in_full(fix_of: Callable[[Result], str], result: Result) -> str:
+    fix = fix_of(result)
     lines = [f"{result.place}: {_sentence(result)}" if result.place.file else _sentence(result), *result.evidence]
     lines += [f"Fix: {fix}"] * bool(fix) + [f"Accepted: {result.accepted}"] * bool(result.accepted)
     return printable("\n  ".join([*lines, f"About: {whose(result)}"]))
