@@ -17,6 +17,7 @@ from sim.report.charts.operations_timeline import operations_timeline
 from sim.report.charts.server_boxes import Box
 from sim.report.charts.svg import ticks
 from sim.report.charts.workload_map import workload_map
+from sim.report.verify.groups import short_name
 from sim.report.verify.model import Report, counted
 from sim.report.verify.pictures.blast import Blast, Client
 from sim.report.verify.pictures.measured import Measured
@@ -82,7 +83,7 @@ class Figures:
         }
 
     def name(self, subject: str) -> str:
-        return self._names.get(subject, subject)
+        return self._names.get(subject) or short_name(subject)
 
     def names(self, subjects: Sequence[str], most: int = 3) -> str:
         return some(sorted(map(self.name, subjects)), most)

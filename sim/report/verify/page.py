@@ -7,10 +7,10 @@ import json
 from sim import __version__
 from sim.checks.verify.acceptance import FILE
 from sim.report.page import write_page
-from sim.report.verify.causes import Cause, causes_of
+from sim.report.verify.causes import Cause, causes_of, summary_of
 from sim.report.verify.figures import Figures
 from sim.report.verify.fixes import PATCH_FILE, Fix
-from sim.report.verify.groups import Group, grouped, short_name, split_findings, what_differs
+from sim.report.verify.groups import Group, grouped, split_findings, what_differs
 from sim.report.verify.model import Report
 from sim.report.verify.words import LABELS, SYMBOLS, replacement_rows, single_points
 from sim.result import Severity, Step
@@ -19,6 +19,7 @@ from sim.verdict import Status
 
 def render_page(report: Report) -> str:
     causes, (_, differences) = causes_of(report), split_findings(report.failures)
+    figures = Figures(report)
     passed = [each for each in report.results if each.status is Status.PASS]
 
     def fixes_of(cause: Cause) -> list[Fix]:
@@ -32,14 +33,14 @@ def render_page(report: Report) -> str:
         symbols=SYMBOLS,
         what_differs=what_differs,
         entry=_entry,
-        short_name=short_name,
-        names=lambda cause: list(dict.fromkeys(map(short_name, cause.subjects))),
+        names=lambda cause: list(dict.fromkeys(map(figures.name, cause.subjects))),
         report=report,
         causes=[each for each in causes if not _is_folded(each)],
         folded=[each for each in causes if _is_folded(each)],
-        consequences=_consequences,
+        group_of=Group,
+        summary_of=summary_of,
         fixes_of=fixes_of,
-        figures=Figures(report),
+        figures=figures,
         ran={each.step.value for each in report.steps},
         differences=differences,
         undecided=grouped(report.undecided),
@@ -48,7 +49,7 @@ def render_page(report: Report) -> str:
         beyond=grouped(report.beyond),
         passed=grouped(passed),
         replaced=replacement_rows(report),
-        single_points=single_points(report),
+        single_points=single_points(report, figures.name),
         accepted_file=FILE,
         patch_file=PATCH_FILE,
         version=__version__,
@@ -61,15 +62,6 @@ def _is_folded(cause: Cause) -> bool:
     return cause.is_hygiene or (only_differs and cause.severity is Severity.WARNING)
 
 
-def _consequences(cause: Cause) -> list[Group]:
-    """By rule, in the cause's own order."""
-    rank = {each.key: at for at, each in reversed(list(enumerate(cause.results)))}
-    return sorted(grouped(cause.results), key=lambda group: rank[group.results[0].key])
-
-
 def _entry(cause: Cause) -> str:
-    """What accepts its first finding."""
-    first = cause.results[0]
-    fields = {"subject": first.subject, "aspect": first.aspect}
-    lines = [f"  {key}: {json.dumps(text, ensure_ascii=False)}" for key, text in fields.items() if text]
-    return "\n".join([f"- rule: {first.rule.name}", *lines, "  reason: why this is all right"])
+    """What accepts it with all its consequences."""
+    return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is all right"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable
 
 from sim.checks.verify.live.survives import SINGLE_POINT
 from sim.report.verify.fixes import Fix, FixState
@@ -40,12 +41,10 @@ def replacement_rows(report: Report) -> list[tuple[str, str, str]]:
     return [(some(list(names), 2), used, why) for (used, why), names in wanted.items()]
 
 
-def single_points(report: Report) -> list[str]:
+def single_points(report: Report, name: Callable[[str], str] = short_name) -> list[str]:
     """The workloads without which the platform had no service, as step 5 measured them. Also accepted ones."""
     found = report.failures if report.against else report.results
-    return [
-        short_name(each.subject) for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL
-    ]
+    return [name(each.subject) for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL]
 
 
 def fix_details(fix: Fix) -> list[tuple[str, str]]:

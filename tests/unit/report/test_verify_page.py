@@ -43,7 +43,10 @@ def test_causes_come_first_each_with_its_own_fixes() -> None:
     page = render_page(replace(WHOLE, fixes=(proved,)))
     first, *others = re.findall(r'<article class="card cause.*?</article>', page, re.DOTALL)
     assert len(others) == len(causes) - 1
-    assert all(each in first for each in ("5 of 13", "PROVED", "its data is gone once", "0 lost"))
+    assert all(
+        each in first
+        for each in ("10 of 26", f"- cause: &#34;{causes[0].key}&#34;", "PROVED", "its data is gone once", "0 lost")
+    )
     assert not any("Add a PVC" in each for each in others)
     assert page.index(first) < page.index(f'href="{PATCH_FILE}"') < page.index('id="map"')
     assert PATCH_FILE not in render_page(replace(WHOLE, fixes=(replace(proved, state=FixState.WITHDRAWN),)))
