@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from markupsafe import Markup
 
 from sim.checks.verify.live.operations import STRANGER
-from sim.report.charts.isolation import AccessResult, State, state_of
+from sim.report.charts.isolation import DIFFERENCES, AccessResult, State, state_of
 from sim.report.charts.isolation_matrix import isolation_matrix
 from sim.report.verify.pictures.connections import Connection
 
-_MOST_UNMERGED = 30
+_MOST_UNMERGED = 12
 _MOST_LISTED = 3
 _Profile = dict[tuple[str, int], State]
 
@@ -43,16 +43,17 @@ def connection_matrix(connections: Sequence[Connection], names: Mapping[str, str
         cells[*ends, each.port, state][each.why] = None
     questions = [
         AccessResult(source, target, "", f"port {port}", state, "", "; ".join(list(whys)[:_MOST_LISTED]), "expected")
-        for (source, target, port, state), whys in sorted(cells.items(), key=lambda each: _stranger_last(each[0][0]))
+        for (source, target, port, state), whys in cells.items()
     ]
-    picture = isolation_matrix(questions, most_differences=_MOST_LISTED, by_name=True)
+    questions.sort(key=lambda each: (each.state not in DIFFERENCES, each.source))  # their rows come first
+    picture = isolation_matrix(questions, most_differences=_MOST_LISTED, flat=True)
     several = ({label: own for label, own in each.items() if len(own) > 1} for each in (rows, columns))
     return Matrix(picture, _caption(Counter(states)), *several)
 
 
 def _merged(profiles: Mapping[str, _Profile]) -> dict[str, list[str]]:
     groups: list[tuple[_Profile, list[str]]] = []
-    for name in sorted(profiles, key=_stranger_last):
+    for name in sorted(profiles, key=lambda each: (each == STRANGER, each)):
         own, may_merge = profiles[name], len(profiles) > _MOST_UNMERGED and name != STRANGER
         if alike := next((each for each in groups if may_merge and _agree(name, own, *each)), None):
             alike[0].update(own)
@@ -67,10 +68,6 @@ def _agree(name: str, own: _Profile, others: _Profile, members: Sequence[str]) -
     if any(others.get(key, state if key[0] in members else None) is not state for key, state in own.items()):
         return False
     return all(other == name for other, _ in others.keys() - own.keys())
-
-
-def _stranger_last(name: str) -> tuple[bool, str]:
-    return name == STRANGER, name
 
 
 def _caption(counts: Counter[State]) -> str:

@@ -75,15 +75,15 @@ class _Axis:
 
 
 def isolation_matrix(
-    questions: Sequence[AccessResult], *, most_differences: int = _MOST_DIFFERENCES, by_name: bool = False
+    questions: Sequence[AccessResult], *, most_differences: int = _MOST_DIFFERENCES, flat: bool = False
 ) -> Markup:
-    """The differences as text, the table, and the legend. ``by_name``: the targets are sorted."""
+    """The differences as text, the table, and the legend. ``flat``: without groups, and the targets sorted."""
     pairs: dict[tuple[str, str], list[AccessResult]] = defaultdict(list)
     for question in questions:
         pairs[question.source, question.target].append(question)
-    sources = _axis("from", [(q.source, _namespace(q.source)) for q in questions])
+    sources = _axis("from", [(q.source, "" if flat else _namespace(q.source)) for q in questions])
     asked = [(q.target, q.group or _namespace(q.target)) for q in questions]
-    targets = _axis("to", sorted(asked) if by_name else asked)
+    targets = _axis("to", sorted({(q.target, "") for q in questions}) if flat else asked)
     turned = len(targets.names) > max(_MANY_TARGETS, 2 * len(sources.names))
     rows, columns = (targets, sources) if turned else (sources, targets)
     cells = {(target, source) if turned else (source, target): results for (source, target), results in pairs.items()}

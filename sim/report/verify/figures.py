@@ -151,7 +151,8 @@ class Figures:
         return DrillFigure(timeline.drill, is_harmful, _summary(lanes), ticks_s, rows, closer)
 
     def _note(self, lane: Lane) -> str:
-        parts = [f"fault on {self.names(lane.without, 1)}"] * bool(lane.without)
+        hit = self.names(lane.without) if len(lane.without) < 3 else f"{len(lane.without)} others"
+        parts = [f"fault on {hit}"] * bool(lane.without)
         return ", ".join([*parts, *["stand-in"] * (lane.subject in self._stand_ins)])
 
     def blasts(self) -> Mapping[str, Sequence[Blast]]:
@@ -176,7 +177,7 @@ def _lane_words(lane: Lane, *, is_failing: bool) -> list[tuple[str, str]]:
     words, noun = [], _NOUNS.get(lane.asked, lane.asked)
     if (writes := lane.writes) and writes.lost_s:
         lost = f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'write')} lost"
-        words.append(("harm", lost) if writes.is_finding else ("", f"{lost}, as its settings allow"))
+        words.append(("harm", lost) if writes.is_finding else ("", f"{lost} (allowed)"))
     words += [("harm" * is_failing, "not back in time")] * (not lane.is_back)
     if not lane.done:
         words.append(("quiet", "not checked: nothing was sent to it"))

@@ -86,6 +86,7 @@ def test_a_name_is_as_short_as_it_can_be_without_meaning_two_workloads() -> None
 def test_a_connection_that_a_rule_forbids_is_red_although_the_policies_allow_it(strangers: bool, breaches: int) -> None:
     matrix = section(SHOP.report(*SHOP.probes(strangers=strangers)), "connections")
     assert matrix.count('<td class="breach">') == breaches
+    assert ('class="breach"' in matrix.partition("<tbody>")[2].partition("</tr>")[0]) is strangers
     assert "as expected" in matrix
     assert "documented" not in matrix
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from sim.checks import operations as ledger_ops
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
-from sim.checks.verify.live.turns import Change, Turn, after_good_baseline, turns_in
+from sim.checks.verify.live.turns import Change, Turn, after_good_baseline, all_needs, turns_in
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
@@ -83,10 +83,11 @@ def timelines_in(
     for each in observations:
         parts[each.scenario].append(each)
     lanes: dict[str, list[Lane]] = defaultdict(list)
+    needs = all_needs(observations)
     for turn in turns_in(observations, inventory):
         began_s = turn.ended.detail["began_s"]
         own = by_workload([each for each in parts[turn.drill] if began_s <= each.t_s <= turn.ended.t_s])
-        lanes[turn.drill] += (_since(began_s, each) for each in _of_turn(turn, own, counts))
+        lanes[turn.drill] += (_since(began_s, each) for each in _of_turn(turn, own, needs, counts))
     lanes[ops.UPGRADE] += _of_upgrade(parts[ops.UPGRADE], inventory, counts)
     return tuple(Timeline(drill, tuple(sorted(own, key=_rank))) for drill, own in lanes.items() if own)
 
@@ -97,7 +98,10 @@ def _rank(lane: Lane) -> tuple[int, bool, bool, int, float, str]:
 
 
 def _of_turn(
-    turn: Turn, seen: Mapping[str, Sequence[Observation]], counts: Mapping[str, Sequence[Result]]
+    turn: Turn,
+    seen: Mapping[str, Sequence[Observation]],
+    needed: Mapping[str, set[str]],
+    counts: Mapping[str, Sequence[Result]],
 ) -> Iterator[Lane]:
     """Those that it hit, their clients, and any other that suffered."""
     drills = {each: drill for each in turn.hit for drill in drills_in(seen.get(each, ())) if drill.took_place}
@@ -108,6 +112,7 @@ def _of_turn(
     for subject in sorted({*drills, *turn.services, *(target for op, target in turn.seen if op == ops.POD)}):
         own, drill = seen.get(subject, ()), drills.get(subject)
         needs = [name for name in drills for held in turn.of(ops.HELD, name) if subject in held.detail["clients"]]
+        needs = needs or [name for name in drills if name in needed.get(subject, ())]
         faults = [drill] if drill else [drills[name] for name in needs or drills]
         fault_s = min(each.injected.t_s for each in faults), max(each.healed.t_s for each in faults)
         sent = [each for service in turn.services.get(subject, ()) for each in turn.of(ops.REQUEST, service)]
