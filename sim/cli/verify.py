@@ -99,6 +99,9 @@ _COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != wr
     show_default=acceptance.FILE,
     help="Accepted findings, with reasons.",
 )
+@click.option(
+    "--fix", is_flag=True, help="Write fixes.patch for git apply into the report's folder, and prove it on a copy."
+)
 @click.option("--strict", is_flag=True, help="Warnings fail, too, and what was not checked is unknown.")
 @click.option(
     "--server/--no-server",
@@ -219,6 +222,7 @@ def verify_manifests(**given: Any) -> int:
                 why_no_topology=compared.why_not,
             )
             report = verify(context, heading, acceptances, baseline, _news())
+            report = _with_fixes(report, context, sources) if given["fix"] else report
             files = write.write_report(report, folder)
     point_latest(given["reports"], folder)
     if given["as_json"]:
@@ -231,6 +235,12 @@ def verify_manifests(**given: Any) -> int:
     if report.interrupted:
         raise KeyboardInterrupt
     return _EXIT_CODES[report.status]
+
+
+def _with_fixes(report: Report, context: Verification, sources: Sources) -> Report:
+    from sim.run.verify.fixing.fix import with_fixes  # noqa: PLC0415 - only --fix needs its libraries
+
+    return report if report.interrupted else with_fixes(report, context, sources)
 
 
 def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:

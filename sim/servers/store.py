@@ -15,6 +15,7 @@ from pathlib import Path
 from sim.servers.capacity import ConnectionLimit, KeptLog
 from sim.servers.clustering import Clustering
 from sim.servers.container import Container, Value, text_of
+from sim.servers.corrections import Corrections
 from sim.servers.ledger_store import LedgerAccess
 from sim.servers.login import Credentials
 from sim.servers.operand import Operand
@@ -177,6 +178,7 @@ class Store:
     is_database: bool = False
     """Its pods share nothing unless replication is set up, and none may use another's data directory."""
     clustering: Clustering = field(default_factory=Clustering)
+    corrections: Corrections = field(default_factory=dict)
 
     ledger: Ledger | None = None
     """None: it is not drilled."""

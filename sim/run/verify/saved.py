@@ -90,6 +90,13 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, r
     (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
 
 
+def save_fixes(folder: Path, report: Report) -> None:
+    """Adds what ``--fix`` found to a saved verification. Raises OSError."""
+    document = json.loads((folder / EVIDENCE_FILE).read_bytes())
+    document["saved"]["heading"] |= msgspec.to_builtins({"fixes": report.fixes, "notes": report.notes})
+    (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
+
+
 def _redacted(value: Any, redact: Callable[[str], str]) -> Any:
     if isinstance(value, dict):
         return {key: each if key in _SIMS_OWN_WORDS else _redacted(each, redact) for key, each in value.items()}

@@ -101,7 +101,7 @@ def likely_environment(topology: Topology, unit: Unit) -> EnvironmentName:
 
 def read_rendered(files: Mapping[str, str], overlay: str) -> ManifestSet:
     """The overlay of a tree that is given as text by file name. The places of its objects cannot be asked for."""
-    with _scratch_folder() as folder:
+    with scratch_folder() as folder:
         for name, text in files.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(text, encoding="utf-8")
@@ -125,7 +125,7 @@ def at_revision(sources: Sources, revision: str) -> Iterator[Sources]:
             evidence=error.evidence,
             next_step="--against origin/main; in a shallow clone, 'git fetch origin main' first",
         ) from error
-    with _scratch_folder() as folder:
+    with scratch_folder() as folder:
         tree, index = folder / "tree", {"GIT_INDEX_FILE": str(folder / "index")}
         _git(root, "read-tree", commit, variables=index)
         _git(root, "checkout-index", "--all", f"--prefix={tree}/", variables=index)
@@ -161,7 +161,7 @@ def _git(folder: Path, *arguments: str, variables: Mapping[str, str] | None = No
 
 
 @contextmanager
-def _scratch_folder() -> Iterator[Path]:
+def scratch_folder() -> Iterator[Path]:
     """Named after this process, so that the next one can remove what a killed one has left."""
     prefix = f"{_SCRATCH}{os.getuid()}-"
     for left in Path(tempfile.gettempdir()).glob(f"{prefix}*"):

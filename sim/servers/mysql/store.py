@@ -11,6 +11,7 @@ from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.mysql import capacity
 from sim.servers.mysql.clustering import CLUSTERING
+from sim.servers.mysql.corrections import CORRECTIONS
 from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.servers.mysql.tuning import FLUSH, TUNING
 from sim.servers.store import (
@@ -107,6 +108,7 @@ STORE = Store(
     starts_slowly=True,
     is_database=True,
     clustering=CLUSTERING,
+    corrections=CORRECTIONS,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("mysql", "mysql", ("mysql",), Path(__file__).with_name("official"), layout_arguments),
 )

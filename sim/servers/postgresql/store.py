@@ -12,6 +12,7 @@ from sim.servers.login import Credentials
 from sim.servers.postgresql import capacity
 from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
+from sim.servers.postgresql.corrections import CORRECTIONS
 from sim.servers.postgresql.tuning import TUNING
 from sim.servers.store import (
     DataDirectory,
@@ -116,6 +117,7 @@ STORE = Store(
     tuning=TUNING,
     is_database=True,
     clustering=CLUSTERING,
+    corrections=CORRECTIONS,
     ledger=Ledger(__package__, "rows", "commits", f"tables {SCRATCH}_*"),
     image=ImageRecipe("postgresql", "postgres", ("postgres",), Path(__file__).with_name("official"), _arguments),
 )

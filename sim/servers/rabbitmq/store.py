@@ -14,6 +14,7 @@ from sim.servers.login import Credentials
 from sim.servers.rabbitmq import capacity
 from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.rabbitmq.clustering import CLUSTERING
+from sim.servers.rabbitmq.corrections import CORRECTIONS
 from sim.servers.store import (
     ONLY_TLS,
     DataDirectory,
@@ -109,6 +110,7 @@ STORE = Store(
     keeps_accounts=True,
     starts_slowly=True,
     clustering=CLUSTERING,
+    corrections=CORRECTIONS,
     ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),
     image=ImageRecipe("rabbitmq", "rabbitmq", ("rabbitmq",), Path(__file__).with_name("official"), _arguments),
 )

@@ -10,6 +10,7 @@ from sim.servers.ledger_store import SCRATCH
 from sim.servers.login import Credentials
 from sim.servers.redis import capacity
 from sim.servers.redis.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
+from sim.servers.redis.corrections import CORRECTIONS
 from sim.servers.redis.tuning import TUNING
 from sim.servers.store import (
     ONLY_TLS,
@@ -121,6 +122,7 @@ STORE = Store(
     tuning=TUNING,
     often_a_cache=True,
     clustering=CLUSTERING,
+    corrections=CORRECTIONS,
     ledger=Ledger(__package__, "keys", "SET commands", f"the prefix {SCRATCH}:", EVERYSEC_LOSS_S),
     image=ImageRecipe("redis", "redis", ("redis",), Path(__file__).with_name("official")),
 )

@@ -76,6 +76,8 @@ def found_files(root: Path, *, bounded: bool = True, skip: Callable[[Path], bool
         raise BadInput(f"{root}: no such folder.", next_step="name a folder of Kubernetes manifests")
     files: list[Path] = []
     for folder, names, members in os.walk(root, onerror=_unreadable):
+        if {"verify.json", "evidence.json"} <= set(members) and Path(folder) != root:
+            continue  # a report of sim verify: the policies that it suggests are not deployed
         names[:] = sorted(
             name for name in names if not (name.startswith(".") or name == "node_modules" or skip(Path(folder, name)))
         )

@@ -1,0 +1,1 @@
+"""The fixes: pure functions from a finding to the edits of objects."""

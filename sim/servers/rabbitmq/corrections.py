@@ -1,0 +1,15 @@
+"""What ``--fix`` sets for RabbitMQ."""
+
+from __future__ import annotations
+
+from sim.servers.corrections import Concern, Correction, Corrections
+
+_PAUSE = Correction(
+    "cluster_partition_handling",
+    "pause_minority",
+    cost="A node that is cut off from the majority serves no client until it is back.",
+    line="cluster_partition_handling = pause_minority",
+    file="rabbitmq.conf",
+)
+
+CORRECTIONS: Corrections = {Concern.PARTITION: lambda _container, _amount: [_PAUSE]}

@@ -1,0 +1,41 @@
+"""What ``--fix`` sets for Redis and its Sentinels."""
+
+from __future__ import annotations
+
+from sim.servers.container import Container, text_of
+from sim.servers.corrections import Concern, Correction, Corrections
+
+_STARTS_EMPTY = (
+    "Redis ignores its snapshot when it first starts with an append-only file. To keep its keys, run CONFIG SET"
+    " appendonly yes on it before you deploy."
+)
+
+
+def _set(name: str, value: str, cost: str = "") -> Correction:
+    return Correction(name, value, (f"--{name}", value), cost)
+
+
+def _maxmemory(size_bytes: int, cost: str) -> Correction:
+    return _set("maxmemory", f"{max(1, size_bytes >> 20)}mb", cost)
+
+
+def _memory(container: Container, size_bytes: int) -> list[Correction]:
+    """Whether it may evict is for its owner to say."""
+    evicts = text_of(container.configured("maxmemory-policy")) not in {"", "noeviction"}
+    refuses = "A full Redis refuses writes. If it is only a cache, add --maxmemory-policy allkeys-lru."
+    return [_maxmemory(size_bytes, "A full Redis evicts keys." if evicts else refuses)]
+
+
+def _cache_memory(container: Container, size_bytes: int) -> list[Correction]:
+    if container.configured("maxmemory-policy"):
+        return _memory(container, size_bytes)
+    return [_maxmemory(size_bytes, "A full Redis evicts keys."), _set("maxmemory-policy", "allkeys-lru")]
+
+
+CORRECTIONS: Corrections = {
+    Concern.FLUSH: lambda _container, _amount: [_set("appendfsync", "always")],
+    Concern.CRASH: lambda _container, _amount: [_set("appendonly", "yes", _STARTS_EMPTY)],
+    Concern.MEMORY: _memory,
+    Concern.CACHE_MEMORY: _cache_memory,
+    Concern.QUORUM: lambda _container, quorum: [Correction(r"monitor(?:[ \t]+\S+){3}", str(quorum))],
+}

@@ -1,0 +1,241 @@
+"""``--fix``, ``git apply`` and ``sim verify`` again; and the proof, with a function in the place of step 5."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from sim.checks.verify.live.durability import WRITES_LOST
+from sim.checks.verify.live.survives import DRAINED, INTERRUPTED, NO_RETURN
+from sim.cli.verify import verify_manifests
+from sim.result import Step
+from sim.run.verify import steps
+from sim.run.verify.saved import judge_folder
+from sim.verdict import Status
+from tests.unit.samples.repositories import app, chart, deployment, kustomization, made, service
+
+_LATEST = Path("reports/verify/latest")
+_PASSWORD = "opens-nothing-7c1f"
+_DATABASE = f"""\
+# The shop's database.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: db}}
+spec:
+  selector: {{matchLabels: {{app: db}}}}
+  template:
+    metadata: {{labels: {{app: db}}}}
+    spec:
+      containers:
+      - name: mysql
+        image: mysql:5.7   # as in production
+        env:
+        - name: MYSQL_ROOT_PASSWORD
+          value: {_PASSWORD}
+        volumeMounts:
+        - name: data
+          mountPath: /var/lib/mysql
+      volumes:
+      - name: data
+        emptyDir: {{}}
+"""
+
+
+@pytest.fixture(autouse=True)
+def _in_a_repository(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    subprocess.run(["git", "init", "-q"], check=True)
+
+
+def _write(files):
+    for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_bytes(text.encode())
+
+
+def _fix(*paths, only="1"):
+    arguments = [*(paths or ["k8s"]), "--no-topology", "--no-server", "--only", only, "--fix"]
+    ran = CliRunner().invoke(verify_manifests, arguments, standalone_mode=False)
+    assert (_LATEST / "verify.json").is_file(), ran.exception
+    report = judge_folder(_LATEST)
+    assert not [each for each in report.notes if "did not finish" in each]
+    return report
+
+
+def _states(report):
+    return {(each.keys[0][0], each.state) for each in report.fixes if each.keys}
+
+
+def _applied(files, *paths):
+    """The patch, once it has removed its findings and left nothing to add."""
+    _write(files)
+    fixed = {key for each in _fix(*paths).fixes if each.is_in_patch for key in each.keys}
+    assert {name: Path(name).read_bytes().decode() for name in files} == files
+    patch = (_LATEST / "fixes.patch").read_bytes().decode()
+    subprocess.run(["git", "apply", str(_LATEST / "fixes.patch")], check=True)
+    again = _fix(*paths)
+    assert fixed
+    assert not fixed & {each.key for each in again.failures}
+    assert again.status is not Status.FAIL
+    assert not (_LATEST / "fixes.patch").exists()
+    return patch
+
+
+@pytest.mark.parametrize("text", [_DATABASE, "\ufeff" + _DATABASE.replace("\n", "\r\n").rstrip()], ids=["lf", "crlf"])
+def test_data_gets_a_pvc_and_the_patch_has_no_secret(text):
+    patch = _applied({"k8s/db.yaml": text})
+    assert [each.strip() for each in patch.splitlines() if each.startswith("- ")] == ["-        emptyDir: {}"]
+    assert all(each in patch for each in ("claimName: db-data", "type: Recreate", "subPath: data"))
+    assert _PASSWORD not in patch
+
+
+def test_each_kind_of_defect_is_fixed_and_a_healthy_twin_is_left_alone():
+    def spread(name):
+        term = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway"}
+        return {"topologySpreadConstraints": [term | {"labelSelector": {"matchLabels": {"app": name}}}]}
+
+    def budget(name, pods, **limit):
+        return made("policy/v1", "PodDisruptionBudget", name, spec={"selector": {"matchLabels": {"app": pods}}} | limit)
+
+    def on_pvc(path):
+        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "elsewhere"}}]
+        return {"pod": {"volumes": volumes}, "volumeMounts": [{"name": "data", "mountPath": path}]}
+
+    alive = {"httpGet": {"path": "/", "port": "http"}, "initialDelaySeconds": 20}
+    backend = {"service": {"name": "twin", "port": {"number": 81}}}
+    broken = [
+        deployment("a", pod=spread("gone"), livenessProbe=alive) + service("a") + budget("a", "a", minAvailable=2),
+        deployment("b", command=["sh", "-c", "cd /; serve -v; echo done"]) + budget("b", "bb", maxUnavailable=1),
+        deployment("c", readinessProbe={"tcpSocket": {"port": "web"}}) + service("c", target=8080),
+        deployment("d", None, "redis:7", 1, resources={"limits": {"memory": "100Mi"}}),
+        deployment("e", None, "postgres:16", 1, args=["-c", "fsync=off"], **on_pvc("/var/lib/postgresql/data")),
+        deployment("f", None, "mysql:8.0", 1, livenessProbe={"tcpSocket": {"port": 80}}, **on_pvc("/var/lib/mysql")),
+        made("networking.k8s.io/v1", "Ingress", "g", spec={"defaultBackend": backend}),
+    ]
+    twin = deployment("twin", pod=spread("twin")) + service("twin") + budget("twin", "twin", maxUnavailable=1)
+    _write({"k8s/broken.yaml": "".join(broken), "k8s/twin.yaml": twin})
+    fixes = [each for each in _fix().fixes if each.is_in_patch]
+    assert {file for each in fixes for file in each.files} == {"k8s/broken.yaml"}
+    assert {key[0] for each in fixes for key in each.keys} == {
+        *("affinity-without-pods", "traffic-before-ready", "drain-blocked", "sigterm-ignored", "budget-without-pods"),
+        *("probe-port-unknown", "port-undeclared", "cache-outgrows-limit", "unsafe-flush", "liveness-before-start"),
+        "backend-port-unknown",
+    }
+
+
+def test_a_line_with_a_secret_gets_advice():
+    arguments = ["--requirepass", _PASSWORD]
+    cache = deployment("c", None, "redis:7", 1, args="ARGS", resources={"limits": {"memory": "1Gi"}})
+    _write({"k8s/a.yaml": cache.replace("ARGS", str(arguments))})
+    (fix,) = _fix().fixes
+    assert (fix.state, "--maxmemory" in fix.why, _PASSWORD in fix.why) == ("advice", True, False)
+    assert not (_LATEST / "fixes.patch").exists()
+
+
+def test_a_finding_that_a_fix_brings_to_light_is_fixed_too():
+    patch = _applied({"k8s/web.yaml": app("web", target="htp", selects="wep")})
+    assert "+    app: web" in patch
+    assert "+    targetPort: http" in patch
+
+
+def test_the_base_or_the_patch_is_edited_whichever_sets_the_field():
+    wrong = made("v1", "Service", "web", spec={"ports": [{"port": 80, "targetPort": "htp"}]})
+    files = {
+        "base/kustomization.yaml": kustomization("db.yaml", "web.yaml"),
+        "base/db.yaml": _DATABASE,
+        "base/web.yaml": app("web"),
+        "dev/kustomization.yaml": kustomization("../base", namePrefix="dev-", patches=[{"path": "port.yaml"}]),
+        "dev/port.yaml": wrong,
+    }
+    patch = _applied(files, "dev")
+    assert [each[6:] for each in patch.splitlines() if each.startswith("+++")] == ["base/db.yaml", "dev/port.yaml"]
+    assert "dev-" not in patch
+
+
+def test_a_charts_value_is_edited_in_the_values_file():
+    files = chart("web", deployment("web") + service("web", target="TARGET"), "target: http\n")
+    patch = _applied(files | {"mine.yaml": "# ours\ntarget: htp\n"}, "web", "-f", "mine.yaml")
+    assert patch.endswith("+++ b/mine.yaml\n@@ -1,2 +1,2 @@\n # ours\n-target: htp\n+target: http\n")
+
+
+def test_policies_are_only_suggested_and_are_no_manifests_of_the_next_run():
+    client = deployment("web", env=[{"name": "DB_HOST", "value": "db"}])
+    patch = _applied({"k8s/all.yaml": _DATABASE + service("db", target=3306) + client}, ".")
+    assert "NetworkPolicy" not in patch
+    assert "app: web" in (_LATEST / "suggested-network-policies.yaml").read_text()
+    assert not any(each.subject.startswith("NetworkPolicy") for each in judge_folder(_LATEST).results)
+
+
+def _drilled(monkeypatch, after):
+    """The database loses rows, and a drain takes both pods of web. ``after`` is the step on the patched copy."""
+    asked = []
+
+    def step(context):
+        asked.append(context.options.drills)
+        if len(asked) > 1:
+            return after(context)
+        return [
+            WRITES_LOST.failed("Deployment db", "9 of 9 rows were lost.", aspect="rollout"),
+            INTERRUPTED.failed("Deployment web", "All 2 pods went at once.", aspect=DRAINED),
+        ]
+
+    monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
+    _write({"k8s/db.yaml": _DATABASE, "k8s/web.yaml": app("web")})
+    return _fix(only="1,5"), asked
+
+
+_KEPT = WRITES_LOST.passed("Deployment db", "0 of 9 rows were lost.", aspect="rollout")
+_ANSWERED = INTERRUPTED.passed("Deployment web", "No gap.", aspect=DRAINED)
+
+
+def _has(context, kind):
+    return any(context.inventory.of(kind))
+
+
+def test_the_proof_repeats_only_the_drills_concerned(monkeypatch):
+    def after(context):
+        assert _has(context, "PersistentVolumeClaim")
+        assert _has(context, "PodDisruptionBudget")
+        return [_KEPT, _ANSWERED]
+
+    report, asked = _drilled(monkeypatch, after)
+    assert asked == [(), ("drain", "rollout")]
+    assert {(each.state, each.before, each.after) for each in report.fixes} == {
+        ("proved", "9 of 9 rows were lost.", "0 of 9 rows were lost."),
+        ("proved", "All 2 pods went at once.", "No gap."),
+    }
+    assert "dump its data" in report.fixes[0].cost
+
+
+@pytest.mark.parametrize(
+    "bad",
+    [
+        WRITES_LOST.failed("Deployment db", "3 of 9 rows were lost.", aspect="rollout"),
+        NO_RETURN.failed("Deployment db", "It is not back."),
+        NO_RETURN.failed("Deployment other", "It is not back."),
+    ],
+)
+def test_a_fix_that_fails_is_withdrawn_alone(monkeypatch, bad):
+    report, _ = _drilled(monkeypatch, lambda context: [_ANSWERED, *[bad] * _has(context, "PersistentVolumeClaim")])
+    assert _states(report) == {("data-not-persistent", "withdrawn"), ("service-interrupted", "proved")}
+    patch = (_LATEST / "fixes.patch").read_text()
+    assert "topologySpreadConstraints" in patch
+    assert "db.yaml" not in patch
+
+
+def test_no_evidence_proves_nothing(monkeypatch):
+    report, _ = _drilled(monkeypatch, lambda _: [])
+    assert {each.state for each in report.fixes} == {"not drilled"}
+
+
+def test_ctrl_c_during_the_proof_keeps_the_report_and_the_patch(monkeypatch):
+    def interrupt(_):
+        raise KeyboardInterrupt
+
+    report, _ = _drilled(monkeypatch, interrupt)
+    assert {each.state for each in report.fixes} == {"not drilled"}
+    assert "--fix was interrupted" in report.notes
+    assert (_LATEST / "fixes.patch").is_file()
