@@ -239,7 +239,8 @@ def _conclude(candidate: Candidate, results: Sequence[Result]) -> None:
     for finding in _measured(candidate):
         own = [each for each in results if each.subject == finding.subject and each.rule.step is finding.rule.step]
         same = [each for each in own if each.rule.name == finding.rule.name and each.aspect in {"", finding.aspect}]
-        doubts = [each for each in same if each.status is Status.UNKNOWN]
+        drilled = [each for each in own if each.aspect and each.aspect == finding.aspect]
+        doubts = [each for each in (*same, *drilled) if each.status is Status.UNKNOWN]
         doubts += [each for each in results if each.rule == unfinished(finding.rule.step)]
         passed = [each for each in same or own if each.status is Status.PASS]
         if doubts or not passed or (finding.rule.promise and not same):

@@ -13,6 +13,7 @@ from sim.servers.container import Container
 
 _ACTIONS = ("httpGet", "tcpSocket", "grpc", "exec")
 _PAUSE_S = 5
+_RETRIES = 6
 _VARIABLE = re.compile(r"\$\(([A-Za-z_]\w*)\)")
 _THEN = r"[ \t]*(?:\n|;|&&)\s*"
 _ENDS_WITH_ECHO = re.compile(
@@ -95,10 +96,12 @@ def start_in_parallel(found: Finding) -> Change:
 
 
 def retry_job(found: Finding) -> Change:
-    raise NoPatchError(
-        "If it is safe to run twice, remove backoffLimit: it is then tried for about ten minutes. Otherwise begin its"
-        f" script with a loop that waits for the server: until CHECK; do sleep 2; done. ({found.result.message})"
-    )
+    """Kubernetes' own default: about ten minutes."""
+    limit = value_at(found.data, ("spec", "backoffLimit"))
+    if not isinstance(limit, int) or limit >= _RETRIES:
+        raise NoPatchError(found.result.mend)
+    cost = "A Job that fails halfway runs again: if that can damage data, have its script wait for the server instead."
+    return Change("Retry Jobs until their server is up", (found.set(("spec", "backoffLimit"), _RETRIES),), cost)
 
 
 def _main(found: Finding) -> Container:

@@ -40,7 +40,7 @@ FIXES: Mapping[str, Row] = {
     "requests-dropped": Row(lifecycle.pause_before_stop, ("drain", *_REPLACING)),
     "sigterm-ignored": Row(lifecycle.exec_program, _REPLACING),
     "restart-deadlock": Row(lifecycle.start_in_parallel, ("full-stop",)),
-    "job-gives-up": Row(lifecycle.retry_job),
+    "job-gives-up": Row(lifecycle.retry_job, ("cold-start",)),
     "service-port-unknown": Row(wiring.service_port),
     "service-port-dead": Row(wiring.service_port),
     "port-undeclared": Row(wiring.declared_port),

@@ -8,10 +8,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from sim.checks.verify.live.dropped import DROPPED
 from sim.checks.verify.live.durability import WRITES_LOST
 from sim.checks.verify.live.survives import DRAINED, INTERRUPTED, NO_RETURN
+from sim.checks.verify.predicted.liveness import CASCADE
 from sim.cli.verify import verify_manifests
-from sim.result import Step
+from sim.result import Step, measured
 from sim.run.verify import steps
 from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
@@ -224,6 +226,19 @@ def test_a_fix_that_fails_is_withdrawn_alone(monkeypatch, bad):
     patch = (_LATEST / "fixes.patch").read_text()
     assert "topologySpreadConstraints" in patch
     assert "db.yaml" not in patch
+
+
+def test_what_only_a_drill_finds_is_fixed_in_the_container(monkeypatch):
+    def step(context):
+        spec, cascade = context.inventory.workloads[0].containers[0].spec, measured(CASCADE)
+        asks_itself = spec["livenessProbe"] == {"periodSeconds": 3, "tcpSocket": {"port": "http"}}
+        pauses = spec.get("lifecycle") == {"preStop": {"sleep": {"seconds": 5}}}
+        yield (cascade.passed if asks_itself else cascade.failed)("Deployment web", "Restarts.", aspect="main")
+        yield (DROPPED.passed if pauses else DROPPED.failed)("Deployment web", "Requests.")
+
+    monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
+    _write({"k8s/web.yaml": deployment("web", livenessProbe={"httpGet": {"port": "http"}, "periodSeconds": 3})})
+    assert _states(_fix(only="5")) == {("liveness-cascades", "proved"), ("requests-dropped", "proved")}
 
 
 def test_no_evidence_proves_nothing(monkeypatch):
