@@ -78,7 +78,8 @@ def _quoted(name: str) -> str:
 
 def _secret_lines(lines: Sequence[str], redact: Callable[[str], str]) -> set[int]:
     """Also those that the redactor leaves: a password that is an everyday word, and one that no unit deploys."""
-    found: set[int] = set()
+    clean = redact("\0".join(each.replace("\0", "") for each in lines)).split("\0")  # one call: each is slow to begin
+    found = {number for number, line in enumerate(lines) if clean[number : number + 1] != [line]}
     starts = [0, *(number for number, line in enumerate(lines) if line.startswith("---")), len(lines)]
     for start, end in pairwise(starts):
         if _SECRET_OBJECT.search("".join(lines[start:end]).replace("\r", "")):
@@ -94,7 +95,7 @@ def _secret_lines(lines: Sequence[str], redact: Callable[[str], str]) -> set[int
             keys.update(_VARIABLE.findall("".join(beside)))
         words = _PUNCTUATION.sub(" ", previous + line)  # a flag and its value may be two entries of a list
         has_password = any(each in line for each in passwords_in(words)) or passwords_in(line)
-        if below is not None or has_password or redact(line) != line or any(map(names_a_secret, keys)):
+        if below is not None or has_password or any(map(names_a_secret, keys)):
             found.add(number)
         if below is None and (block := _OPENS_BLOCK.match(line)) and any(map(names_a_secret, {block[1], *keys})):
             below = indent
