@@ -206,7 +206,9 @@ class _Editor:
         return "".join(f"\n{' ' * column}{line}" for line in _block(value, _list_indent(self._text)))
 
     def _extend(self, node: Any, value: Any) -> Splice:
-        pairs = node.value if isinstance(node, MappingNode) else [(None, each) for each in node.value]
+        pairs: list[tuple[Any, Any]] = (
+            node.value if isinstance(node, MappingNode) else [(None, each) for each in node.value]
+        )
         if node.flow_style:
             at = _end(*pairs[-1], self._text)
             return at, at, f", {flow(value)[1:-1]}"
