@@ -122,9 +122,11 @@ def _ports(found: Finding) -> Sequence[tuple[FieldPath, dict[str, Any]]]:
 
 def _the_one(ports: Mapping[int, str], wrong: object, what: str) -> int | str:
     """By name if the wrong one was."""
-    if len(ports) != 1:
+    if not ports:
+        raise NoPatchError(f"If the program listens on port {wrong}, declare it. If not, correct {what} or remove it.")
+    if len(ports) > 1:
         listed = ", ".join(f"{number} ({name})" if name else str(number) for number, name in ports.items())
-        raise NoPatchError(f"Set {what} to the one that was meant in place of {wrong}: {listed or 'none is left'}.")
+        raise NoPatchError(f"Set {what} to the one that was meant in place of {wrong}: {listed}.")
     ((number, name),) = ports.items()
     return name if name and isinstance(wrong, str) else number
 
