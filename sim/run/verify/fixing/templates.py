@@ -32,8 +32,7 @@ def value_behind(template: str, path: FieldPath, values: Any, name: str) -> tupl
     """
     yaml = masked(template)
     depth, start, end = written_at(yaml, path)
-    is_block = yaml[start:end].endswith(":") and (block := _PASSED_ON.match(template, end))
-    if is_block and block:
+    if re.fullmatch(r"[^\s:]+:", yaml[start:end]) and (block := _PASSED_ON.match(template, end)):
         around = _WITH.search(template, max(0, template.rfind("{{", 0, start)), start)
         action = block[0] if _REFERENCE.search(block[0]) or not around else around[0]
     elif depth == len(path) and yaml[start:end] != template[start:end] and "\n" not in template[start:end]:

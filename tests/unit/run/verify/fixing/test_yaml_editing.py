@@ -8,7 +8,7 @@ import pytest
 
 from sim.run.verify.fixing.change import NoPatchError, Verb
 from sim.run.verify.fixing.placing import SourceEdit
-from sim.run.verify.fixing.templates import masked
+from sim.run.verify.fixing.templates import masked, value_behind
 from sim.run.verify.fixing.yaml_editing import edited
 
 SET, REMOVE, APPEND = Verb.SET, Verb.REMOVE, Verb.APPEND
@@ -61,6 +61,12 @@ def test_a_template_is_edited_only_where_it_is_literal():
     assert edited(template, SET, ("b",), 0, masked) == template.replace("b: 1", "b: 0")
     with pytest.raises(NoPatchError):
         edited(template, SET, ("a",), 0, masked)
+
+
+def test_only_a_field_inside_a_block_of_values_comes_from_them():
+    template = "pod:\n  name: a\n  limits:\n    {{- toYaml .Values.web.limits | nindent 4 }}\n"
+    assert value_behind(template, ("pod", "limits", "cpu"), {}, "a") == (("web", "limits"), ("cpu",))
+    assert value_behind(template, ("pod", "args"), {}, "a") is None
 
 
 def test_line_ends_the_byte_order_mark_and_other_documents_stay():
