@@ -49,7 +49,7 @@ def render_page(report: Report) -> str:
         beyond=grouped(report.beyond),
         passed=grouped(passed),
         replaced=replacement_rows(report),
-        single_points=single_points(report, figures.name),
+        single_points=single_points(report),
         accepted_file=FILE,
         patch_file=PATCH_FILE,
         version=__version__,

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
 
 from sim.checks.verify.live.survives import SINGLE_POINT
 from sim.report.verify.fixes import Fix, FixState
 from sim.report.verify.groups import short_name
 from sim.report.verify.model import Report
+from sim.report.verify.pictures.workloads import short_names
 from sim.result import Result
 from sim.verdict import Fidelity, Status
 
@@ -41,10 +41,12 @@ def replacement_rows(report: Report) -> list[tuple[str, str, str]]:
     return [(some(list(names), 2), used, why) for (used, why), names in wanted.items()]
 
 
-def single_points(report: Report, name: Callable[[str], str] = short_name) -> list[str]:
+def single_points(report: Report) -> list[str]:
     """The workloads without which the platform had no service, as step 5 measured them. Also accepted ones."""
     found = report.failures if report.against else report.results
-    return [name(each.subject) for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL]
+    subjects = [each.subject for each in found if each.rule.name == SINGLE_POINT.name and each.status is Status.FAIL]
+    names = short_names({*subjects, *(each.subject for each in report.workload_rows)})
+    return [names[each] for each in subjects]
 
 
 def fix_details(fix: Fix) -> list[tuple[str, str]]:
