@@ -189,7 +189,7 @@ def commands(*, directory: Path) -> None:
 @render.command("audit-rules")
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def audit_rules(*, directory: Path) -> None:
-    """Write audit-rules.md, the reason and the mend for each rule of 'sim audit'."""
+    """Write audit-rules.md, the reason and the fix for each rule of 'sim audit'."""
     from sim.manifests.audit.reference import render_audit_rules  # noqa: PLC0415 - only this command needs them
 
     _write(directory / "audit-rules.md", render_audit_rules(), 0o644)
