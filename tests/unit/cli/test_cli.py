@@ -233,7 +233,8 @@ def test_closed_output_pipe_exits_with_3() -> None:
         assert process.stderr is not None
         process.stdout.read(1)
         process.stdout.close()
-        assert process.stderr.read() == b""
+        said = process.stderr.read().decode().splitlines()
+        assert [line for line in said if not line.endswith(" s  still  loading")] == []  # a slow start says so
         assert process.wait() == 3
 
 
