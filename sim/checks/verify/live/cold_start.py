@@ -50,8 +50,9 @@ def _workloads(observations: Sequence[Observation], subjects: Subjects) -> Itera
     for subject, drill in drills.items():
         details: Details = {"place": subjects.place(subject)}
         awaited, cause = reachable(subject, waits), drill.healed.detail
-        if subject in awaited:
-            names = subjects.names(each for each in awaited - {subject} if subject in reachable(each, waits))
+        # Workloads that name each other also stay down while a server of theirs does.
+        if subject in awaited and all(subject in reachable(each, waits) for each in awaited):
+            names = subjects.names(awaited - {subject})
             message = f"It ran before, but after a cold start it and {names} wait for each other."
             details["severity"] = Severity.ERROR
             yield measured(DEADLOCK).failed(subject, message, cause["message"], *log_lines(cause), **details)

@@ -216,6 +216,13 @@ def test_workloads_that_need_each_other_and_stay_down_are_deadlocked(back: bool,
     assert outcomes(results, "start-up-deadlock") == [(expected, "web"), (expected, "api")]
 
 
+def test_workloads_that_need_each_other_are_not_blamed_while_their_server_is_down() -> None:
+    history = [*cold(WEB, API, STORE, back=False), *cold(API, WEB, back=False), *cold(STORE, back=False)]
+    results = list(judge_cold_start(history, SHOP))
+    assert outcomes(results, "start-up-deadlock") == [("UNKNOWN", "web"), ("UNKNOWN", "api")]
+    assert outcomes(results, "does-not-recover") == [("error", "store")]
+
+
 def test_without_a_cycle_only_the_workload_that_waits_for_nothing_is_blamed() -> None:
     results = list(judge_cold_start([*cold(WEB, API, back=False), *cold(API, back=False)], SHOP))
     assert outcomes(results, "does-not-recover") == [("error", "api")]
