@@ -21,6 +21,8 @@ _FRAME_S = 0.2
 _FRAMES = "|/-\\"
 HEARTBEAT_S = 8.0
 """The longest silence in piped output; with a busy machine's delays it stays below ten seconds."""
+_ARRIVED = ": ready"
+"""Ends the text of a wait that is over, which the heartbeat must not call still going on."""
 _ERASE_LINE = "\r\x1b[K"
 
 _lock = threading.Lock()
@@ -56,7 +58,7 @@ def heartbeat(usual: str, silence_s: float = HEARTBEAT_S) -> Iterator[None]:
     def beat() -> None:
         while not stopped.wait(_printed_s[0] + silence_s - time.monotonic()):
             if time.monotonic() - _printed_s[0] >= silence_s:
-                text = next((shown.text for shown in _shown[-1:]), usual)
+                text = next((shown.text for shown in _shown[-1:] if not shown.text.endswith(_ARRIVED)), usual)
                 note_output()
                 with suppress(OSError, ValueError):  # a closed pipe must not end the command
                     if text:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.checks.verify.causes import edits
 from sim.checks.verify.causes.edits import Edit, found_in
@@ -67,7 +67,13 @@ def causes_of(report: Report) -> list[Cause]:
     members: dict[str, list[Result]] = defaultdict(list)
     for each in report.failures:
         members[tracer.edit(each).key].append(each)
-    return sorted((_cause(own, tracer) for own in members.values()), key=_rank)
+    causes = [(_cause(own, tracer), tracer.edit(own[0]).target) for own in members.values()]
+    titles = Counter(cause.title for cause, _ in causes)
+    distinct = (
+        replace(cause, title=f"{cause.title}: {target}") if target and titles[cause.title] > 1 else cause
+        for cause, target in causes
+    )
+    return sorted(distinct, key=_rank)
 
 
 def cause_keys(report: Report) -> Callable[[Result], str]:
@@ -89,7 +95,7 @@ def was_measured(result: Result) -> bool:
 def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
     """The results of one rule in one sentence: lost writes are added up, and of others the worst is quoted."""
     first, results = consequence.first, consequence.results
-    losses = [each.numbers for each in results if each.numbers.get("lost") and "acknowledged" in each.numbers]
+    losses = [each.numbers for each in results if {"lost", "acknowledged"} <= each.numbers.keys()]
     if len(losses) > 1:
         lost, written = (sum(each[key] for each in losses) for key in ("lost", "acknowledged"))
         what = found_in(first.message, r"acknowledged (\w+) were lost") or "writes"
@@ -128,13 +134,27 @@ def _cause(failures: Sequence[Result], tracer: Tracer) -> Cause:
         edit.key,
         _title(edit, Alike(edited)),
         severity,
-        next(filter(None, (each.mend for each in (*roots, *results))), ""),
+        _fix(edit, roots) or next(filter(None, (each.mend for each in (*roots, *results))), ""),
         tuple(dict.fromkeys(each.place for each in edited if each.place.file)),
         tuple(dict.fromkeys(each.subject for each in (*edited, *results) if each.subject)),
         tuple(results),
         is_measured,
         is_hygiene=is_minor and severity is Severity.WARNING and not is_measured,
     )
+
+
+def _fix(edit: Edit, roots: Sequence[Result]) -> str:
+    """Where the edit is known better than any one rule's advice says it."""
+    if edit.kind == edits.OPEN_POLICY and roots[0].subject.partition(" ")[0] != "NetworkPolicy":
+        return "Remove the rule at that line, or limit it to the pods and ports that need it."
+    if edit.kind != edits.INGRESS_BLOCKED:
+        return ""
+    namespace, _, name = edit.target.partition("/")
+    ports = (found_in(each.message, r"\bport (\d+(?:, \d+)*)") for each in roots)
+    on_port = next((f" on port {each}" for each in ports if each), "")
+    egress = any("egress" in text for each in roots for text in (each.message, *each.evidence))
+    fix = f"Add a NetworkPolicy in namespace {namespace} that selects {name} and admits its clients{on_port}."
+    return fix + " Allow their egress to it, too." * egress
 
 
 def _title(edit: Edit, edited: Alike) -> str:

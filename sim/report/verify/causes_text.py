@@ -30,7 +30,8 @@ class CausesText(FindingsText):
         worst = cause.consequences[0]
         summary = summary_of(worst, with_subject=len(cause.subjects) > 1)
         self.add(summary, "  " + "Measured: " * was_measured(worst.first), "    ")
-        for line in worst.first.evidence[: _EVIDENCE_LINES * with_evidence]:
+        is_referred_to = "fix what" in cause.fix.lower()  # "Fix what its log names" needs that log
+        for line in worst.first.evidence[: _EVIDENCE_LINES * (with_evidence or is_referred_to)]:
             self.add(line, "    | ", "    |   ", dim=True)
 
     def fix(self, text: str) -> None:

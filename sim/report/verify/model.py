@@ -86,6 +86,8 @@ class Report:
     fixes: tuple[Fix, ...] = ()
     workload_rows: tuple[WorkloadRow, ...] = ()
     measured: Measured | None = None
+    patch_root: str = ""
+    """The folder that the patch's names begin in; empty if sim ran there."""
 
     @property
     def results(self) -> list[Result]:

@@ -44,6 +44,7 @@ class Redactor:
             names |= {each.image for workload in inventory.workloads for each in workload.containers}
         public = "\n".join(names)
         everyday = {each for each in secrets if each and (len(each) < MIN_LENGTH or each in public)}
+        everyday |= secrets.intersection(_EVERYDAY.upper().split())  # parts of variables' names
         words = "|".join(map(re.escape, sorted(everyday, key=len, reverse=True)))
         pattern = re.compile(rf"({_INTRODUCTION})(?:{words})(?![\w-])") if everyday else None
         unique = secrets - everyday

@@ -121,11 +121,12 @@ class View:
         part, folder = self._part(), page.parent
         part.steps(report, table=table)
         part.verdict(report, with_scope=table)
+        part.outcome_of_fixes(report, causes)
         part.for_copying("Report:", str(page))
         in_full = f"sim judge {shlex.quote(str(folder))} --all"
         can_fix = self._command and not report.fixes and not report.against
         if any(each.is_in_patch for each in report.fixes):
-            part.for_copying("Next:", f"git apply {shlex.quote(str(folder / PATCH_FILE))}")
+            part.for_copying("Next:", _git_apply(folder / PATCH_FILE, report.patch_root))
         elif can_fix and not all(each.is_hygiene for each in causes):
             part.for_copying("Next:", f"{self._command} --fix")
         elif not self._everything:
@@ -202,8 +203,28 @@ class _Part(CausesText):
             self.add(report.scope, indent, dim=True)
         if report.on_units:
             self.add(report.on_units, indent, dim=True)
-        if states := Counter(each.state for each in report.fixes):
-            self.add(", ".join(f"{count} {state}" for state, count in states.items()), "Fixes: ")
+
+    def outcome_of_fixes(self, report: Report, causes: Sequence[Cause]) -> None:
+        """The fixes themselves have scrolled away, and the next line invites the user to apply them."""
+        if not (states := Counter(each.state for each in report.fixes)):
+            return
+        patched = [each for each in report.fixes if each.is_in_patch]
+        gone = {key for each in patched for key in each.keys}
+        left = sum(
+            any(each.key not in gone and each.severity is not Severity.WARNING for each in cause.results)
+            for cause in causes
+        )
+        told = [", ".join(f"{count} {state}" for state, count in states.items()) + "."]
+        if costly := sum(bool(each.cost) for each in patched):
+            told.append(f"Read the cost of {costly} above.")
+        if patched and left:
+            told.append(f"The patch leaves {counted(left, 'failing cause')}.")
+        self.add(" ".join(told), "Fixes: ")
+
+
+def _git_apply(patch: Path, root: str) -> str:
+    """From another folder git fails, or below the root skips files without a word."""
+    return shlex.join(["git", "-C", root, "apply", str(patch.absolute())] if root else ["git", "apply", str(patch)])
 
 
 def _joined(*parts: _Part) -> str:

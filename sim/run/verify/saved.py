@@ -93,7 +93,8 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, r
 def save_fixes(folder: Path, report: Report) -> None:
     """Adds what ``--fix`` found to a saved verification. Raises OSError."""
     document = json.loads((folder / EVIDENCE_FILE).read_bytes())
-    document["saved"]["heading"] |= msgspec.to_builtins({"fixes": report.fixes, "notes": report.notes})
+    added = {"fixes": report.fixes, "notes": report.notes, "patch_root": report.patch_root}
+    document["saved"]["heading"] |= msgspec.to_builtins(added)
     (folder / EVIDENCE_FILE).write_text(json.dumps(document) + "\n", encoding="utf-8")
 
 

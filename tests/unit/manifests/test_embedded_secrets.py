@@ -68,3 +68,9 @@ def test_a_random_value_counts_only_in_a_secret_whatever_its_name() -> None:
 def test_aliases_do_not_multiply_the_work() -> None:
     levels = "".join(f"l{n + 1}: &l{n + 1} [{f'*l{n}, ' * 9}]\n" for n in range(12))
     assert _SECRET in secrets_inside(f"l0: &l0 {{password: {_SECRET}}}\n{levels}", is_secret=True)
+
+
+def test_a_setting_about_passwords_is_no_secret_and_a_name_keeps_its_words() -> None:
+    redactor = _redactor(f"PASSWORD_COMPLEXITY=spec\nTOKEN_KEY=TOKEN\nPASSWORD_OLD={_SECRET}\n")
+    said = redactor.text(f"spec.env has API_TOKEN, password=TOKEN and {_SECRET}")
+    assert said == "spec.env has API_TOKEN, password=[redacted] and [redacted]"

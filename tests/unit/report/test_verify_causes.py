@@ -205,3 +205,32 @@ def test_fixes_are_in_every_format_and_text_stays_text() -> None:
     assert not any(each in markdown for each in ("<b>", "@all", "Pod <i>"))
     assert raw.endswith("Next: git apply r/fixes.patch")
     assert json.loads(render_json(report, Path("r")))["fixes"][0]["state"] == "proved"
+
+
+def test_two_causes_never_share_a_title() -> None:
+    absent, refused = _unreachable("A (a:1)", "the name does not resolve"), _unreachable("B (b:1)", "it is refused")
+    plain = f"{UNREACHABLE.title} ({_WEB})"
+    assert [each.title for each in causes_of(_report(absent))] == [plain]
+    titles = [each.title for each in causes_of(_report(absent, refused))]
+    assert titles == [f"{plain}: the name does not resolve", f"{plain}: it is refused"]
+
+
+def test_a_blocked_servers_fix_names_the_policy_to_add(audited: list[Result]) -> None:
+    def fix(*results: Result) -> str:
+        return next(each.fix for each in causes_of(_report(*results)) if each.key == "ingress-blocked/shop/db")
+
+    assert fix(*audited) == "Add a NetworkPolicy in namespace shop that selects db and admits its clients on port 3306."
+    both = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it", "no ingress rule allows it")
+    assert fix(both).endswith("on port 3306. Allow their egress to it, too.")
+
+
+def test_advice_that_refers_to_a_log_comes_with_it(audited: list[Result]) -> None:
+    assert "log: division by zero" in News(80).text(_report(_crash("log: division by zero")))
+    assert "|" not in News(80).text(_report(*audited, _crash('secret "tokens" not found')))
+
+
+def test_the_last_screen_says_what_the_patch_costs_and_leaves() -> None:
+    fix = Fix("A PVC", (_crash().key,), ("db.yaml",), FixState.PROVED)
+    assert "Fixes: 1 proved.\n" in _screen(replace(_report(_crash()), fixes=(fix,)))
+    report = replace(_report(_crash(), WRITES_LOST.failed(_DB, "Lost.")), fixes=(replace(fix, cost="Its rows."),))
+    assert "Fixes: 1 proved. Read the cost of 1 above. The patch leaves 1 failing cause.\n" in _screen(report)

@@ -100,3 +100,12 @@ def test_a_pipe_gets_a_line_after_each_silence(monkeypatch: pytest.MonkeyPatch) 
             while "saving" not in lines[-1]:
                 assert printed.acquire(timeout=30)
     assert lines[0].endswith(" s  still  running sim seed")
+
+
+def test_the_heartbeat_does_not_repeat_a_wait_that_is_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    lines: list[str] = []
+    printed = threading.Semaphore(0)
+    monkeypatch.setattr(spinner, "say", lambda line: (lines.append(line), printed.release()))
+    with spinner.spinner("rollout: ready"), spinner.heartbeat("running sim verify", silence_s=0.01):
+        assert printed.acquire(timeout=30)
+    assert lines[0].endswith(" s  still  running sim verify")

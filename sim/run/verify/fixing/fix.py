@@ -5,9 +5,13 @@ from __future__ import annotations
 import traceback
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from sim.errors import RigError, SimError
+from sim.manifests.read.repository import Repository
+from sim.report.verify.causes import summary_of
 from sim.report.verify.fixes import PATCH_FILE, POLICIES_FILE, Fix, FixState
+from sim.report.verify.groups import Alike
 from sim.report.verify.model import Report
 from sim.report.verify.redaction import Redactor
 from sim.result import Result
@@ -39,7 +43,8 @@ def with_fixes(report: Report, context: Verification, sources: Sources) -> Repor
     if not note and not files.get(PATCH_FILE):
         note = "--fix has nothing to patch"
     notes = (*report.notes, *filter(None, [redactor.text(note)]))
-    report = replace(report, fixes=tuple(fixes), notes=notes)
+    root = Repository.around(sources.paths[0].resolve()).root
+    report = replace(report, fixes=tuple(fixes), notes=notes, patch_root=str(root) * (root != Path.cwd().resolve()))
     try:
         for name, text in (each for each in files.items() if each[1]):
             (context.folder / name).write_bytes(text.encode("utf-8", "surrogateescape"))
@@ -104,9 +109,4 @@ def _sentences(texts: Iterable[str]) -> Iterable[str]:
 
 
 def _in_short(results: Sequence[Result]) -> str:
-    counted = [each.numbers for each in results if {"lost", "acknowledged"} <= each.numbers.keys()]
-    if len(counted) > 1:
-        lost, acknowledged = (sum(each[key] for each in counted) for key in ("lost", "acknowledged"))
-        return f"{lost:.0f} of {acknowledged:.0f} acknowledged writes were lost in {len(counted)} drills."
-    more = f" (and {len(results) - 1} more)" * (len(results) > 1)
-    return f"{results[0].message}{more}" if results else ""
+    return summary_of(Alike(results), with_subject=len({each.subject for each in results}) > 1) if results else ""

@@ -12,12 +12,16 @@ from sim.manifests.discover.embedded import names_a_secret, passwords_in
 from sim.run.verify.fixing.change import NoPatchError
 
 _CONTEXT = 3
-_ASSIGNED = re.compile(r"""([\w.-]+)["']?(?::[ \t]+|=)["']?[^\s{\[#"']""")
+_ASSIGNED = re.compile(r"""([\w.-]+)["']?(?::[ \t]+|=)(?!["']?\{\{|\{\}|\[\]|""|\'\'|#)\S""")
 _VARIABLE = re.compile(r"""\bname["']?:\s*["']?([\w.-]+)""")
 _SECRET_OBJECT = re.compile(r"""\bkind["']?:\s*["']?Secret["']?\s*(?:[,}#]|$)""", re.MULTILINE)
-_OPENS_BLOCK = re.compile(r"""[ -]*["']?([\w.-]+)["']?:\s*(?:[|>][+-]?\s*)?$""")
+_OPENS_BLOCK = re.compile(r"""[ -]*["']?([\w.-]+)["']?:(?:\s+[&!|>]\S*)*(?:\s+#.*)?\s*$""")
+_SEPARATOR = re.compile(r"---(?:\s+#.*)?\s*")
+_WORD_STARTS = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _PUNCTUATION = re.compile(r"""(?:[\s"',\[\]]|(?<!\S)-(?=\s))+""")
-_NO_SECRETS = frozenset({"secretName", "topologyKey", "key", "automountServiceAccountToken"})
+_NO_SECRETS = frozenset(
+    {"secretName", "secretKeyRef", "secretRef", "imagePullSecrets", "topologyKey", "automountServiceAccountToken"}
+)
 _EXPOSED = "the patch would show a secret, which is on that line or the next"
 
 
@@ -83,20 +87,25 @@ def _secret_lines(lines: Sequence[str], redact: Callable[[str], str]) -> set[int
     starts = [0, *(number for number, line in enumerate(lines) if line.startswith("---")), len(lines)]
     for start, end in pairwise(starts):
         if _SECRET_OBJECT.search("".join(lines[start:end]).replace("\r", "")):
-            found.update(number for number in range(start, end) if lines[number].strip() != "---")
-    below = None  # the indentation of a key that names a secret, while its block lasts
+            found.update(number for number in range(start, end) if not _SEPARATOR.fullmatch(lines[number]))
+    below = None  # the indentation of a key that names a secret, while its value lasts
     for number, line in enumerate(lines):
         indent, previous = len(line) - len(line.lstrip(" -")), lines[number - 1] if number else ""
-        below = below if below is not None and (indent > below or not line.strip()) else None
-        keys = set(_ASSIGNED.findall(line)) - _NO_SECRETS
+        below = below if below is not None and (indent > below or line.strip()[:1] in {"", "#"}) else None
+        keys = set(_ASSIGNED.findall(line)) - {"key"}  # with a value on its line it names one, as in a selector
         if "value" in keys:
             following = [each for each in lines[number + 1 : number + 2] if not each.lstrip().startswith("-")]
             beside = [line] if line.lstrip().startswith("- {") else [previous, line, *following]
             keys.update(_VARIABLE.findall("".join(beside)))
         words = _PUNCTUATION.sub(" ", previous + line)  # a flag and its value may be two entries of a list
         has_password = any(each in line for each in passwords_in(words)) or passwords_in(line)
-        if below is not None or has_password or any(map(names_a_secret, keys)):
+        is_named, block = any(map(_is_secret, keys)), _OPENS_BLOCK.match(line)
+        if below is not None or has_password or is_named:
             found.add(number)
-        if below is None and (block := _OPENS_BLOCK.match(line)) and any(map(names_a_secret, {block[1], *keys})):
+        if below is None and not line.lstrip().startswith("#") and (is_named or (block and _is_secret(block[1]))):
             below = indent
     return found
+
+
+def _is_secret(key: str) -> bool:
+    return key not in _NO_SECRETS and (names_a_secret(key) or names_a_secret(_WORD_STARTS.sub("_", key)))

@@ -14,7 +14,9 @@ from sim.result import Result
 from sim.run.verify.fixing.change import value_at
 from sim.run.verify.fixing.yaml_editing import document
 
-_RULES = frozenset({"server-open-to-cluster", "server-unreachable", "host-blocked", "deny-all-voided"})
+_RULES = frozenset(
+    {"server-open-to-cluster", "server-unreachable", "host-blocked", "documented-blocked", "deny-all-voided"}
+)
 _ADVICE = (
     "They admit only the callers that the manifests name. Add the others, such as monitoring, backups and operators,"
     " before you apply them. A policy that allows more still does."

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -117,13 +118,15 @@ class Prover:
 
         New errors of the ``excused`` rules withdraw nothing.
         """
+        known = set(errors)
         while True:
             self._drop_unwritable(candidates)
             if not (kept := _kept(candidates)):
                 return None
             trial = run(kept)
-            if new := [each for each in trial.errors_beside(errors) if each.rule.name not in excused]:
-                for error, culprit in _culprits(new, kept, run):
+            new = [each for each in trial.errors_beside(known) if each.rule.name not in excused]
+            if blamed := _culprits(new, kept, run, known):
+                for error, culprit in blamed:
                     culprit.withdraw(f"It causes a new error, {error.rule.name}: {error.subject} {error.message}")
                 continue
             faults = [(each, why) for each in kept if (why := fault_of(each, trial))]
@@ -196,17 +199,24 @@ def _measured(candidate: Candidate) -> list[Result]:
 
 
 def _culprits(
-    errors: Sequence[Result], kept: Sequence[Candidate], run: Callable[[Sequence[Candidate]], _Trial]
+    errors: Sequence[Result], kept: Sequence[Candidate], run: Callable[[Sequence[Candidate]], _Trial], known: set[_Key]
 ) -> list[tuple[Result, Candidate]]:
-    """The only one that edits an error's object; else the first with which the first error appears, by bisection."""
+    """The only one that edits an error's object; else the first with which the first error appears, by bisection.
+
+    Errors that appear without any fix, too, are nobody's fault: they are added to ``known``.
+    """
     suspects = [(error, [each for each in kept if error.subject in each.subjects]) for error in errors]
     if plain := [(error, own[0]) for error, own in suspects if len(own) == 1]:
         return plain
-    low, high = 0, len(kept) - 1
-    while low < high:
-        middle = (low + high) // 2
-        low, high = (low, middle) if errors[0].key in run(kept[: middle + 1]).failures else (middle + 1, high)
-    return [(errors[0], kept[low])]
+    if errors:
+        known.update(each.key for each in run([]).errors_beside(known))
+    if not (error := next((each for each in errors if each.key not in known), None)):
+        return []
+
+    def appears(last: int) -> bool:
+        return any(each.key == error.key for each in run(kept[: last + 1]).errors_beside(known))
+
+    return [(error, kept[bisect_left(range(len(kept) - 1), True, key=appears)])]  # noqa: FBT003 - what is sought
 
 
 def _static_fault(candidate: Candidate, trial: _Trial) -> str:

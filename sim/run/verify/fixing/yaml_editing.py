@@ -12,6 +12,7 @@ import json
 import re
 import warnings
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from ruamel.yaml import YAML
@@ -74,9 +75,10 @@ def edited(text: str, verb: Verb, path: FieldPath, value: Any, mask: Callable[[s
     if masked[start:end] != text[start:end]:
         raise NoPatchError("a template computes that field")
     result = text[:start] + new + text[end:]
-    if data_of(mask(result)) != expected:
-        raise NoPatchError(_SHARED)
-    return result
+    with suppress(NoPatchError):  # an alias may have lost its anchor
+        if data_of(mask(result)) == expected:
+            return result
+    raise NoPatchError(_SHARED)
 
 
 def document(value: dict[str, Any], like: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -13,7 +14,8 @@ from sim.checks.verify.live.durability import WRITES_LOST
 from sim.checks.verify.live.survives import DRAINED, INTERRUPTED, NO_RETURN
 from sim.checks.verify.predicted.liveness import CASCADE
 from sim.cli.verify import verify_manifests
-from sim.result import Step, measured
+from sim.report.verify.terminal import View
+from sim.result import Severity, Step, measured
 from sim.run.verify import steps
 from sim.run.verify.saved import judge_folder
 from sim.verdict import Status
@@ -226,6 +228,29 @@ def test_a_fix_that_fails_is_withdrawn_alone(monkeypatch, bad):
     patch = (_LATEST / "fixes.patch").read_text()
     assert "topologySpreadConstraints" in patch
     assert "db.yaml" not in patch
+
+
+def test_an_error_that_needs_no_fix_to_appear_withdraws_none(monkeypatch):
+    unrelated = NO_RETURN.failed("Deployment other", "It is not back.")
+    report, asked = _drilled(monkeypatch, lambda _: [_KEPT, _ANSWERED, unrelated])
+    assert ({each.state for each in report.fixes}, len(asked)) == ({"proved"}, 3)
+
+
+def test_a_warning_that_becomes_an_error_is_blamed_on_the_fix_that_makes_it_one(monkeypatch):
+    def after(context):
+        severity = Severity.ERROR if _has(context, "PodDisruptionBudget") else Severity.WARNING
+        return [_KEPT, NO_RETURN.failed("Deployment other", "It is not back.", severity=severity)]
+
+    report, _ = _drilled(monkeypatch, after)
+    assert _states(report) == {("data-not-persistent", "proved"), ("service-interrupted", "withdrawn")}
+
+
+def test_the_next_command_works_from_a_folder_below_the_root(monkeypatch):
+    _write({"k8s/db.yaml": _DATABASE, "docs/a": ""})
+    monkeypatch.chdir("docs")
+    command = View(80, everything=False).text(_fix("../k8s"), _LATEST / "index.html").rpartition("Next: ")[2]
+    subprocess.run(shlex.split(command), check=True)
+    assert "claimName" in Path("../k8s/db.yaml").read_text()
 
 
 def test_what_only_a_drill_finds_is_fixed_in_the_container(monkeypatch):

@@ -18,6 +18,13 @@ from sim.run.verify.fixing.patch import file_patch
         "- value: sesame\n  name: DB_PASSWORD\n",
         "- --requirepass\n- sesame\n",
         "token: |\n  sesame\n",
+        "token: |2 # rotated yearly\n  sesame\n",
+        "token: open\n  sesame\n",
+        "apiKey: sesame\n",
+        'password: "#sesame"\n',
+        "secrets: {a: sesame}\n",
+        "secrets: &all # of the shop\n  a: sesame\n",
+        "secrets:\n# of the shop\n  a: sesame\n",
         "secretGenerator:\n- literals:\n  - A=sesame\n",
         "---\nkind: Secret\ndata: {a: sesame}\n---\n",
     ],
@@ -32,7 +39,19 @@ def test_a_secret_between_two_changes_is_left_out(tmp_path, secret):
     assert (tmp_path / "my file.yaml").read_text() == new
 
 
+def test_the_line_before_a_secrets_document_can_change():
+    old = "a: 1\n--- # the login\nkind: Secret\ndata: {a: sesame}\n"
+    assert file_patch("a", old, old.replace("a: 1", "a: 2"), str).endswith("+a: 2\n --- # the login\n")
+
+
 def test_a_change_that_needs_a_secret_as_context_is_refused():
     assert "name: sesame" in file_patch("a", "a: 1\nname: sesame\n", "a: 2\nname: sesame\n", str)
     with pytest.raises(NoPatchError):
         file_patch("a", "a: 1\npassword: sesame\n", "a: 2\npassword: sesame\n", str)
+
+
+@pytest.mark.parametrize(
+    "line", ["secretKeyRef: {name: a, key: b}", 'password: "{{ .Values.a }}"', "secrets: []", "topologyKey: zone"]
+)
+def test_a_line_that_only_refers_to_a_secret_is_context(line):
+    assert line in file_patch("a", f"a: 1\n{line}\n", f"a: 2\n{line}\n", str)

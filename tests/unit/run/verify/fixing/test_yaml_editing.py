@@ -74,3 +74,16 @@ def test_line_ends_the_byte_order_mark_and_other_documents_stay():
     assert edit.applied_to("\ufeffa: 1\r\n--- # next\r\na: 1\r\n") == "\ufeffa: 1\r\n--- # next\r\na: 1\r\nb: 2\r\n"
     with pytest.raises(NoPatchError, match="mixed"):
         edit.applied_to("a: 1\r\n---\na: 1\n")
+
+
+def test_a_new_object_never_changes_the_value_that_ends_its_file():
+    edit = SourceEdit(Path("a.yaml"), 0, Verb.ADD_OBJECT, (), {"b": 1})
+    assert edit.applied_to("a: |-\n  text") == "a: |-\n  text\n---\nb: 1\n"
+    with pytest.raises(NoPatchError, match="would change that value"):
+        edit.applied_to("a: |\n  text")
+
+
+def test_an_anchor_that_is_in_use_is_named_as_the_obstacle():
+    assert edited("a: &x 1\nb: *x\nc: 2\n", Verb.REMOVE, ("c",), None) == "a: &x 1\nb: *x\n"
+    with pytest.raises(NoPatchError, match="anchor"):
+        edited("a: &x 1\nb: *x\nc: 2\n", Verb.REMOVE, ("a",), None)
