@@ -174,11 +174,12 @@ def _storage_title(software: str, edited: Alike) -> str:
     return f"{who} data {'on emptyDir' if on_empty_dir else 'without a PVC'}"
 
 
-def _rank(cause: Cause) -> tuple[bool, bool, bool, int, int, int]:
+def _rank(cause: Cause) -> tuple[bool, bool, bool, int, bool, int, int]:
     """What fails the verification comes before warnings, and within each, measured harm before the rest."""
     is_warning = cause.severity is Severity.WARNING
     has_harmed = any(
         was_measured(each) and (is_warning or each.severity is not Severity.WARNING) for each in cause.results
     )
     first = min(precedence(each.rule) for each in cause.results)
-    return is_warning, cause.is_hygiene, not has_harmed, cause.severity.rank, first, -len(cause.subjects)
+    has_lost = any(each.numbers.get("lost") for each in cause.results)
+    return is_warning, cause.is_hygiene, not has_harmed, cause.severity.rank, not has_lost, first, -len(cause.subjects)

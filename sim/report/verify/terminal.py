@@ -215,8 +215,8 @@ class _Part(CausesText):
             for cause in causes
         )
         told = [", ".join(f"{count} {state}" for state, count in states.items()) + "."]
-        if costly := sum(bool(each.cost) for each in patched):
-            told.append(f"Read the cost of {costly} above.")
+        if any(each.cost for each in patched):
+            told.append("Read the costs above.")
         if patched and left:
             told.append(f"The patch leaves {counted(left, 'failing cause')}.")
         self.add(" ".join(told), "Fixes: ")

@@ -23,6 +23,7 @@ from sim.report.verify.causes_text import News
 from sim.report.verify.ci import render_sarif
 from sim.report.verify.document import render_json
 from sim.report.verify.fixes import Fix, FixState
+from sim.report.verify.groups import Alike
 from sim.report.verify.markdown import render_markdown
 from sim.report.verify.model import Against, Report, ServerRow
 from sim.report.verify.terminal import View
@@ -162,6 +163,20 @@ def test_measured_harm_is_first_but_no_warning_before_an_error() -> None:
     assert [each.results[0] for each in causes_of(_report(foreseen, slight, _crash()))] == [_crash(), foreseen, slight]
 
 
+def test_lost_rows_rank_before_other_measurements_of_their_severity() -> None:
+    opened = isolated.GATEWAY.failed(_POLICY, "It lets db reach web.", severity=Severity.WARNING)
+    for lost, first in ((3, "unsafe-flush"), (0, opened.rule.name)):
+        rule = replace(WRITES_LOST, name="unsafe-flush", severity=Severity.WARNING)
+        cut = rule.failed(_DB, "The power was cut.", numbers={"lost": lost, "acknowledged": 9})
+        assert causes_of(_report(opened, cut))[0].results[0].rule.name == first
+
+
+def test_a_proof_without_losses_is_added_up_too() -> None:
+    kept = [WRITES_LOST.passed(each, "Kept.", aspect="kill", numbers={"lost": 0, "acknowledged": 9}) for each in "ab"]
+    assert summary_of(Alike(kept)) == "0 of 18 acknowledged writes were lost (kill)."
+    assert summary_of(Alike(kept[:1])) == "a: Kept."
+
+
 def test_the_tables_name_only_rules_that_exist() -> None:
     root = Path(documented.__file__).parents[3]
     folders = (root / "manifests/audit", root / "checks/verify")
@@ -233,4 +248,4 @@ def test_the_last_screen_says_what_the_patch_costs_and_leaves() -> None:
     fix = Fix("A PVC", (_crash().key,), ("db.yaml",), FixState.PROVED)
     assert "Fixes: 1 proved.\n" in _screen(replace(_report(_crash()), fixes=(fix,)))
     report = replace(_report(_crash(), WRITES_LOST.failed(_DB, "Lost.")), fixes=(replace(fix, cost="Its rows."),))
-    assert "Fixes: 1 proved. Read the cost of 1 above. The patch leaves 1 failing cause.\n" in _screen(report)
+    assert "Fixes: 1 proved. Read the costs above. The patch leaves 1 failing cause.\n" in _screen(report)
