@@ -31,7 +31,7 @@ class Recovery:
     ``outage_s`` the longest that overlaps the time from the fault to the start of its healing, ``rejoin_s`` the longest
     that overlaps the time after. If no successful response followed, the gap is infinite.
 
-    ``rto_s`` is the time without service in the worst of the gaps around the fault, accurate to ``resolution_s``. A gap
+    ``rto_s`` is the downtime in the worst of the gaps around the fault, accurate to ``resolution_s``. A gap
     counts as an outage only if operations in it failed or waited longer than usual; a gap without any attempt proves
     nothing. The service failed between its last successful response (not before the fault) and the first attempt that
     it should have answered. It recovered between the last such attempt and the next successful response. The result is

@@ -49,7 +49,7 @@ def _failures(subject: str, number: int) -> Iterator[Result]:
         yield _AUDIT[rule].failed(subject, message, place=place)
     message = "It cannot be configured (CreateContainerConfigError)."
     yield NOT_STARTED.failed(subject, message, f"couldn't find key password in Secret shop/db-{number}", place=place)
-    yield SINGLE_POINT.failed(subject, f"It has one pod: up to {number} s without service.", place=place)
+    yield SINGLE_POINT.failed(subject, f"It has one pod: up to {number} s of downtime.", place=place)
     for drill in ("pod deleted", "node drained"):
         rows = 20 + number
         yield WRITES_LOST.failed(

@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from sim.manifests.discover.containers import at
 from sim.manifests.discover.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Server, Service, ServicePort, Workload
@@ -17,7 +16,6 @@ from sim.topology.object_id import ObjectId
 
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")
 _COMMENT = re.compile(r"^[ \t]*[#%].*", re.MULTILINE)
-_ONE_POD = "statefulset.kubernetes.io/pod-name"
 _READING = re.compile(r"read(?:er|ers|only|s)?|ro|r|replicas?|slaves?|secondary|secondaries|standbys?|followers?")
 _WRITING = re.compile(r"write[rs]?|rw")
 _NO_WRITERS = re.compile(r"exporter|proxy|proxysql|haproxy|router|pgpool|pgcat|maxscale|backup|commander|insight")
@@ -119,9 +117,9 @@ def _behind(host: str, namespace: str, inventory: Inventory) -> list[Workload]:
     host = host.strip("\"'\\")
     if (service := resolve(host, namespace, services)) is None:
         return []
-    pod = at(inventory.objects.get(service.id), "spec", "selector", _ONE_POD) or host.partition(".")[0]
+    pod = host.partition(".")[0]
     beside = (each for each in inventory.workloads if each.namespace == service.id.created_in)
-    owners = [each for each in beside if re.fullmatch(rf"{re.escape(each.name)}-\d+", str(pod))]
+    owners = [each for each in beside if re.fullmatch(rf"{re.escape(each.name)}-\d+", pod)]
     return owners or list(service.workloads)
 
 

@@ -58,7 +58,10 @@ class ServicePort:
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """``workloads`` are those that it selects. ``id`` may name a Service that an operator makes."""
+    """``workloads`` are those that it selects. ``id`` may name a Service that an operator makes.
+
+    ``selects_one_pod``: of a StatefulSet with several, so it has no endpoint while that pod is replaced.
+    """
 
     id: ObjectId
     type: str
@@ -66,6 +69,7 @@ class Service:
     workloads: tuple[Workload, ...] = field(repr=False)
     external_name: str = ""
     headless: bool = False
+    selects_one_pod: bool = False
 
     @property
     def host(self) -> str:

@@ -31,7 +31,8 @@ def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Serv
 def _server(found: Recognition, workload: Workload, container: Container, services: Sequence[Service]) -> Server:
     store = found.store
     listener, port_is_guess = _listener(found, container)
-    leading = [each for each in services if any(own.target_in(workload) == listener.port for own in each.ports)]
+    of_all_pods = (each for each in services if not each.selects_one_pod)
+    leading = [each for each in of_all_pods if any(own.target_in(workload) == listener.port for own in each.ports)]
     leading.sort(key=lambda each: (each.headless, each.id.name != workload.name, each.id.name))
     directory = store.data_directory(container)
     if not found.by_image:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sim.manifests.discover.containers import Sources, at, read_containers
 from sim.manifests.discover.model import Service, ServicePort, Workload
@@ -14,6 +15,8 @@ from sim.servers.kinds import OPERANDS
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS
+
+_POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
 
 
 def read_workloads(objects: Objects) -> Iterator[Workload]:
@@ -46,16 +49,31 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
         if known.kind != "Service" or known.group:
             continue
         spec = mapping(data.get("spec"))
-        wanted = labels(spec.get("selector")).items()
-        candidates = min((labelled[known.created_in, *label] for label in wanted), key=len, default=[])
+        wanted = dict(labels(spec.get("selector")))
+        if of_pod := {key: wanted.pop(key) for key in (_POD_NAME, _POD_INDEX) if key in wanted}:
+            candidates = [e for e in workloads if e.namespace == known.created_in and _has_pod(e, of_pod, objects)]
+        else:
+            candidates = min((labelled[known.created_in, *label] for label in wanted.items()), key=len, default=[])
+        selected = tuple(each for each in candidates if wanted.items() <= each.labels.items())
         yield Service(
             known,
             str(spec.get("type") or "ClusterIP"),
             tuple(_ports(spec.get("ports"))),
-            tuple(each for each in candidates if wanted <= each.labels.items()),
+            selected,
             str(spec.get("externalName") or ""),
             headless=spec.get("clusterIP") == "None",
+            selects_one_pod=bool(of_pod) and any(each.replicas > 1 for each in selected),
         )
+
+
+def _has_pod(workload: Workload, wanted: Mapping[str, str], objects: Objects) -> bool:
+    """Whether it is a StatefulSet that gives one of its pods these labels."""
+    ordinal = wanted.get(_POD_INDEX) or wanted.get(_POD_NAME, "").rpartition("-")[2]
+    if workload.id.kind != "StatefulSet" or not re.fullmatch(r"0|[1-9][0-9]{0,8}", ordinal):
+        return False
+    start = at(objects[workload.id], "spec", "ordinals", "start")
+    exists = 0 <= int(ordinal) - (start if isinstance(start, int) else 0) < workload.replicas
+    return exists and wanted.items() <= {_POD_NAME: f"{workload.name}-{ordinal}", _POD_INDEX: ordinal}.items()
 
 
 def _ports(written: Plain) -> Iterator[ServicePort]:

@@ -163,7 +163,7 @@ def _own(found: Any, **instead: object) -> _Document:
 
 
 def _made(kind: type[_T], written: _Document, **instead: Any) -> _T:
+    """A field that an earlier version did not write has its default."""
     types = _types_of(kind)
-    return kind(
-        **{name: msgspec.convert(written[name], types[name]) for name in types.keys() - instead.keys()}, **instead
-    )
+    names = (types.keys() & written.keys()) - instead.keys()
+    return kind(**{name: msgspec.convert(written[name], types[name]) for name in names}, **instead)

@@ -1,4 +1,4 @@
-"""Step 5: acknowledged writes lost, time without service, and what does not come back."""
+"""Step 5: acknowledged writes lost, downtime, and what does not come back."""
 
 from __future__ import annotations
 
@@ -196,8 +196,8 @@ def _gap(outage_s: float | None) -> str:
     if outage_s is None:
         return "not measured"
     if math.isinf(outage_s):
-        return "no service from then on"
-    return f"{lasted(outage_s * 1000)} without service" if outage_s else "no gap was seen"
+        return "down from then on"
+    return f"{lasted(outage_s * 1000)} of downtime" if outage_s else "no downtime was seen"
 
 
 def _measured_by(before: Observation, drill: Drill) -> str:
@@ -212,7 +212,7 @@ def _measured_by(before: Observation, drill: Drill) -> str:
 def _single_point(before: Observation, drills: Sequence[Drill], subjects: Subjects) -> Result:
     subject, gaps = before.target, {each.name: each.outage_s for each in drills}
     longest_s = max((gap for gap in gaps.values() if gap is not None and math.isfinite(gap)), default=0.0)
-    message = "It has one pod" + (f": up to {lasted(longest_s * 1000)} without service." if longest_s else ".")
+    message = "It has one pod" + (f": up to {lasted(longest_s * 1000)} of downtime." if longest_s else ".")
     evidence = ["; ".join(f"{name}: {_gap(gap)}" for name, gap in gaps.items()), _measured_by(before, drills[0])]
     details: Details = {
         "place": subjects.place(subject, "spec", "replicas"),

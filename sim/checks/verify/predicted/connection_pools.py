@@ -91,7 +91,8 @@ def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inven
     pool = demands[0].pool
     server, subject = pool.server, pool.workload.id
     # A Service with an address spreads connections over the server's pods; a pod's own name does not.
-    is_spread = all(each.pool.host.service and not each.pool.host.service.headless for each in demands)
+    services = (each.pool.host.service for each in demands)
+    is_spread = all(each and not each.headless and not each.selects_one_pod for each in services)
     pods = max(server.workload.replicas, 1) if is_spread else 1
     total, most = sum(each.connections for each in demands), limit.connections * pods
     in_rollout = total + sum(each.surge * each.per_pod for each in demands)

@@ -33,11 +33,11 @@ def predict_replica_writes(inventory: Inventory) -> Iterator[Result]:
 
 
 def _may_lead_to_primary(written: Written, cluster: Cluster) -> bool:
-    """One that selects no template's labels may select a pod by its name, or by a label that a controller moves."""
+    """One that selects no template's labels may select a pod by a label that a controller moves."""
     return not written.service.workloads or cluster.server.workload in written.service.workloads
 
 
 def _is_mixed(written: Written, cluster: Cluster) -> bool:
     selected = written.service.workloads
     has_replicas = cluster.has_own_replicas or any(each.workload in selected for each in cluster.followers)
-    return cluster.server.workload in selected and has_replicas
+    return cluster.server.workload in selected and has_replicas and not written.service.selects_one_pod

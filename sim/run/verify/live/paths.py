@@ -64,7 +64,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
             given.append(target_of(url, inventory))
         except BadInput:
             continue
-    for service in inventory.services:
+    for service in (each for each in inventory.services if not each.selects_one_pod):
         if service.headless or not service.workloads or any(each.id not in own for each in service.workloads):
             continue
         for port in (each for each in service.ports if each.protocol == "TCP"):

@@ -24,7 +24,8 @@ def answering_port(platform: Deployed, workload: Workload) -> tuple[Service, Ser
     """The first port of its Services that answered after the start."""
     tried = only(platform.recorder.observations(ops.STARTS), ops.SERVICE_PORT)
     answered = {(each.target, each.detail["port"]) for each in tried if each.outcome is Outcome.OK}
-    own = (each for each in platform.inventory.services if workload.id in {one.id for one in each.workloads})
+    of_all_pods = (each for each in platform.inventory.services if not each.selects_one_pod)
+    own = (each for each in of_all_pods if workload.id in {one.id for one in each.workloads})
     return next(((each, port) for each in own for port in each.ports if (str(each.id), port.number) in answered), None)
 
 

@@ -260,6 +260,8 @@ class _Upgrade:
         servers = {each.workload.id for each in after.inventory.servers}
         if gap.since_s is None and (stops or any(e.id in servers and e.replicas == 1 for e in gap.old.workloads)):
             return "it has one pod on the old side too, so each rollout does that"
+        if gap.since_s is None and gap.old.selects_one_pod:
+            return "it selects one pod on the old side too, so each rollout does that"
         for each in (each for each in after.workloads if str(each.id) in needed and each.id not in own):
             goes_down = each.id in servers or services.stops_in_every_rollout(each, after.inventory)
             if (goes_down or each.id in self.update.recreated) and self._is_replaced(each):

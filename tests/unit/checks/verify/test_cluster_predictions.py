@@ -6,12 +6,16 @@ from typing import Any
 
 import pytest
 
+from sim.checks.verify.live.stored_inventory import Places, from_document, to_document
 from sim.checks.verify.predicted.failover import predict_failover
 from sim.checks.verify.predicted.ordered_start import predict_ordered_start
 from sim.checks.verify.predicted.partitions import predict_partitions
 from sim.checks.verify.predicted.queues import predict_queues
 from sim.checks.verify.predicted.replica_writes import predict_replica_writes
 from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.inventory import Inventory
+from sim.run.verify.context import LiveOptions
+from sim.run.verify.live.paths import routes_of
 from tests.unit.samples.cluster_manifests import broker, client, redis, sentinels, service, stateful_set
 from tests.unit.samples.verify_live_sample import env, inventory_of, made
 
@@ -134,3 +138,46 @@ def test_defined_queues_are_named_unless_they_are_replicated_or_temporary() -> N
 def test_definitions_that_cannot_be_understood_predict_nothing() -> None:
     broken = {"name": "ha", "pattern": "(", "definition": 7}
     assert not list(predict_queues(inventory_of(*broker(queues=({"name": "alone"},), policies=(broken,)))))
+
+
+_POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
+
+
+def _replicated(selector: dict[str, str], *args: str) -> Inventory:
+    words = args or ("--replicaof", "store-0.store-pods", "6379")
+    server = stateful_set("shop", "store", 3, 6379, "Parallel", image="redis:7", args=list(words))
+    return inventory_of(*server, service("shop", "store", 6379, selector), client("shop", REDIS_HOST="store"))
+
+
+@pytest.mark.parametrize(
+    ("selector", "is_selected"),
+    [
+        ({_POD_NAME: "store-0"}, True),
+        ({"app": "store", _POD_INDEX: "2"}, True),
+        ({_POD_NAME: "store-3"}, False),
+        ({_POD_NAME: "other-0"}, False),
+        ({_POD_NAME: "store-0", _POD_INDEX: "1"}, False),
+        ({_POD_NAME: "store-0", "app": "other"}, False),
+        ({_POD_NAME: "web-0"}, False),
+    ],
+)
+def test_a_service_of_one_pod_leads_to_its_stateful_set_and_to_no_replica(
+    selector: dict[str, str], is_selected: bool
+) -> None:
+    inventory = _replicated(selector)
+    assert [each.name for each in inventory.hosts[0].targets] == ["store"] * is_selected
+    assert not list(predict_replica_writes(inventory))
+    assert [each.id.name for each in inventory.servers[0].services] == ["store-pods"]
+
+
+@pytest.mark.parametrize(("selector", "is_requested"), [({_POD_NAME: "store-0"}, False), ({"app": "store"}, True)])
+def test_drills_do_not_expect_a_service_of_one_pod_to_stay_up(selector: dict[str, str], is_requested: bool) -> None:
+    inventory = _replicated(selector)
+    assert bool(routes_of(inventory, inventory.workloads, LiveOptions())) is is_requested
+
+
+def test_an_inventory_that_was_stored_without_a_newer_field_opens() -> None:
+    document = to_document(_replicated({_POD_NAME: "store-0"}), Places())
+    assert from_document(document).services[-1].selects_one_pod
+    del document["services"][-1]["selects_one_pod"]
+    assert not from_document(document).services[-1].selects_one_pod
