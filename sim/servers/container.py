@@ -107,6 +107,22 @@ class Container:
         named = (path for path in _CONFIGURATION.findall(self.command_line) if "entrypoint" not in path)
         return any(path not in self.files for path in named) or any(file.text is None for file in self.files.values())
 
+    @property
+    def files_in_use(self) -> Mapping[str, Value]:
+        """Without the scripts and settings of other roles: its command names a like one beside them instead."""
+        text, named = self.command_line, set[PurePosixPath]()
+        paths = {PurePosixPath(each) for each in self.files if each.endswith((".conf", ".cnf", ".sh"))}
+        while more := {p for p in paths - named if re.search(rf"(?<![\w.-]){re.escape(p.name)}(?![\w.-])", text)}:
+            named |= more
+            text += "".join(f"\n{text_of(self.files.get(str(each)))}" for each in more)
+        chosen = {
+            (each.parent, each.suffix)
+            for each in named
+            if each.parent.suffix != ".d" and not re.search(rf"{re.escape(str(each.parent))}/\S*[*$]", text)
+        }
+        unused = {str(each) for each in paths - named if (each.parent, each.suffix) in chosen}
+        return {path: file for path, file in self.files.items() if path not in unused}
+
     def variable(self, *names: str, default: str | None = None) -> Value | None:
         """The first that is set, itself or as ``NAME_FILE``."""
         for name in names:
@@ -131,7 +147,7 @@ class Container:
     def setting(self, name: str) -> Value | None:
         """The value of ``name value`` or ``name = value`` in a configuration file."""
         line = rf"^[ \t]*{re.escape(name)}(?:[ \t]*=[ \t]*|[ \t]+)(\S[^\n]*)"
-        for path, file in self.files.items():
+        for path, file in self.files_in_use.items():
             if path.endswith((".conf", ".cnf")) and (found := re.findall(line, file.text or "", re.MULTILINE)):
                 return replace(file, text=re.sub(r"\s+#.*", "", found[-1]).strip().strip("\"'"))
         return None

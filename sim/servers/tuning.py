@@ -5,10 +5,13 @@ The same functions read the settings that the manifests show and those that the 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from sim.servers.container import Container
+from sim.servers.container import Container, text_of
+
+_APPENDED = re.compile(r"(?:MYSQL|MARIADB|POSTGRES(?:QL)?|REDIS|VALKEY|KEYDB)_EXTRA_FLAGS")
 
 SettingValues = Mapping[str, str]
 """By the server's own names. One that is missing is not known."""
@@ -45,6 +48,21 @@ class Tuning:
     unsynced: Callable[[SettingValues], Sequence[Unsynced]]
     memory_bound: Callable[[SettingValues], MemoryBound | None] = lambda _: None
     """None if it is not known, or the server does not keep its data in memory."""
+    keeps_a_log: Callable[[SettingValues], bool] = lambda _: True
+    """Without one nothing is ``unsynced``, and nothing is safe."""
+
+
+def with_all_flags(container: Container) -> Container:
+    """With the flags in variables that its command or its image's entrypoint passes on to the server."""
+
+    def is_passed_on(name: str) -> bool:
+        if re.search(rf"\$\{{?{re.escape(name)}\b", container.command_line):
+            return True
+        by_bitnami = _APPENDED.fullmatch(name) and (container.is_bitnami or name.startswith("VALKEY"))
+        return bool(by_bitnami) or (name == "REDIS_ARGS" and "redis-stack" in container.image)
+
+    flags = (each for name, each in container.variables.items() if text_of(each).startswith("-") and is_passed_on(name))
+    return replace(container, words=(*container.words, *flags))
 
 
 def is_off(value: str) -> bool:

@@ -95,7 +95,7 @@ def _text_of(workload: Workload, inventory: Inventory) -> str:
 
     def of(container: Container) -> str:
         known = {name: each.text for name, each in container.variables.items() if each.text and not each.from_secret}
-        written = "\n".join((container.command_line, *map(text_of, container.files.values())))
+        written = "\n".join((container.command_line, *map(text_of, container.files_in_use.values())))
         expanded = _VARIABLE.sub(lambda found: known.get(found[1] or found[2], found[0]), _COMMENT.sub("", written))
         return "\n".join((expanded, *(f"{name}={value}" for name, value in known.items())))
 
@@ -114,7 +114,7 @@ def _followed(server: Server, text: str, inventory: Inventory) -> list[Workload]
 
 def _behind(host: str, namespace: str, inventory: Inventory) -> list[Workload]:
     services = {(each.id.created_in, each.id.name): each for each in inventory.services}
-    host = host.strip("\"'\\")
+    host = host.strip("\"'\\;)")
     if (service := resolve(host, namespace, services)) is None:
         return []
     pod = host.partition(".")[0]

@@ -10,7 +10,7 @@ from sim.manifests.discover.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import texts
-from sim.servers.container import Container
+from sim.servers.container import Container, parse_image, text_of
 from sim.servers.kinds import STORES
 from sim.topology.object_id import ObjectId
 
@@ -21,12 +21,16 @@ _AS_A_HOST = re.compile(
     rf"""|(?<![\w./-]){_NAME}["']?(?::|,?\s)\d{{2,5}}\b"""
 )
 _VARIABLE = re.compile(r"\$[{(]?(\w+)")
+_COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
+_SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail")
 
 
 def is_program(workload: Workload, inventory: Inventory) -> bool:
     """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
     servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
-    others = (each for each in workload.containers[:1] if each.name not in servers)
+    running = [each for each in workload.containers if not each.init]
+    main = [each for each in running if not _SIDECAR.search(f"{each.name} {parse_image(each.image).name}")]
+    others = (each for each in (main or running)[:1] if each.name not in servers)
     return any(not any(store.is_companion(each) for store in STORES.values()) for each in others)
 
 
@@ -39,9 +43,17 @@ def named_in(text: str, workload: Workload, container: Container, inventory: Inv
 
 
 def probe_text(container: Container, probe: str) -> str:
-    """Its command, or the host that it asks in place of the pod."""
+    """Its command with the mounted scripts that it runs, or the host that it asks in place of the pod."""
     hosts = (at(container.spec, probe, kind, "host") for kind in ("httpGet", "tcpSocket"))
-    return " ".join([*texts(at(container.spec, probe, "exec", "command")), *(f"host={each}" for each in hosts if each)])
+    command = " ".join(texts(at(container.spec, probe, "exec", "command")))
+    return " ".join([with_scripts(command, container), *(f"host={each}" for each in hosts if each)]).strip()
+
+
+def with_scripts(command: str, container: Container) -> str:
+    """Followed by the mounted scripts that it names, without comments."""
+    named = ((word, text_of(container.files.get(word))) for word in command.split())
+    scripts = (text for path, text in named if path.endswith(".sh") or text.startswith("#!"))
+    return _COMMENT.sub("", "\n".join((command, *scripts)))
 
 
 def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
@@ -64,7 +76,7 @@ def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
 def _texts(workload: Workload) -> Iterable[str]:
     for container in workload.containers:
         yield container.command_line
-        yield from (each.text or "" for each in container.files.values())
+        yield from (_COMMENT.sub("", text_of(each)) for each in container.files.values())
         yield from (probe_text(container, each) for each in ("startupProbe", "livenessProbe", "readinessProbe"))
         yield from (each.text or "" for each in container.variables.values())
 

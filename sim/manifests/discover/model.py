@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -12,6 +13,8 @@ from sim.servers.store import Durability, Store
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries
+
+_CONFIG_DIRECTORY = re.compile(r"^/etc/(?!.*(?:ssl|tls|cert))|conf\.d")
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +106,14 @@ class Server:
     @property
     def store(self) -> Store:
         return STORES[self.software]
+
+    @property
+    def has_unread_settings(self) -> bool:
+        """Also where its image may have some of its own, or an init container writes them."""
+        inits = (each for each in self.workload.containers if each.init)
+        written = {mount.volume for each in inits for mount in each.mounts if mount.kind == "emptyDir"}
+        is_written = any(e.volume in written and _CONFIG_DIRECTORY.search(e.path) for e in self.container.mounts)
+        return self.container.has_unread_settings or not self.known_image or is_written
 
     @property
     def shares_data_directory(self) -> bool:

@@ -1,4 +1,4 @@
-"""The connection pools that a container's variables configure, and the servers that they are for."""
+"""The connection pools that a container's variables, flags and files configure, and the servers that they are for."""
 
 from __future__ import annotations
 
@@ -20,12 +20,15 @@ _OTHER_POOL = re.compile(r"THREAD|WORKER|HTTP|EXECUTOR|TASK|IDLE|MIN(?:IMUM)?(?:
 _OF_ANY_DATABASE = frozenset({"DB", "DATABASE", "SQL", "SQLALCHEMY", "DATASOURCE", "HIKARI", "JDBC", "PG", "TYPEORM"})
 _NOT_A_PREFIX = frozenset({"HOST", "HOSTS", "HOSTNAME", "ADDR", "ADDRESS", "ENDPOINT", "SERVER", "URL", "URI"})
 _PROCESSES = ("WEB_CONCURRENCY", "GUNICORN_WORKERS", "UVICORN_WORKERS", "PUMA_WORKERS")
+_FLAG = re.compile(r"(?:^|\s)(?:--|-D)([\w.-]+)[= ]([0-9]{1,6})(?=\s|$)")
+_KEY = re.compile(r"""^([ \t]*)([A-Za-z][\w.-]*)[ \t]*[:=][ \t]*["']?([^\s"'#]*)""", re.MULTILINE)
+_SETTINGS_FILES = (".properties", ".yaml", ".yml", ".env")
 _FORKING = re.compile(r"\b(?:gunicorn|uvicorn|puma)\b.*?\s(?:--workers[= ]|-w ?)(\d{1,4})\b")
 
 
 @dataclass(frozen=True, slots=True)
 class Pool:
-    """Each of a pod's ``processes`` opens up to ``size`` connections. ``variable`` sets that."""
+    """Each of a pod's ``processes`` opens up to ``size`` connections. ``variable`` is the setting for that."""
 
     workload: Workload
     container: Container
@@ -57,18 +60,37 @@ def _pools_of(workload: Workload, container: Container, hosts: Sequence[tuple[Ho
     found: dict[str, Pool] = {}
 
     def add(host: HostReference, server: Server, variable: str, size: int) -> None:
-        """Two settings for one address are the same pool."""
-        if host.variable not in found or size > found[host.variable].size:
+        """Two settings for one address are the same pool. A size of 0 stands for no bound, or for a default."""
+        if size > (found[host.variable].size if host.variable in found else 0):
             found[host.variable] = Pool(workload, container, server, host, variable, size, processes or 1)
 
     for host, server in hosts:
         for parameter, size in _SIZE_PARAMETER.findall(text_of(container.variables[host.variable])):
             if _is_size(parameter):
                 add(host, server, host.variable, int(size))
-    for name, size in numbers.items():
-        if _is_size(name) and (meant := _meant(name, hosts)):
-            add(*meant, name, size + _overflow(name, numbers))
+    for settings in (numbers, _in_flags(container), _in_files(container)):
+        taken = set[str]() if settings is numbers else set(found)  # a variable or a flag overrides a file
+        for name in (each for each, size in settings.items() if size and _is_size(each)):
+            if (meant := _meant(name, hosts)) and meant[0].variable not in taken:
+                add(*meant, name, settings[name] + _overflow(name, settings))
     return list(found.values())
+
+
+def _in_flags(container: Container) -> dict[str, int]:
+    """Also those for a JVM."""
+    options = (text_of(each) for name, each in container.variables.items() if name.endswith(("_OPTS", "_OPTIONS")))
+    return {name: int(size) for name, size in _FLAG.findall(" ".join((*options, container.command_line)))}
+
+
+def _in_files(container: Container) -> dict[str, int]:
+    """A nested key is named with those above it. One that has several values, as for several profiles, is left out."""
+    found: dict[str, set[str]] = {}
+    for file in (file for path, file in container.files.items() if path.endswith(_SETTINGS_FILES)):
+        above: list[tuple[int, str]] = []
+        for indent, key, value in _KEY.findall(text_of(file)):
+            above = [*(each for each in above if each[0] < len(indent)), (len(indent), key)]
+            found.setdefault(".".join(name for _, name in above), set()).add(value)
+    return {name: int(text) for name, values in found.items() if len(values) == 1 and _is_number(text := min(values))}
 
 
 def _is_number(text: str) -> bool:

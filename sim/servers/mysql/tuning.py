@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.mysql.capacity import has_flag, variable
-from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off
+from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off, with_all_flags
 
 FLUSH = "innodb_flush_log_at_trx_commit"
 _TIMEOUT, _METHOD, _SYNC_BINLOG = "innodb_flush_log_at_timeout", "innodb_flush_method", "sync_binlog"
@@ -13,6 +13,7 @@ REPORTED = (FLUSH, _TIMEOUT, _METHOD, _SYNC_BINLOG, "log_bin", "innodb_doublewri
 
 
 def configured(container: Container, *, logs_by_default: bool) -> SettingValues:
+    container = with_all_flags(container)
     logs = (logs_by_default or has_flag(container, "log_bin")) and not has_flag(container, "(?:skip|disable)_log_bin")
     names = (FLUSH, _TIMEOUT, _METHOD, _SYNC_BINLOG)
     values = {name: value for name in names if (value := text_of(variable(container, name)))}

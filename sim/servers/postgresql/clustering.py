@@ -6,7 +6,7 @@ from sim.servers.clustering import Clustering
 
 CLUSTERING = Clustering(
     follows=(
-        r"\bpg_basebackup\b(?:[^\n]|\\\n)*?\s(?:-h\s*|--host[= ])(\S+)|\bprimary_conninfo\b.*?\bhost=(\S+)"
+        r"\bpg_basebackup\b(?:[^\n]|\\\n)*?(?:\s-h\s*|\s--host |\bhost=)(\S+)|\bprimary_conninfo\b.*?\bhost=(\S+)"
         r"|^(?:POSTGRES(?:QL)?_MASTER|REPMGR_PRIMARY)_HOST=(.*)"
     ),
     manages_itself=r"^REPMGR_|\brepmgrd\b|patroni|pg_autoctl|\bpg_ctl\b.*\bpromote\b|\bpg_promote\b",

@@ -6,13 +6,14 @@ import re
 
 from sim.servers.container import Container, text_of
 from sim.servers.postgresql.capacity import parameter
-from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off
+from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off, with_all_flags
 
 REPORTED = ("fsync", "synchronous_commit", "wal_writer_delay", "full_page_writes", "max_connections")
 """The parameters that are read from the running server, as they apply to the application's user and database."""
 
 
 def _configured(container: Container) -> SettingValues:
+    container = with_all_flags(container)
     values = {name: text_of(parameter(container, name)) for name in ("fsync", "synchronous_commit")}
     if container.is_bitnami:
         values["fsync"] = values["fsync"] or text_of(container.variable("POSTGRESQL_FSYNC"))

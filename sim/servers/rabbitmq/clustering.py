@@ -13,11 +13,11 @@ from sim.servers.container import Container, parse_image, text_of
 from sim.servers.rabbitmq import inspecting
 from sim.servers.rabbitmq.policies import policy_in_force
 
-_HANDLING = re.compile(r"cluster_partition_handling\s*[=,]\s*\{?(\w+)")
+_HANDLING = re.compile(r"cluster_partition_handling\b[\s=,{]*(\w*)")
 _DEFAULT_TYPE = re.compile(r"^\s*default_queue_type\s*=\s*(\w+)", re.MULTILINE)
 _KHEPRI_SINCE = (4, 2)
 """From this version on, a new cluster keeps its metadata by Raft, and heals by itself."""
-_NEEDS_NO_BOOT = re.compile(r"rabbitmq(?:ctl|-diagnostics)(?:\s+-\S+)*\s+(?:ping|status)(?:\s+-\S+)*\s*$")
+_NEEDS_NO_BOOT = re.compile(r"rabbitmq(?:ctl|-diagnostics)\s[^;&|\n]*?(?<!\S)(?:ping|status)(?![\w-])")
 _FORCES_BOOT = re.compile(r"^RABBITMQ_FORCE_BOOT=(?:yes|true)|\bforce_boot\b|\bforce_load\b", re.MULTILINE)
 
 
@@ -34,7 +34,7 @@ def _stays_split(container: Container, text: str) -> str:
         return ""
     if given:
         return inspecting.IGNORES if given[-1] == "ignore" else ""
-    is_all_read = not container.has_unread_settings and container.image.split(":")[0].endswith("rabbitmq")
+    is_all_read = not container.has_unread_settings and parse_image(container.image).name == "rabbitmq"
     return (
         "cluster_partition_handling is not set, which means ignore" if is_all_read and not container.is_bitnami else ""
     )
@@ -47,7 +47,7 @@ def _waits_for_peers(container: Container, text: str) -> bool:
         words = probe.get("exec", {}).get("command") if isinstance(probe.get("exec"), Mapping) else None
         if isinstance(words, list):
             command = " ".join(map(str, words))
-            return bool(re.search(r"rabbitmq|curl|wget", command)) and not _NEEDS_NO_BOOT.search(command)
+            return bool(re.search(r"rabbitmq(?:ctl|-\w+|admin)\s|curl|wget", _NEEDS_NO_BOOT.sub("", command)))
         return not re.search(r"4369|25672|epmd|dist", str(probe.get("tcpSocket")))
 
     probes = (container.spec.get(each) for each in ("readinessProbe", "startupProbe"))

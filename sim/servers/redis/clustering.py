@@ -60,7 +60,10 @@ def _password(container: Container, text: str) -> Value | None:
 
 
 CLUSTERING = Clustering(
-    follows=r"\b(?:replicaof|slaveof)\s+(?!no\s)(\S+)|^(?:REDIS_MASTER|VALKEY_PRIMARY)_HOST=(.*)",
+    follows=(
+        r"""(?<!rename-command )\b(?:replicaof|slaveof)["']?[ \t]+(?!["']?no\b["']?\s)(["']?[\w$]\S*)"""
+        r"|^(?:REDIS_MASTER|VALKEY_PRIMARY)_HOST=(.*)"
+    ),
     manages_itself=r"\b(?:replicaof|slaveof)\s+no\s+one",
     monitors=_monitors,
     monitor_sign=rf"sentinel|\b{SENTINEL_PORT}\b|MASTER_?(?:NAME|SET)=",

@@ -4,27 +4,34 @@ from __future__ import annotations
 
 import re
 
-from sim.servers.container import Container, text_of
-from sim.servers.tuning import MemoryBound, SettingValues, Tuning, Unsynced
+from sim.servers.container import Container, parse_image, text_of
+from sim.servers.tuning import MemoryBound, SettingValues, Tuning, Unsynced, with_all_flags
 
-_SIZE = re.compile(r"(\d+)(?:b?|([kmg])(b?))", re.IGNORECASE)
+_SIZE = re.compile(r"(\d{1,18})(?:b?|([kmg])(b?))", re.IGNORECASE)
 _MAY_SET_MAXMEMORY = re.compile(r"^[^#\n]*max_?memory(?![-_a-z])|(?:^\s*|--)include\s", re.MULTILINE | re.IGNORECASE)
+_OFFICIAL = frozenset({"redis", "library/redis"})
 _ALWAYS = "Set appendfsync to always, or accept this finding if it may lose that much."
 
 
 def _configured(container: Container) -> SettingValues:
-    names = ("appendonly", "appendfsync", "maxmemory", "maxmemory-policy")
+    container, names = with_all_flags(container), ("appendonly", "appendfsync", "maxmemory", "maxmemory-policy")
     values = {name: value for name in names if (value := text_of(container.configured(name)))}
-    variables = (f"{name} {text_of(value)}" for name, value in container.variables.items())
-    text = "\n".join((container.command_line, *map(text_of, container.files.values()), *variables))
+    text = "\n".join((container.command_line, *map(text_of, container.files_in_use.values())))
+    # The official image reads no variable by itself, so a REDIS_MAXMEMORY sets nothing there.
+    if "$" in text or parse_image(container.image).repository.removeprefix("docker.io/") not in _OFFICIAL:
+        text += "".join(f"\n{name} {text_of(value)}" for name, value in container.variables.items())
     if not container.has_unread_settings and not _MAY_SET_MAXMEMORY.search(text):
         values["maxmemory"] = "0"
     return values
 
 
+def _keeps_a_log(settings: SettingValues) -> bool:
+    return settings.get("appendonly", "no").lower() == "yes"
+
+
 def _unsynced(settings: SettingValues) -> list[Unsynced]:
     """Without an append-only file a crash loses writes too, and that has a rule of its own."""
-    if settings.get("appendonly", "no").lower() != "yes":
+    if not _keeps_a_log(settings):
         return []
     match settings.get("appendfsync", "everysec").lower():
         case "everysec":
@@ -48,4 +55,4 @@ def _memory_bound(settings: SettingValues) -> MemoryBound | None:
     return MemoryBound("maxmemory", int(size[1]) * unit_bytes, evicts, fix)
 
 
-TUNING = Tuning(_configured, _unsynced, _memory_bound)
+TUNING = Tuning(_configured, _unsynced, _memory_bound, _keeps_a_log)

@@ -9,7 +9,7 @@ from typing import Any
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
 from sim.checks.verify.live.starts import NETWORK_ERROR
-from sim.checks.verify.live.subjects import Subjects, counted, log_lines
+from sim.checks.verify.live.subjects import Subjects, counted, doubt_of, log_lines
 from sim.checks.verify.live.survives import not_back
 from sim.checks.verify.live.turns import Change
 from sim.checks.verify.predicted.start_order import DEADLOCK, GIVES_UP
@@ -54,8 +54,13 @@ def _workloads(observations: Sequence[Observation], subjects: Subjects) -> Itera
         if subject in awaited and all(subject in reachable(each, waits) for each in awaited):
             names = subjects.names(awaited - {subject})
             message = f"It ran before, but after a cold start it and {names} wait for each other."
-            details["severity"] = Severity.ERROR
-            yield measured(DEADLOCK).failed(subject, message, cause["message"], *log_lines(cause), **details)
+            evidence = (cause["message"], *log_lines(cause))
+            # One that is only slow holds the others back, too.
+            if doubt := next(filter(None, (doubt_of(drills[each].healed.detail) for each in sorted(awaited))), ""):
+                message = f"After a cold start neither it nor {names} became Ready in time."
+                yield measured(DEADLOCK).unknown(subject, message, *evidence, doubt, **details)
+            else:
+                yield measured(DEADLOCK).failed(subject, message, *evidence, **details | {"severity": Severity.ERROR})
         elif awaited:
             message = f"It did not start, but it needs {subjects.names(waits[subject])}, which did not either."
             yield measured(DEADLOCK).unknown(subject, message, **details | _NOT_CHECKED)

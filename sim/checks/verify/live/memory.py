@@ -7,7 +7,15 @@ from collections.abc import Iterator, Sequence
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.settings import Tuned, tuned_servers
 from sim.checks.verify.live.subjects import Subjects, counted
-from sim.checks.verify.predicted.memory import OUTGROWS_LIMIT, compared, mebibytes, memory_limit_bytes, outgrows, to_fix
+from sim.checks.verify.predicted.memory import (
+    OUTGROWS_LIMIT,
+    compared,
+    fate_when_full,
+    mebibytes,
+    memory_limit_bytes,
+    outgrows,
+    to_fix,
+)
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
@@ -47,7 +55,7 @@ def _filled(tuned: Tuned, bound: MemoryBound | None, filled: Observation, invent
 def _unfilled(tuned: Tuned, bound: MemoryBound, limit_bytes: int, inventory: Inventory) -> Result:
     server, having = tuned.server, f"The running server has {compared(bound, limit_bytes)}"
     details = tuned.details | to_fix(server, bound, limit_bytes, inventory)
-    if outgrows(bound, limit_bytes):
-        message = f"{having}: it is OOM-killed once it is full."
+    if fate := fate_when_full(bound, limit_bytes):
+        message = f"{having}: {fate}."
         return _MEASURED.failed(server.workload.id, message, "it was not filled", **details)
     return _MEASURED.passed(server.workload.id, f"{having}.", "it was not filled", **details | Details(mend=""))

@@ -92,11 +92,12 @@ def _by_settings(
 ) -> Iterator[Result]:
     """A cut just after a sync loses nothing, so only safe settings withdraw the prediction."""
     server, subject = tuned.server, tuned.server.workload.id
+    keeps_a_log = server.store.tuning and server.store.tuning.keeps_a_log(tuned.settings)
     if chosen := [each for each in unsynced if found or not each.is_default]:
         message = f"It runs with {named(chosen)}, so a power loss can take acknowledged writes."
         missed = ["this power loss took none"] * bool(found and not found.failures and not found.inconclusive)
         details = tuned.details | to_fix(server, chosen, inventory)
         yield _MEASURED.failed(subject, message, *at_stake(chosen), *missed, **details)
-    elif not unsynced and not server.durability.lost_in_crash and not (found and found.failures):
+    elif not unsynced and keeps_a_log and not server.durability.lost_in_crash and not (found and found.failures):
         details = tuned.details | Details(place=inventory.locate(subject))
         yield _MEASURED.passed(subject, "Its settings have it sync each write.", *tuned.evidence, **details)

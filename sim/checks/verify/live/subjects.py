@@ -75,5 +75,11 @@ def busy_note(detail: Mapping[str, Any]) -> str:
     return f"other processes kept {share:.0%} of this machine's cores busy" if is_busy(share) else ""
 
 
+def doubt_of(cause: Mapping[str, Any]) -> str:
+    """Why a workload that is not Ready for that cause may only be late; empty if it may not."""
+    may_be_slow = busy_note(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy")
+    return str(cause.get("doubt") or (busy_note(cause) if may_be_slow else ""))
+
+
 def log_lines(detail: Mapping[str, Any]) -> list[str]:
     return [f"log: {line.strip()}" for line in str(detail.get("log", "")).splitlines()[-4:] if line.strip()]

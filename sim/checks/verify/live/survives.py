@@ -11,7 +11,7 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import Drill, by_workload, drills_in
 from sim.checks.verify.live.durability import WRITES_LOST, judge_ledger, not_drilled, predicted_loss
 from sim.checks.verify.live.spared import judge_spared, reason_of
-from sim.checks.verify.live.subjects import Subjects, busy_note, is_shared, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, doubt_of, is_shared, log_lines
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
@@ -179,10 +179,8 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
 def not_back(seen: Observation, what: str, details: Details, subjects: Subjects) -> Result:
     subject, cause = seen.target, seen.detail
     message, evidence = f"{what}: {cause['reason']}.", (cause["message"], *log_lines(cause))
-    if cause.get("doubt"):
-        return NO_RETURN.unknown(subject, message, *evidence, cause["doubt"], **details)
-    if busy_note(cause) and (not cause["definite"] or cause["reason"] == "Unhealthy"):
-        return NO_RETURN.unknown(subject, message, *evidence, busy_note(cause), **details)
+    if doubt := doubt_of(cause):
+        return NO_RETURN.unknown(subject, message, *evidence, doubt, **details)
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
         details |= {"severity": Severity.WARNING, "mend": "Keep a node to spare, or set maxUnavailable to 1."}
     elif cause["reason"] == "FailedAttachVolume":

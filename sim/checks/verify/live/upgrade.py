@@ -10,7 +10,7 @@ from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload
-from sim.checks.verify.live.subjects import Subjects, busy_note, counted, log_lines
+from sim.checks.verify.live.subjects import Subjects, busy_note, counted, doubt_of, log_lines
 from sim.checks.verify.live.turns import after_good_baseline, failures_in_words, how_it_failed
 from sim.checks.verify.predicted import upgrade as predicted
 from sim.history import Observation, Outcome, only
@@ -89,8 +89,7 @@ def _rollout(seen: Observation, subjects: Subjects) -> Result:
         return STALLS.passed(subject, how, **details)
     message = f"It starts on an empty cluster, but not over the old side: {cause['reason']}."
     evidence = (cause["message"], *log_lines(cause))
-    may_be_slow = busy_note(cause) if not cause["definite"] or cause["reason"] == "Unhealthy" else ""
-    if doubt := cause["doubt"] or may_be_slow:
+    if doubt := doubt_of(cause):
         return STALLS.unknown(subject, message, *evidence, doubt, **details)
     return STALLS.failed(subject, message, *evidence, **details | _ERROR)
 

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Workload
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.pools import Pool, pools_in
 from sim.manifests.read.values import entries
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.capacity import ConnectionLimit
+from sim.servers.container import text_of
+from sim.servers.tuning import with_all_flags
 from sim.topology.object_id import ObjectId
 
 POOLS_EXCEED_LIMIT = Rule(
@@ -62,7 +65,7 @@ def connection_pool_results(inventory: Inventory) -> Iterator[Result]:
             by_server.setdefault(pool.server.workload.id, []).append(_demand(pool, inventory))
     for demands in by_server.values():
         server = demands[0].pool.server
-        if limit := server.store.connection_limit(server.container):
+        if limit := server.store.connection_limit(with_all_flags(server.container)):
             yield _judged(sorted(demands, key=lambda each: -each.connections), limit, inventory)
 
 
@@ -87,6 +90,12 @@ def _surge(workload: Workload, pods: int, inventory: Inventory) -> int:
     return math.ceil(number * pods / 100) if text.endswith("%") else number
 
 
+def _mentions(server: Server, setting: str) -> bool:
+    """As a script does that runs ALTER SYSTEM or SET PERSIST."""
+    texts = (text_of(each) for each in server.container.files_in_use.values())
+    return any(re.search(rf"^[^#\n]*\b{re.escape(setting)}\b", each, re.MULTILINE | re.IGNORECASE) for each in texts)
+
+
 def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inventory) -> Result:
     pool = demands[0].pool
     server, subject = pool.server, pool.workload.id
@@ -107,12 +116,16 @@ def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inven
     added = f"{' + '.join(each.product for each in demands)} = {total}"
     evidence = [*map(str, demands), *[f"with the surge of a rollout: {in_rollout}"] * (in_rollout > total)]
     accepted = f"{most} that {server.workload.name} accepts ({setting})"
+    if total <= most and any(each.pool.workload.id.kind == "DaemonSet" for each in demands):
+        details |= {"origin": Origin.SIM, "beyond_fidelity": True}
+        message = "a DaemonSet's connections depend on the number of your nodes"
+        return POOLS_EXCEED_LIMIT.unknown(subject, message, f"with one node: {added}, of {accepted}", **details)
     if total <= most:
         return POOLS_EXCEED_LIMIT.passed(
             subject, f"pools open {added} connections, of {accepted}", *evidence, **details
         )
     message = f"pools open up to {added} connections > {accepted}"
-    if limit.is_default and server.container.has_unread_settings:
+    if limit.is_default and (server.has_unread_settings or _mentions(server, limit.setting)):
         details |= {"origin": Origin.SIM, "beyond_fidelity": True}
         return POOLS_EXCEED_LIMIT.unknown(subject, "sim could not read all settings of its server", message, **details)
     details["mend"] = f"Lower {pool.variable}, raise {limit.setting} above {in_rollout}, or put a pooler in between."

@@ -20,8 +20,9 @@ CASCADE = Rule(
     "Liveness probes outlast a dependency's outage",
     "A restart does not bring the dependency back. All replicas go down together, and return after their back-off.",
 )
-# Spring Boot's sum of all health indicators, and paths that are made for readiness.
-_CHECKS_DEPENDENCIES = re.compile(r"/actuator/health/?|.*/(?:ready|readyz|readiness)/?")
+# Spring Boot's sum of all health indicators, and paths that are made for readiness. Its own readiness group has none.
+_CHECKS_DEPENDENCIES = re.compile(r".*/actuator/health/?|(?!.*/actuator/).*/(?:ready|readyz|readiness)/?")
+_OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}]+)?(/[\w/.-]*)")
 
 
 def predict_cascades(inventory: Inventory) -> Iterator[Result]:
@@ -34,6 +35,7 @@ def predict_cascades(inventory: Inventory) -> Iterator[Result]:
     servers, named = {each.workload.id for each in inventory.servers}, None
     for workload, container in probed:
         text, path = probe_text(container, "livenessProbe"), at(container.spec, "livenessProbe", "httpGet", "path")
+        path = path or next(iter(_OWN_URL.findall(text)), "")
         asked, message = named_in(text, workload, container, inventory) if text else set(), ""
         if asked:
             message = f"asks {listed(each.name for each in asked)}"

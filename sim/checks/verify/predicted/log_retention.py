@@ -10,6 +10,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.capacity import DAY_S, KeptLog, size_text
+from sim.servers.tuning import with_all_flags
 
 LOG_FILLS_VOLUME = Rule(
     "log-fills-volume",
@@ -25,9 +26,9 @@ _LIGHT_LOAD_BYTES_PER_S = 2000
 
 def log_retention_results(inventory: Inventory) -> Iterator[Result]:
     for server in inventory.servers:
-        log = server.store.kept_log(server.container)
+        log = server.store.kept_log(with_all_flags(server.container))
         volume = server.container.mount_over(log.path) if log and log.path else server.data
-        if log and volume and volume.size_bytes:
+        if log and volume and volume.size_bytes and server.workload.replicas:
             yield _judged(server, log, volume.size_bytes, inventory)
 
 
@@ -48,7 +49,7 @@ def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventor
         message, evidence = f"its {log.name} outgrows {pvc}: {kept}", needs
     else:
         return LOG_FILLS_VOLUME.passed(subject, f"{needs} of {pvc}", *filter(None, [kept]), **details)
-    if server.container.has_unread_settings:
+    if server.has_unread_settings:
         details |= {"origin": Origin.SIM, "beyond_fidelity": True}
         return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
     details["mend"] = f"{log.fix}, or request a larger PVC."

@@ -20,6 +20,8 @@ OUTGROWS_LIMIT = Rule(
 )
 _LIMIT = ("resources", "limits", "memory")
 _ADVISED_SHARE = 0.6
+_TIGHT_SHARE = 0.9
+"""Above it, the process itself, its buffers and fragmentation rarely fit in the rest."""
 _MIB = 2**20
 
 
@@ -29,8 +31,8 @@ def predict_outgrown_limit(inventory: Inventory) -> Iterator[Result]:
         if tuning is None or not server.known_image or not server.workload.replicas:  # its image may set a bound
             continue
         bound = tuning.memory_bound(tuning.configured(server.container))
-        if bound and outgrows(bound, limit_bytes):
-            message = f"{server.store.title} has {compared(bound, limit_bytes)}: it is OOM-killed once it is full."
+        if bound and (fate := fate_when_full(bound, limit_bytes)):
+            message = f"{server.store.title} has {compared(bound, limit_bytes)}: {fate}."
             yield OUTGROWS_LIMIT.failed(server.workload.id, message, **to_fix(server, bound, limit_bytes, inventory))
 
 
@@ -41,6 +43,14 @@ def memory_limit_bytes(server: Server) -> int:
 
 def outgrows(bound: MemoryBound, limit_bytes: int) -> bool:
     return limit_bytes > 0 and not 0 < bound.size_bytes < limit_bytes
+
+
+def fate_when_full(bound: MemoryBound, limit_bytes: int) -> str:
+    """Empty if its bound leaves room."""
+    if outgrows(bound, limit_bytes):
+        return "it is OOM-killed once it is full"
+    is_tight = 0 < _TIGHT_SHARE * limit_bytes < bound.size_bytes
+    return "with its overhead it is likely to be OOM-killed once it is full" * is_tight
 
 
 def mebibytes(size_bytes: float) -> str:

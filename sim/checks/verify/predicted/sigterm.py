@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.container import Container
+from sim.servers.container import Container, text_of
 
 IGNORES_SIGTERM = Rule(
     "sigterm-ignored",
@@ -21,6 +21,7 @@ IGNORES_SIGTERM = Rule(
 )
 _SHELL = re.compile(r"(?:.*/)?(?:ba|a|da)?sh")
 _RUNS_A_SCRIPT = re.compile(r"-[a-z]*c[a-z]*")
+_SHEBANG = re.compile(r"#![ \t]*\S*/(?:env[ \t]+)?(?:ba|a|da)?sh\b")
 _QUOTED = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\$\([^()]*\)|(?:^|\s)#[^\n]*""")
 _PASSES_IT_ON = re.compile(r"\b(?:exec|trap|source|eval)\b|(?:^|[;\n])\s*\.\s")
 # Most shells replace themselves with the last command of a script, but not with one of these.
@@ -47,9 +48,22 @@ def predict_sigterm(inventory: Inventory) -> Iterator[Result]:
 def _shell_stays(container: Container) -> bool:
     """Without a ``command`` the image's entrypoint comes first, which may be an init process."""
     words = [each.text or "" for each in container.words]
-    flag = next((number for number, word in enumerate(words[:-1]) if _RUNS_A_SCRIPT.fullmatch(word)), None)
-    if not container.spec.get("command") or flag is None or not _SHELL.fullmatch(words[0]):
+    if not container.spec.get("command") or not words:
         return False
-    script = re.sub(r"(\\|&&|\|)[ \t]*\n", r"\1 ", _QUOTED.sub(" ", words[flag + 1]))
+    if not _SHELL.fullmatch(words[0]):
+        return _file_stays(container, words[0], needs_shebang=True)
+    at_script = next((n for n, word in enumerate(words) if n and not word.startswith("-") and word != "pipefail"), 0)
+    if not any(map(_RUNS_A_SCRIPT.fullmatch, words[1:at_script])):
+        return _file_stays(container, words[at_script], needs_shebang=False)
+    if _file_stays(container, words[at_script].strip(), needs_shebang=True):
+        return True
+    script = re.sub(r"(\\|&&|\|)[ \t]*\n", r"\1 ", _QUOTED.sub(" ", words[at_script]))
     commands = [each.strip() for each in re.split(r"[;\n]|&&|\|\||&\s", script) if each.strip()]
     return bool(commands) and not _PASSES_IT_ON.search(script) and bool(_KEEPS_THE_SHELL.fullmatch(commands[-1]))
+
+
+def _file_stays(container: Container, path: str, *, needs_shebang: bool) -> bool:
+    """No shell replaces itself with the last command of a file."""
+    script = text_of(container.files.get(path))
+    is_script = _SHEBANG.match(script) if needs_shebang else script
+    return bool(is_script) and not _PASSES_IT_ON.search(re.sub(r"(?m)^[ \t]*#.*", "", script))

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 
 from sim.checks.verify.live.subjects import listed
 from sim.manifests.discover.containers import at
-from sim.manifests.discover.dependencies import dependencies, named_in, probe_text, reachable
+from sim.manifests.discover.dependencies import dependencies, named_in, probe_text, reachable, with_scripts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
@@ -33,6 +33,7 @@ DEADLOCK = Rule(
 )
 _WAITS = re.compile(r"\b(?:until|while|for|sleep|dockerize)\b|wait|retr(?:y|ies)", re.IGNORECASE)
 _LOOPS = re.compile(r"\b(?:until|while)\b|\bwait-for")
+_LOOP_CONDITION = re.compile(r"\b(?:until|while !)\s[^\n;]*")
 _FEW_RETRIES = 1
 _ARGO = "argocd.argoproj.io/"
 
@@ -95,7 +96,10 @@ def _awaited(workload: Workload, inventory: Inventory) -> set[ObjectId]:
     """A Service's name resolves without any pod, and one that publishes unready pods leads to them all the same."""
     found = set[ObjectId]()
     for container in workload.containers:
-        script = container.command_line if container.init and not container.spec.get("restartPolicy") else ""
+        script = with_scripts(container.command_line, container)
+        if not container.init:  # without a probe it is Ready while it waits
+            is_probed = container.spec.get("readinessProbe") or container.spec.get("startupProbe")
+            script = "\n".join(_LOOP_CONDITION.findall(script)) if is_probed else ""
         waits = script if _LOOPS.search(script) and not re.search(r"nslookup|getent|\bdig\b", script) else ""
         text = " ".join([waits, probe_text(container, "readinessProbe"), probe_text(container, "startupProbe")])
         found |= named_in(text, workload, container, inventory) if text.strip() else set()

@@ -199,8 +199,8 @@ def test_one_slow_stop_among_others_is_doubted_on_a_busy_machine(second: str, bu
     assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [(expected, "web")]
 
 
-def cold(workload: Object, *needs: Object, back: bool) -> list[Observation]:
-    cause: Object = {"reason": "Unhealthy", "message": "Readiness probe failed", "definite": False}
+def cold(workload: Object, *needs: Object, back: bool, **more: object) -> list[Observation]:
+    cause: Object = {"reason": "Unhealthy", "message": "Readiness probe failed", "definite": False, **more}
     history = [
         seen(ops.COLD, workload, first=True, on=list(map(subject, needs))),
         seen(ledger.FAULT, workload, phase="inject"),
@@ -214,6 +214,11 @@ def cold(workload: Object, *needs: Object, back: bool) -> list[Observation]:
 def test_workloads_that_need_each_other_and_stay_down_are_deadlocked(back: bool, expected: str) -> None:
     results = judge_cold_start([*cold(WEB, API, back=back), *cold(API, WEB, back=back)], SHOP)
     assert outcomes(results, "start-up-deadlock") == [(expected, "web"), (expected, "api")]
+
+
+def test_a_slow_start_on_a_busy_machine_is_no_deadlock() -> None:
+    results = judge_cold_start([*cold(WEB, API, back=False), *cold(API, WEB, back=False, outside_share=BUSY)], SHOP)
+    assert outcomes(results, "start-up-deadlock") == [("UNKNOWN", "web"), ("UNKNOWN", "api")]
 
 
 def test_workloads_that_need_each_other_are_not_blamed_while_their_server_is_down() -> None:

@@ -31,6 +31,7 @@ def judged(maxmemory_mib, policy, fill):
         (64, "allkeys-lru", "lived", "PASS"),
         (0, "allkeys-lru", "", "warning"),
         (64, "noeviction", "", "PASS"),
+        (120, "allkeys-lru", "", "warning"),
     ],
 )
 def test_only_a_cache_that_must_get_there_and_was_killed_is_an_error(maxmemory_mib, policy, fill, expected):

@@ -121,3 +121,9 @@ def test_a_kill_that_loses_nothing_is_no_proof_and_withdraws_nothing():
     found = judged(MYSQL, history(MYSQL, ONCE_A_SECOND, drill=kill.DRILL))
     assert outcome(found) == {"writes-lost": "PASS", "unsafe-flush": "warning"}
     assert "says nothing about a power loss" in found["writes-lost"].message
+
+
+@pytest.mark.parametrize(("running", "is_passed"), [("no", False), ("yes", True)])
+def test_a_redis_that_runs_without_the_log_of_its_manifest_is_not_said_to_sync(running, is_passed):
+    before = history(REDIS, {"appendonly": running, "appendfsync": "always"})[:5]
+    assert [each.status for each in judge_power_loss(before, inventory_of(REDIS))] == ["PASS"] * is_passed

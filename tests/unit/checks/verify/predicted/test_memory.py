@@ -21,6 +21,7 @@ def predicted(image="redis:7", **own):
         (["--maxmemory-policy", "allkeys-lru"], "no maxmemory"),
         (["--maxmemory", "0"], "no maxmemory"),
         (["--maxmemory", "256mb"], "maxmemory 256Mi"),
+        (["--maxmemory", "256m"], "maxmemory 244Mi"),
         (["--maxmemory", "2GB"], "maxmemory 2048Mi"),
     ],
 )
@@ -28,14 +29,14 @@ def test_a_bound_that_is_not_below_the_limit_is_a_warning(args, having):
     (found,) = predicted(args=args, **_LIMITED)
     assert f"a memory limit of 256Mi and {having}" in found.message
     assert (found.severity, found.place.file.rpartition("/0/")[2]) == ("warning", "resources/limits/memory")
-    assert "--maxmemory 153mb" in found.mend
+    assert f"--maxmemory {146 if '244' in having else 153}mb" in found.mend
 
 
 @pytest.mark.parametrize(
     "own",
     [
         {},
-        {"args": ["--maxmemory", "256m"], **_LIMITED},
+        {"args": ["--maxmemory", "240m"], **_LIMITED},
         {"args": ["--maxmemory", "$(UNKNOWN)"], **_LIMITED},
         {"args": ["/etc/redis/in-the-image.conf"], **_LIMITED},
         {"image": "bitnami/redis:7", "env": env(REDIS_EXTRA_FLAGS="--maxmemory 100mb"), **_LIMITED},
