@@ -111,7 +111,7 @@ def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory)
         subject
         for subject, seen in by_workload(observations).items()
         for drill in (drills_in(seen) if subject in servers else ())
-        if drill.facts.replaces_pod and drill.was_read
+        if drill.facts.replaces_pod and drill.facts.judges_writes and drill.was_read
         if (found := drill.durability(servers[subject].kind)) and found.numbers.get("lost")
     }
 
