@@ -147,11 +147,15 @@ def _fix(edit: Edit, roots: Sequence[Result]) -> str:
     """Where the edit is known better than any one rule's advice says it."""
     if edit.kind == edits.OPEN_POLICY and roots[0].subject.partition(" ")[0] != "NetworkPolicy":
         return "Remove the rule at that line, or limit it to the pods and ports that need it."
-    if edit.kind != edits.INGRESS_BLOCKED:
+    if edit.kind not in {edits.INGRESS_BLOCKED, edits.EGRESS_BLOCKED}:
         return ""
     namespace, _, name = edit.target.partition("/")
-    ports = (found_in(each.message, r"\bport (\d+(?:, \d+)*)") for each in roots)
-    on_port = next((f" on port {each}" for each in ports if each), "")
+    ports = [found_in(each.message, r"\bport (\d+(?:, \d+)*)") for each in roots if each.rule == roots[0].rule]
+    on_port = f" on port {', '.join(dict.fromkeys(ports))}" * all(ports)
+    if edit.kind == edits.EGRESS_BLOCKED:
+        return (
+            f"Add a NetworkPolicy in namespace {namespace} that allows this egress{on_port}. Its target must admit it."
+        )
     egress = any("egress" in text for each in roots for text in (each.message, *each.evidence))
     fix = f"Add a NetworkPolicy in namespace {namespace} that selects {name} and admits its clients{on_port}."
     return fix + " Allow their egress to it, too." * egress

@@ -239,6 +239,13 @@ def test_a_blocked_servers_fix_names_the_policy_to_add(audited: list[Result]) ->
     assert fix(both).endswith("on port 3306. Allow their egress to it, too.")
 
 
+def test_blocked_egress_has_the_namespace_of_the_clients_in_its_fix() -> None:
+    blocked = documented.BLOCKED.failed(_DB, "port 3306 is shut", "no egress rule allows it in front/deny")
+    assert causes_of(_report(blocked))[0].fix.startswith(
+        "Add a NetworkPolicy in namespace front that allows this egress on port 3306."
+    )
+
+
 def test_advice_that_refers_to_a_log_comes_with_it(audited: list[Result]) -> None:
     assert "log: division by zero" in News(80).text(_report(_crash("log: division by zero")))
     assert "|" not in News(80).text(_report(*audited, _crash('secret "tokens" not found')))

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from sim.checks.verify.live import operations as ops
 from sim.clock import Clock
 from sim.history import History, Observation, Outcome
-from sim.support.redaction import redact
+from sim.manifests.discover.inventory import Inventory
+from sim.report.verify.redaction import Redactor
 
 _FREE_TEXT = frozenset({"message", "evidence", "log"})
 """The details that quote a server or an event. Names stay as they are, even if a password is called the same."""
@@ -18,13 +19,14 @@ _LONGEST_TEXT = 600
 
 @dataclass(frozen=True, slots=True)
 class Recorder:
-    """``part`` is the step or drill that its observations belong to."""
+    """``part`` is the step or drill that its observations belong to. ``secrets`` grow while it runs."""
 
     history: History
     clock: Clock
     origin_s: float
     secrets: Collection[str] = field(repr=False)
     part: str = ""
+    inventories: Sequence[Inventory] = field(default=(), repr=False)
     _redacted: dict[str, str] = field(default_factory=dict, repr=False)
     """A server that is down repeats one message thousands of times."""
 
@@ -47,7 +49,7 @@ class Recorder:
         for key in _FREE_TEXT.intersection(detail):
             text = detail[key]
             if text not in self._redacted:
-                self._redacted[text] = redact(text, self.secrets)[-_LONGEST_TEXT:]
+                self._redacted[text] = Redactor.of(self.inventories, self.secrets).text(text)[-_LONGEST_TEXT:]
             detail[key] = self._redacted[text]
         self.history.append(Observation(now_s - self.origin_s, self.part, actor, op, target, outcome, detail))
 

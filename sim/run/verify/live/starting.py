@@ -57,7 +57,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         view = View(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
-        recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS)
+        recorder = Recorder(history, clock, clock.now_s(), context.secrets, ops.STARTS, [context.inventory])
         relay = undo.enter_context(relay_in(cluster))
         platform = Deployed(cluster, relay, view, recorder, context.inventory, {}, context.say, context.notes.append)
         places = Places(context.inventory.locator)
