@@ -48,7 +48,9 @@ def recreate(found: Finding) -> Change:
 
 
 def release_volume(found: Finding) -> Change | None:
-    return recreate(found) if "FailedAttachVolume" in found.result.message else None
+    """A driver without an attach step refuses the second node only when it mounts, as FailedMount."""
+    said = " ".join((found.result.message, *found.result.evidence))
+    return recreate(found) if "FailedAttachVolume" in said or "Multi-Attach" in said else None
 
 
 def allow_eviction(found: Finding) -> Change:

@@ -266,6 +266,18 @@ def test_what_only_a_drill_finds_is_fixed_in_the_container(monkeypatch):
     assert _states(_fix(only="5")) == {("liveness-cascades", "proved"), ("requests-dropped", "proved")}
 
 
+@pytest.mark.parametrize(("event", "states"), [("Multi-Attach error", ["proved"]), ("secret not found", [])])
+def test_a_rollout_that_waits_for_its_own_volume_gets_recreate(monkeypatch, event, states):
+    def step(context):
+        if any(data["spec"].get("strategy") for _, data in context.inventory.of("Deployment")):
+            return [NO_RETURN.passed("Deployment web", "It had all its pods again.")]
+        return [NO_RETURN.failed("Deployment web", "It does not finish: FailedMount.", event, aspect="rollout")]
+
+    monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
+    _write({"k8s/web.yaml": deployment("web", None, "web:1", 1)})
+    assert [each.state for each in _fix(only="5").fixes] == states
+
+
 def test_no_evidence_proves_nothing(monkeypatch):
     report, _ = _drilled(monkeypatch, lambda _: [])
     assert {each.state for each in report.fixes} == {"not drilled"}
