@@ -98,7 +98,7 @@ def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
     losses = [each.numbers for each in results if {"lost", "acknowledged"} <= each.numbers.keys()]
     if len(losses) > 1:
         lost, written = (sum(each[key] for each in losses) for key in ("lost", "acknowledged"))
-        what = found_in(first.message, r"acknowledged (\w+) were lost") or "writes"
+        what = found_in(first.message, r"\d (?:acknowledged )?(\w+) (?:were lost|acknowledged and)") or "writes"
         drills = ", ".join(dict.fromkeys(each.aspect for each in results if each.aspect))
         return f"{lost:.0f} of {written:.0f} acknowledged {what} were lost{f' ({drills})' * bool(drills)}."
     subject = f"{short_name(first.subject)}: " * bool(with_subject and first.subject)

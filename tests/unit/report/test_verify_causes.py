@@ -172,9 +172,10 @@ def test_lost_rows_rank_before_other_measurements_of_their_severity() -> None:
 
 
 def test_a_proof_without_losses_is_added_up_too() -> None:
-    kept = [WRITES_LOST.passed(each, "Kept.", aspect="kill", numbers={"lost": 0, "acknowledged": 9}) for each in "ab"]
-    assert summary_of(Alike(kept)) == "0 of 18 acknowledged writes were lost (kill)."
-    assert summary_of(Alike(kept[:1])) == "a: Kept."
+    said = "9 rows acknowledged and 0 lost."
+    kept = [WRITES_LOST.passed(each, said, aspect="kill", numbers={"lost": 0, "acknowledged": 9}) for each in "ab"]
+    assert summary_of(Alike(kept)) == "0 of 18 acknowledged rows were lost (kill)."
+    assert summary_of(Alike(kept[:1])) == f"a: {said}"
 
 
 def test_the_tables_name_only_rules_that_exist() -> None:
