@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from sim.checks.judging import exit_code
-from sim.cli.verify import print_report
+from sim.cli.verify_output import print_report
 from sim.errors import EXIT_INTERRUPTED
 from sim.report.printable import one_line
 from sim.report.verify.document import render_json, stored_steps
