@@ -68,7 +68,8 @@ def _had_a_pod_left(turn: Turn, subject: str) -> bool:
 def _is_its_own_doing(turn: Turn, subject: str, needs: Collection[str], subjects: Subjects) -> bool:
     """Downtime, its own or that of something that it needs, has other rules."""
     others = (each for each in turn.hit if each != subject and each in needs)
-    if any(each in subjects.servers or not _had_a_pod_left(turn, each) for each in others):
+    by_pod = {str(one.id) for each in subjects.inventory.services if each.selects_one_pod for one in each.workloads}
+    if any(each in subjects.servers or each in by_pod or not _had_a_pod_left(turn, each) for each in others):
         return False
     return _had_a_pod_left(turn, subject) and not turn.changes(subject, Change.RESTARTED, Change.UNREADY)
 

@@ -55,7 +55,10 @@ def _read(platform: Deployed, server: Server, queues: Queues) -> Sequence[Queue]
         answer = http_get(endpoint, path, auth=(text_of(account.user), text_of(account.password)), timeout_s=_API_S)
         if answer.status != HTTPStatus.OK:
             raise Refused(f"Its management API answered {answer.status}.", str(answer.status))
-        return answer.json()
+        try:
+            return answer.json()
+        except ValueError:
+            raise Unreachable("Its management API did not answer with JSON.") from None
 
     return queues.by_api(get)
 

@@ -86,6 +86,16 @@ def test_only_what_the_replacement_of_a_pod_cost_is_a_dropped_request(
     assert outcomes(judge_dropped(history, SHOP), "requests-dropped") == [(expected, "web")] * bool(expected)
 
 
+@pytest.mark.parametrize(("pod_name", "expected"), [("api-0", []), ("", [("error", "web")])])
+def test_the_client_of_a_single_pod_is_not_blamed_while_that_is_replaced(pod_name: str, expected: list[Any]) -> None:
+    api, to_api = API | {"kind": "StatefulSet"}, service("api", 80)
+    if pod_name:
+        to_api["spec"]["selector"] = {"statefulset.kubernetes.io/pod-name": pod_name}
+    needs = seen(ops.DEPENDS, WEB, on=[subject(api)]), seen(ops.SAMPLE, api, at_s=6, left=1)
+    history = turn(_ENDING, request(9.8, "cut"), *needs, hit=(WEB, api))
+    assert outcomes(judge_dropped(history, inventory_of(WEB, api, SERVICE, to_api)), "requests-dropped") == expected
+
+
 def test_dropped_requests_are_counted_for_each_drill() -> None:
     (found,) = judge_dropped(turn(_ENDING, request(9.8, "cut"), request(10.2, "refused")), SHOP)
     assert "dropped 2 requests" in found.message
