@@ -80,7 +80,9 @@ def _of_pod(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
     containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
     if not status.get("podIP"):  # a pod gets its address once it has its volumes
         for event in (each for each in warnings if each["reason"] in _OF_VOLUMES):
-            yield Cause(event["reason"], event["message"], math.inf, name)
+            # A CSI driver without an attach step reports that while it mounts.
+            reason = "FailedAttachVolume" if "Multi-Attach" in event["message"] else event["reason"]
+            yield Cause(reason, event["message"], math.inf, name)
     probe = next((each["message"] for each in warnings if each["reason"] == "Unhealthy"), "")
     for container in containers:
         if not container["ready"]:

@@ -150,6 +150,14 @@ def test_a_container_that_runs_again_after_one_kill_is_in_no_crash_loop(restarts
     assert cause_of({}, [running], []).reason == reason
 
 
+@pytest.mark.parametrize(
+    ("message", "reason"), [("Multi-Attach error", "FailedAttachVolume"), ("secret not found", "FailedMount")]
+)
+def test_a_volume_in_use_on_another_node_is_no_missing_secret(message: str, reason: str) -> None:
+    events = [{"involvedObject": {"uid": "u"}, "reason": "FailedMount", "message": message}]
+    assert cause_of({}, [pod({"waiting": {}})], events).reason == reason
+
+
 def test_a_volume_is_a_cause_only_while_the_pod_still_waits_and_no_other_ends() -> None:
     events = [{"involvedObject": {"uid": "u"}, "reason": "FailedAttachVolume", "message": "Multi-Attach"}]
     ending = {"metadata": {"name": "web-0", "uid": "v", "deletionTimestamp": "now"}, "status": {}}
