@@ -33,7 +33,7 @@ def _cache_memory(container: Container, size_bytes: int) -> list[Correction]:
 
 
 CORRECTIONS: Corrections = {
-    Concern.FLUSH: lambda _container, _amount: [_set("appendfsync", "always")],
+    Concern.FLUSH: lambda _container, _amount: [_set("appendfsync", "always", "Each write waits for the disk.")],
     Concern.CRASH: lambda _container, _amount: [_set("appendonly", "yes", _STARTS_EMPTY)],
     Concern.MEMORY: _memory,
     Concern.CACHE_MEMORY: _cache_memory,

@@ -20,6 +20,11 @@ _Field = tuple[ObjectId, FieldPath]
 
 
 def sync_writes(found: Finding) -> Change:
+    """A server's default trades a short window for speed, and giving that up is its owner's decision."""
+    tuning = found.server.store.tuning
+    unsynced = tuning.unsynced(tuning.configured(found.server.container)) if tuning else ()
+    if unsynced and all(each.is_default for each in unsynced):
+        raise NoPatchError(found.result.mend)
     return corrected(found, found.server, Concern.FLUSH, "sync each write before it acknowledges it")
 
 

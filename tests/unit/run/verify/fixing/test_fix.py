@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from sim.checks.verify.live.dropped import DROPPED
 from sim.checks.verify.live.durability import WRITES_LOST
 from sim.checks.verify.live.survives import DRAINED, INTERRUPTED, NO_RETURN
+from sim.checks.verify.predicted.flush import UNSAFE_FLUSH
 from sim.checks.verify.predicted.liveness import CASCADE
 from sim.cli.verify import verify_manifests
 from sim.report.verify.terminal import View
@@ -276,6 +277,20 @@ def test_a_rollout_that_waits_for_its_own_volume_gets_recreate(monkeypatch, even
     monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
     _write({"k8s/web.yaml": deployment("web", None, "web:1", 1)})
     assert [each.state for each in _fix(only="5").fixes] == states
+
+
+@pytest.mark.parametrize(("arguments", "state"), [([], "advice"), (["--appendfsync", "no"], "proved")])
+def test_a_servers_default_window_is_left_to_its_owner(monkeypatch, arguments, state):
+    """Only a PVC brings it to light, so a patch for it would be the second one."""
+
+    def step(context):
+        is_synced = "always" in context.inventory.workloads[0].containers[0].command_line
+        rule = measured(UNSAFE_FLUSH)
+        return [(rule.passed if is_synced else rule.failed)("Deployment cache", "Keys.", mend="Sync always.")]
+
+    monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
+    _write({"k8s/a.yaml": deployment("cache", None, "redis:7", 1, args=["--appendonly", "yes", *arguments])})
+    assert _states(_fix(only="5")) == {("unsafe-flush", state)}
 
 
 def test_no_evidence_proves_nothing(monkeypatch):
