@@ -114,13 +114,14 @@ def _needed_s(platform: Deployed, client: Workload) -> dict[str, float]:
         datetime.fromisoformat(at_s) for each in states if (at_s := each["state"].get("running", {}).get("startedAt"))
     ]
     age_s = time.time() - max(starts).timestamp() if starts else 0.0
-    return {
-        each.name: round(
-            tolerated_s(each, _LIVENESS) + max(0, probe_number(each, _LIVENESS, "initialDelaySeconds") - age_s), 1
-        )
-        for each in client.containers
-        if may_ask_others(each) and platform.provided.get(client.id, {}).get(each.name)
-    }
+
+    def needed_s(container: Container) -> float:
+        """One that only connects to its own port is watched too, but no fault is held longer for it."""
+        delay_s = max(0, probe_number(container, _LIVENESS, "initialDelaySeconds") - age_s)
+        return round(tolerated_s(container, _LIVENESS) + delay_s, 1) if may_ask_others(container) else 0.0
+
+    runs = platform.provided.get(client.id, {})
+    return {each.name: needed_s(each) for each in client.containers if each.spec.get(_LIVENESS) and runs.get(each.name)}
 
 
 @contextmanager
