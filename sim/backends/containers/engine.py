@@ -48,12 +48,6 @@ class Address:
         """Whether the engine is on another machine, whose loopback is not ours."""
         return self.socket is None and urlsplit(self.url).hostname not in _THIS_MACHINE
 
-    @property
-    def environment(self) -> dict[str, str]:
-        """The variables that lead another library to this engine."""
-        tls = {"DOCKER_TLS_VERIFY": "1", "DOCKER_CERT_PATH": str(self.certificates)} if self.certificates else {}
-        return {"DOCKER_HOST": self.url, **tls}
-
 
 _ADDRESSES: WeakKeyDictionary[docker.DockerClient, Address] = WeakKeyDictionary()
 
@@ -151,19 +145,12 @@ def _exists(socket: Path) -> bool:
 
 
 def _open(address: Address, timeout_s: int) -> docker.DockerClient:
-    import docker  # noqa: PLC0415 - an import of 0.2 s; only who needs an engine pays it
-    from docker.errors import DockerException  # noqa: PLC0415
-    from docker.tls import TLSConfig  # noqa: PLC0415
+    from docker.errors import DockerException  # noqa: PLC0415 - an import of 0.2 s; only who needs an engine pays it
+
+    from sim.backends.containers.engine_client import EngineClient  # noqa: PLC0415
 
     try:
-        tls: TLSConfig | bool = False
-        if address.certificates is not None:
-            folder = address.certificates
-            pair = (str(folder / "cert.pem"), str(folder / "key.pem"))
-            tls = TLSConfig(client_cert=pair, ca_cert=str(folder / "ca.pem"), verify=True)
-        client = docker.DockerClient(
-            base_url=address.url, version="auto", timeout=_PROBE_TIMEOUT_S, tls=tls, use_ssh_client=True
-        )
+        client = EngineClient(address.url, address.certificates, "auto", _PROBE_TIMEOUT_S)
         client.ping()
     except (DockerException, OSError, ValueError) as error:
         raise RigError(f"No engine at {address.url}.", evidence=_plain(error)) from error

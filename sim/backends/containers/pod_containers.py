@@ -1,7 +1,4 @@
-"""Defines a pod's two containers. The pause container owns the address and the DNS name; the other one runs the server.
-
-Built on Testcontainers. Its reaper is off: sim's own watchdog does that work and needs no image.
-"""
+"""Defines a pod's two containers. The pause container owns the address and DNS name; the other runs the server."""
 
 from __future__ import annotations
 
@@ -11,11 +8,9 @@ from pathlib import PurePosixPath
 from typing import Any
 
 import docker
-from testcontainers.core.config import testcontainers_config
-from testcontainers.core.container import DockerContainer
 
 from sim.backends.containers import cgroups, labels
-from sim.backends.containers.engine import address_of
+from sim.backends.containers.local_container import DockerContainer, container_of
 from sim.backends.containers.state import state_root
 from sim.backends.containers.ulimits import ulimits
 from sim.services.alert_sink import restarts
@@ -46,20 +41,14 @@ class PodContainers:
     def __init__(self, client: docker.DockerClient, settings: PodSettings) -> None:
         self._client = client
         self._settings = settings
-        # Testcontainers opens a client for each container. Without a fixed version each client negotiates one, which
-        # makes the engine run two programs.
-        self._client_options: dict[str, Any] = {"version": client.api.api_version}
-        if address := address_of(client):
-            self._client_options["environment"] = address.environment  # it knows fewer places of a socket than we do
-        testcontainers_config.ryuk_disabled = True
 
     def pause(self, plan: Plan, server: ServerSpec) -> DockerContainer:
         """The pause container: on the plan's network, with the server's address and DNS names."""
         network = labels.network_name(self._settings.stack_id)
         endpoint = self._client.api.create_endpoint_config(ipv4_address=server.address, aliases=list(server.aliases))
-        container = DockerContainer(
+        container = container_of(
+            self._client,
             plan.pause_image.reference,
-            docker_client_kw=self._client_options,
             name=labels.pause_name(self._settings.stack_id, server.name),
         )
         # None lets the engine pick a free port on loopback; Testcontainers' type hint allows only numbers.
@@ -88,9 +77,9 @@ class PodContainers:
         Its files and environment contain the stack's secrets. ``further``: more options for the engine.
         """
         name = labels.container_name(self._settings.stack_id, server.name)
-        container = DockerContainer(
+        container = container_of(
+            self._client,
             server.image.reference,
-            docker_client_kw=self._client_options,
             name=name if role == labels.ROLE_SERVER else f"{name}.{role}",
             env={key: self._filled(value) for key, value in server.environment.items()},
         )

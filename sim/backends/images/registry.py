@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -10,13 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from docker.auth import encode_header, load_config
-from docker.credentials.errors import StoreError
+from docker.auth import AuthConfig, encode_header, load_config
 from docker.errors import APIError, DockerException
 from docker.utils import parse_repository_tag
 from docker.utils.json_stream import json_stream
 from requests.exceptions import RequestException
 
+from sim.backends.containers.engine_client import UNREADABLE_LOGIN
 from sim.backends.images.events import error_in
 from sim.backends.images.offline import is_offline
 from sim.backends.images.reference import registry_of
@@ -124,6 +125,26 @@ class Registries:
 
         The engine names an image only when all of it has arrived, and drops a download when its client hangs up.
         """
+        return self._from_hub_mirror(reference) or self._pull(reference)
+
+    def _from_hub_mirror(self, reference: str) -> str:
+        """Empty unless Testcontainers' mirror of Docker Hub has the image. A digest cannot be given another name."""
+        prefix = os.environ.get("TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX", "")
+        if not prefix or "@" in reference or registry_of(reference) != "docker.io":
+            return ""
+        mirrored = prefix + reference.removeprefix("docker.io/")
+        try:
+            found = self._pull(mirrored)
+            self.client.api.tag(found, *parse_repository_tag(reference))
+        except (ImageUnavailableError, DockerException, RequestException) as error:
+            if self.stop.is_set():
+                raise ImageUnavailableError("interrupted") from None
+            if not getattr(error, "told", False):
+                self.say(f"{mirrored} (TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX): {getattr(error, 'reason', 'not tagged')}")
+            return ""
+        return found
+
+    def _pull(self, reference: str) -> str:
         self._require(reference)
         login = self._login(reference)
         self.say(f"pulling {reference}")
@@ -176,11 +197,17 @@ class Registries:
             raise ImageUnavailableError(f"registry {reason}", told=True, next_step=next_step)
 
     def _login(self, reference: str) -> Mapping[str, Any]:
-        """What ``docker login`` stored for this registry; empty for nothing, and when it cannot be read."""
+        """From ``DOCKER_AUTH_CONFIG``, else what ``docker login`` stored; empty for none that can be read."""
         host = registry_of(reference)
         try:
+            given = json.loads(os.environ.get("DOCKER_AUTH_CONFIG") or "{}")
+            if given and (login := AuthConfig.load_config(None, given).resolve_authconfig(host)):
+                return dict(login)
+        except UNREADABLE_LOGIN:
+            self.say(f"the login for {host} cannot be read from DOCKER_AUTH_CONFIG: going on without")
+        try:
             return load_config().resolve_authconfig(host) or {}
-        except (DockerException, StoreError, OSError, ValueError):
+        except UNREADABLE_LOGIN:
             # A configuration that names a missing helper is common, and public images need no login.
             self.say(f"the login for {host} cannot be read (see credsStore in Docker's config.json): going on without")
             return {}
