@@ -2,3 +2,6 @@
 
 Nothing is imported here: pytest loads this package in every test run of an environment that has sim installed.
 """
+
+before_tests: list[tuple[str, dict[str, str]]] = []
+"""The interpreter and the environment of each pytest session in this process, before its first test."""

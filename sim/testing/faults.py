@@ -1,25 +1,28 @@
-"""Faults for a test: active from the call until ``heal``, the end of a ``with`` block or the end of the test."""
+"""Faults for a test: active from the call until ``heal``, the end of a ``with`` block or the end of the test.
+
+A test's process imports this module, so what only its agent needs is imported where it is used.
+"""
+# ruff: noqa: PLC0415
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager
 from types import TracebackType
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
-from sim.actions.faults.by_hand import context_on
-from sim.actions.faults.fault import Handle
-from sim.actions.faults.table import FaultRequest, kind_of, make_fault
-from sim.backends.containers.stack import LiveStack
-from sim.checks.operations import FAULT
-from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
-from sim.topology.model import Topology
+
+if TYPE_CHECKING:
+    from sim.backends.containers.stack import LiveStack
+    from sim.testing.link import Link
+    from sim.topology.model import Topology
 
 
 class ActiveFault:
     """An active fault; a ``with`` block heals it at its end."""
 
-    def __init__(self, handle: Handle, name: str, targets: tuple[str, ...]) -> None:
-        self._handle: Handle | None = handle
+    def __init__(self, handle: AbstractContextManager[object], name: str, targets: tuple[str, ...]) -> None:
+        self._handle: AbstractContextManager[object] | None = handle
         self.name = name
         self.targets = targets
 
@@ -67,6 +70,11 @@ class Faults:
 
     def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
         """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
+        from sim.actions.faults.by_hand import context_on
+        from sim.actions.faults.table import FaultRequest, kind_of, make_fault
+        from sim.checks.operations import FAULT
+        from sim.clock import SystemClock
+
         if not kind_of(name).stays:
             raise BadInput(f"{name} ends by itself.", next_step="one that stays active, such as kill or pause")
         if not targets:
@@ -102,3 +110,29 @@ class Faults:
 
     def _ready(self, server: str) -> bool:
         return self._stack.probe(self._stack.plan.server(server))() is None
+
+
+class LinkedFaults(Faults):
+    """What a test gets: its agent injects and heals."""
+
+    def __init__(self, link: Link, stack_id: str) -> None:
+        self._link = link
+        self._stack_id = stack_id
+
+    def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
+        """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
+        key, servers = self._link.call("inject", self._stack_id, name, targets, tuple(against), options)
+        return ActiveFault(_Healing(self._link, key), name, servers)
+
+    def heal_all(self) -> None:
+        """End every fault that is still active, the latest first."""
+        self._link.clean_up("heal_all")
+
+
+class _Healing(AbstractContextManager[object]):
+    def __init__(self, link: Link, key: str) -> None:
+        self._link = link
+        self._key = key
+
+    def __exit__(self, *_: object) -> None:
+        self._link.clean_up("heal", self._key)

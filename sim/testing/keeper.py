@@ -70,12 +70,12 @@ def _exit_on_signal(_signal: int, _frame: object) -> None:
 
 def _run_stack(folder: Path) -> TextIO:
     from sim.errors import SimError  # noqa: PLC0415 - the signals are handled before anything slow is loaded
-    from sim.testing.platform import platform  # noqa: PLC0415
+    from sim.testing.starting import started  # noqa: PLC0415
 
     wanted = load(folder)
     topology = wanted.topology or None
     try:
-        with platform(wanted.services, topology=topology, broker_cluster=wanted.broker_cluster) as found:
+        with started(wanted.services, topology=topology, broker_cluster=wanted.broker_cluster) as found:
             write(folder / RESULT, {"stack": found.name})
             return _until_unused(folder)
     except SimError as error:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any, NamedTuple
 
 from sim.backends.preparing import StackOptions, check_names, read_topology_file
 from sim.errors import BadInput
@@ -15,13 +15,11 @@ USAGE = 'mark the test: @pytest.mark.sim("orders")'
 _OPTIONS = frozenset({"broker_cluster"})
 
 
-class Mark(Protocol):
+class Mark(NamedTuple):
     """The parts of a pytest mark that are used here."""
 
-    @property
-    def args(self) -> tuple[Any, ...]: ...
-    @property
-    def kwargs(self) -> Any: ...
+    args: tuple[Any, ...]
+    kwargs: Mapping[str, Any]
 
 
 def names_of(mark: Mark | None, topology: Path | None) -> tuple[str, ...]:

@@ -1,27 +1,30 @@
-"""``sim.platform``: documented servers in a ``with`` block, and how a program connects to them."""
+"""``sim.platform``: documented servers in a ``with`` block, and how a program connects to them.
+
+A test's process imports this module, so what only its agent needs is imported where it is used.
+"""
+# ruff: noqa: PLC0415
 
 from __future__ import annotations
 
 import functools
+import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import LiveStack
-from sim.backends.containers.startup import Phase
-from sim.backends.preparing import Say, StackOptions, TopologyFile, check_names, planner, prepare, read_topology_file
 from sim.errors import BadInput
-from sim.servers.planning.connections import server_called, server_variables, service_variables
 from sim.services.contract.queues import events_queue, requests_queue
 from sim.testing import accounts
-from sim.testing.faults import Faults
-from sim.testing.resetting import reset_contents
-from sim.topology.load import parse_topology
-from sim.topology.plan.model import Plan, ServerKind
-from sim.topology.programs import programs
+from sim.testing.faults import Faults, LinkedFaults
+from sim.testing.link import Link, outside_of_tests
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from sim.backends.containers.stack import LiveStack
+    from sim.backends.preparing import Say
+    from sim.topology.plan.model import Plan, ServerKind
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +78,8 @@ class Platform:
     """A running stack. Everything here is stable API; ``sim.platform`` makes one."""
 
     def __init__(self, stack: LiveStack) -> None:
+        from sim.topology.load import parse_topology
+
         self._stack = stack
         self._topology = parse_topology(stack.saved.topology, "the stack's topology")
         self.faults = Faults(stack, self._topology)
@@ -93,6 +98,9 @@ class Platform:
 
     def service(self, name: str) -> Service:
         """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
+        from sim.servers.planning.connections import server_called, service_variables
+        from sim.topology.programs import programs
+
         spec = server_called(name, self._whole_plan)
         if spec.kind not in {"service", "gateway"}:
             raise BadInput(f"{name} is a server, not a service.", next_step="platform.mysql(), .rabbitmq() or .redis()")
@@ -129,12 +137,16 @@ class Platform:
 
         Raises RigError when something is left.
         """
+        from sim.testing.resetting import reset_contents
+
         self.faults.heal_all()
         reset_contents(self._stack)
 
     @functools.cached_property
     def _whole_plan(self) -> Plan:
         """With the services that this stack leaves to the user."""
+        from sim.backends.preparing import StackOptions, TopologyFile, planner
+
         wanted = StackOptions(environment=self._stack.plan.environment, one_broker_node=self._has_one_node)
         return planner(TopologyFile(self._stack.saved.topology, self._topology), wanted, {})(self._stack.plan.subnet)
 
@@ -143,6 +155,8 @@ class Platform:
         return len(self._stack.plan.of_kind("rabbitmq")) == 1
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
+        from sim.servers.planning.connections import server_variables
+
         found = self._stack.plan.of_kind(kind)
         if not found:
             raise BadInput(f"This stack has no {kind}.", next_step=f"add {kind!r} to what it is started for")
@@ -150,6 +164,44 @@ class Platform:
 
     def _published(self, server: str, port: int) -> int:
         return self._stack.engine.endpoints(server)[port].port
+
+
+class LinkedPlatform(Platform):
+    """What a test gets: its agent has the stack, and does the work."""
+
+    def __init__(self, link: Link, name: str, servers: tuple[str, ...]) -> None:
+        self._link = link
+        self._name = name
+        self._servers = servers
+        self._answers: dict[tuple[str, str], Any] = {}
+        self.faults = LinkedFaults(link, name)
+
+    @property
+    def name(self) -> str:
+        """For the command line: ``sim status --stack NAME``."""
+        return self._name
+
+    @property
+    def servers(self) -> tuple[str, ...]:
+        return self._servers
+
+    def service(self, name: str) -> Service:
+        """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
+        return Service(*self._look_up("service", name))
+
+    def reset(self) -> None:
+        """Heal all faults; put data, messages and definitions back. Raises RigError when something is left."""
+        self._link.call("reset", self._name)
+
+    def _operator(self, kind: ServerKind) -> Mapping[str, str]:
+        variables: Mapping[str, str] = self._look_up("operator", kind)
+        return variables
+
+    def _look_up(self, operation: str, name: str) -> Any:
+        """The last answer serves where no agent runs: in a forked child, and after the ``with`` block."""
+        if self._link.running or (operation, name) not in self._answers:
+            self._answers[operation, name] = self._link.call(operation, self._name, name)
+        return self._answers[operation, name]
 
 
 @contextmanager
@@ -170,31 +222,11 @@ def platform(
     """
     if isinstance(only, str):
         raise BadInput(f"only={only!r} is one name.", next_step=f"only=[{only!r}]")
-    path = Path(topology) if topology is not None else None
-    part = bool(only)
-    wanted = StackOptions(
-        path,
-        only=tuple(only),
-        enforce_policies=not part,  # the tested program is outside the pod network, where no policy applies to it
-        backing=part and not services,
-        one_broker_node=part and not broker_cluster,
-    )
-    document = read_topology_file(path)
-    planned = check_names(document, wanted)
-    client = connect()
-    order = prepare(client, document, wanted, say or _quiet, planned)
-    with start_stack(client, order, _NoProgress()) as stack:
-        opened = Platform(stack)
-        try:
-            yield opened
-        finally:
-            opened.faults.heal_all()
-
-
-def _quiet(_message: str) -> None:
-    """Discards the message: a library is silent by default."""
-
-
-class _NoProgress:
-    def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
-        """Discards the event."""
+    link = outside_of_tests(os.environ)
+    try:
+        path = None if topology is None else str(topology)
+        yield LinkedPlatform(
+            link, *link.call("start", tuple(only), path, bool(services), bool(broker_cluster), say=say)
+        )
+    finally:
+        link.close()

@@ -1,24 +1,27 @@
 """The pytest plug-in: ``sim_service``, ``sim_platform`` and ``sim_faults``, for tests marked ``sim``.
 
-pytest imports this file in every test run where sim is installed, so everything else is imported by the first test that
-uses a fixture.
+pytest imports this file in every test run where sim is installed, so everything else is imported only when a test has
+the mark. The work is done by the agent (:mod:`.agent`), out of reach of what tests patch.
 """
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
+from sim.testing import before_tests
+
 if TYPE_CHECKING:
-    from sim.errors import SimError
     from sim.testing.faults import Faults
     from sim.testing.platform import Platform, Service
-    from sim.testing.shared import SharedStack
+    from sim.testing.turns import Turns
 
 _MARK = "sim"
+_TURNS: dict[pytest.Session, Turns] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -40,35 +43,34 @@ def pytest_configure(config: pytest.Config) -> None:
     )
 
 
-@pytest.fixture(scope="session")
-def _sim_shared(request: pytest.FixtureRequest) -> Iterator[SharedStack]:
-    """One stack with what all marked tests of the session need."""
-    from sim.errors import SimError  # noqa: PLC0415 - see above
-    from sim.testing.marks import request_for  # noqa: PLC0415
-    from sim.testing.shared import join  # noqa: PLC0415
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Ini files and conftest.py have set their variables by now, and no test or fixture has run."""
+    before_tests.append((sys.executable, dict(os.environ)))
+    session.config.add_cleanup(before_tests.pop)  # type: ignore[arg-type]
+    if any(item.get_closest_marker(_MARK) for item in session.items):
+        _turns(session)
 
-    marks = [mark for item in request.session.items for mark in item.iter_markers(_MARK)]
-    try:
-        shared = join(request_for(marks, _topology(request.config), request.config.getoption("--sim-keep")))
-    except SimError as error:
-        raise _failure(error) from None
-    yield shared
-    shared.leave()
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
+    """pytest-forked runs a test in a child. Its parent has to hold the stack, or each test would start a new one."""
+    forked = item.config.getoption("forked", default=False) or item.get_closest_marker("forked")
+    if forked and item.get_closest_marker(_MARK) and "sim_platform" in getattr(item, "fixturenames", ()):
+        _turns(item.session).hold(item)
+    yield
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    if turns := _TURNS.pop(session, None):
+        turns.close()
 
 
 @pytest.fixture
 def sim_platform(request: pytest.FixtureRequest) -> Iterator[Platform]:
     """The servers that the test's ``sim`` mark asks for, reset to their initial state and locked for this test."""
-    from sim.errors import SimError  # noqa: PLC0415
-    from sim.testing.marks import names_of  # noqa: PLC0415
-
-    try:
-        names_of(request.node.get_closest_marker(_MARK), _topology(request.config))
-        shared: SharedStack = request.getfixturevalue("_sim_shared")
-        with shared.exclusive_use() as platform:
-            yield platform
-    except SimError as error:
-        raise _failure(error) from None
+    with _turns(request.session).turn(request.node) as platform:
+        yield platform
 
 
 @pytest.fixture
@@ -86,15 +88,9 @@ def sim_faults(sim_platform: Platform) -> Faults:
     return sim_platform.faults
 
 
-def _topology(config: pytest.Config) -> Path | None:
-    """The topology file named in the ini file, relative to pytest's root directory; else the project's."""
-    from sim.support.project import find_project  # noqa: PLC0415
+def _turns(session: pytest.Session) -> Turns:
+    if session not in _TURNS:
+        from sim.testing.turns import Turns  # noqa: PLC0415 - see above
 
-    given = str(config.getini("sim_topology"))
-    found = config.rootpath / given if given else find_project(config.rootpath).topology
-    return found and found.resolve()
-
-
-def _failure(error: SimError) -> BaseException:
-    """A test failure with the message only: a traceback through sim would not help the user."""
-    return pytest.fail.Exception(str(error), pytrace=False)
+        _TURNS[session] = Turns(session, _MARK)
+    return _TURNS[session]

@@ -1,6 +1,7 @@
 """One stack for all test processes of this user that need the same servers; one test at a time uses it.
 
-Drivers are imported while the servers start, which takes longer.
+This runs in their agents, so a process that a test forks inherits no lock. Drivers are imported while the servers
+start, which takes longer.
 """
 
 from __future__ import annotations
@@ -158,7 +159,8 @@ def _start_keeper(folder: Path) -> None:
             cwd="/",
             env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, (_HERE, os.environ.get("PYTHONPATH"))))},
         )
-    import_module("sim.testing.platform")
+    import_module("sim.backends.containers.stack")
+    import_module("sim.testing.resetting")
     poll(
         lambda: (folder / RESULT).exists() or process.poll() is not None,
         SystemClock(),

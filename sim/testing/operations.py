@@ -1,0 +1,119 @@
+"""What an agent does for a test's process. Arguments and results are plain values."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import Any
+
+from sim.backends.containers.engine import connect
+from sim.backends.preparing import Say
+from sim.errors import SimError
+from sim.support.project import find_project
+from sim.testing import shared
+from sim.testing.faults import ActiveFault
+from sim.testing.marks import Mark, names_of, request_for
+from sim.testing.platform import Platform
+from sim.testing.starting import started
+from sim.topology.plan.model import ServerKind
+
+_Stack = tuple[str, tuple[str, ...]]
+"""Its name and its servers."""
+
+
+class Operations:
+    def __init__(self, say: Say) -> None:
+        self._say = say
+        self._held = ExitStack()
+        self._turn = ExitStack()
+        self._platform: Platform | None = None
+        self._shared: shared.SharedStack | None = None
+        self._refusal: SimError | None = None
+        self._valid_marks: set[str] = set()
+        self._faults: dict[str, ActiveFault] = {}
+
+    def start(self, only: Sequence[str], topology: str | None, services: bool, broker_cluster: bool) -> _Stack:
+        """A stack of this agent's own, until :meth:`close`."""
+        self._platform = self._held.enter_context(
+            started(only, topology=topology, services=services, broker_cluster=broker_cluster, say=self._say)
+        )
+        os.chdir("/")  # the test may remove the folder that it was in
+        return self._platform.name, self._platform.servers
+
+    def join(self, mark: Any, all_marks: Sequence[Any], settings: Sequence[str]) -> _Stack:
+        """Checks one test's mark, then uses the stack that has what all tests need, until :meth:`close`."""
+        folder, root, given, keep = settings
+        if self._shared is None or repr(mark) not in self._valid_marks:
+            with suppress(OSError):
+                os.chdir(folder)
+            found = Path(root, given) if given else find_project(Path(root)).topology
+            topology = found and found.resolve()
+            names_of(mark and Mark(*mark), topology)
+            self._valid_marks.add(repr(mark))
+            self._shared = self._shared or self._joined([Mark(*each) for each in all_marks], topology, keep)
+        self._platform = self._shared.platform
+        return self._platform.name, self._platform.servers
+
+    def _joined(self, marks: Sequence[Mark], topology: Path | None, keep: str) -> shared.SharedStack:
+        """A stack that did not come up is not tried again for every test."""
+        if self._refusal is not None:
+            raise self._refusal
+        try:
+            stack = shared.join(request_for(marks, topology, keep))
+        except SimError as error:
+            self._refusal = error
+            raise
+        self._held.callback(stack.leave)
+        return stack
+
+    def begin_turn(self) -> None:
+        assert self._shared is not None  # noqa: S101 - join comes first
+        self.end_turn()
+        self._turn.enter_context(self._shared.exclusive_use())
+
+    def end_turn(self) -> None:
+        with self._turn:
+            self.heal_all()
+
+    def service(self, stack_id: str, name: str) -> tuple[str, Mapping[str, str], tuple[str, ...]]:
+        found = self._opened(stack_id).service(name)
+        return found.name, dict(found.environment), found.queues
+
+    def operator(self, stack_id: str, kind: ServerKind) -> Mapping[str, str]:
+        return dict(self._opened(stack_id)._operator(kind))  # noqa: SLF001 - no part of the users' API
+
+    def reset(self, stack_id: str) -> None:
+        self._opened(stack_id).reset()
+
+    def inject(
+        self, stack_id: str, name: str, targets: Sequence[str], against: tuple[str, ...], options: Mapping[str, float]
+    ) -> tuple[str, tuple[str, ...]]:
+        """The key for :meth:`heal`, and the servers that were hit."""
+        fault = self._opened(stack_id).faults.inject(name, *targets, against=against, **options)
+        key = os.urandom(8).hex()
+        self._faults[key] = fault
+        return key, fault.targets
+
+    def heal(self, key: str) -> None:
+        """Another agent's fault is left alone: a forked child leaves its parent's ``with`` blocks, too."""
+        if fault := self._faults.pop(key, None):
+            fault.heal()
+
+    def heal_all(self) -> None:
+        self._faults.clear()
+        if self._platform is not None:
+            self._platform.faults.heal_all()
+
+    def close(self) -> None:
+        with self._held:
+            self.end_turn()
+
+    def _opened(self, stack_id: str) -> Platform:
+        """The agent of a forked child has not seen the stack yet."""
+        if self._platform is None or self._platform.name != stack_id:
+            from sim.backends.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
+
+            self._platform = Platform(open_stack(connect(), stack_id))
+        return self._platform

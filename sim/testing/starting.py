@@ -1,0 +1,53 @@
+"""Starts a stack for tests, in the process of sim's own that is to own it: an agent or a keeper."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from sim.backends.containers.engine import connect
+from sim.backends.preparing import Say, StackOptions, check_names, prepare, read_topology_file
+from sim.testing.platform import Platform
+
+if TYPE_CHECKING:
+    from sim.backends.containers.startup import Phase
+
+
+@contextmanager
+def started(
+    only: Sequence[str],
+    *,
+    topology: str | None,
+    services: bool = False,
+    broker_cluster: bool = False,
+    say: Say = lambda _message: None,
+) -> Iterator[Platform]:
+    """What ``sim.platform`` promises, in this process."""
+    path = Path(topology) if topology is not None else None
+    part = bool(only)
+    wanted = StackOptions(
+        path,
+        only=tuple(only),
+        enforce_policies=not part,  # the tested program is outside the pod network, where no policy applies to it
+        backing=part and not services,
+        one_broker_node=part and not broker_cluster,
+    )
+    document = read_topology_file(path)
+    planned = check_names(document, wanted)
+    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415 - a wrong name needs no driver
+
+    client = connect()
+    order = prepare(client, document, wanted, say, planned)
+    with start_stack(client, order, _NoProgress()) as stack:
+        opened = Platform(stack)
+        try:
+            yield opened
+        finally:
+            opened.faults.heal_all()
+
+
+class _NoProgress:
+    def server(self, name: str, phase: Phase, elapsed_s: float) -> None:
+        """Discards the event."""
