@@ -6,12 +6,13 @@ Each can store a canary, be compared with its recorded contents, and be restored
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, field
 from typing import Any, ClassVar, Generic, TypeVar
 
 from sim.errors import RigError
 from sim.servers.mysql.contents import Tables
+from sim.servers.mysql.stored_objects import StoredObjects
 from sim.servers.object_store.contents import Objects
 from sim.servers.rabbitmq.contents import Definitions
 from sim.servers.settings import Settings
@@ -26,13 +27,15 @@ class RecordedContents:
     """The recorded contents, as they are stored.
 
     ``databases``: server → tables of its one schema. ``broker`` and ``objects`` are None where the stack has no such
-    server. ``settings`` are per server; None in a file written by an earlier version of sim.
+    server. ``settings`` are per server; None in a file written by an earlier version of sim. ``stored_objects`` has
+    the keys of ``databases``, and none in such a file.
     """
 
     databases: dict[str, Tables]
     broker: Definitions | None
     objects: Objects | None
     settings: dict[str, Settings] | None = None
+    stored_objects: dict[str, StoredObjects] = field(default_factory=dict)
 
 
 @dataclass
@@ -40,6 +43,8 @@ class DataPart(ABC, Generic[_Client]):
     """``kind`` is the word for it in the report of a reset; ``set_up`` repeats the set-up of its server."""
 
     kind: ClassVar[str]
+    restart_unlocks: ClassVar[bool] = False
+    """Whether a client can lock sim out of the server, and a restart undoes that."""
     name: str
     server: ServerSpec
     client: _Client
@@ -61,6 +66,14 @@ class DataPart(ABC, Generic[_Client]):
     @abstractmethod
     def restore(self) -> tuple[int, int]:
         """Restore the recorded contents; returns (items removed, items restored)."""
+
+    def release(self, spared: Collection[str]) -> Sequence[str]:
+        """Between two tests: end what clients hold, such as locks and consumers; returns what was held.
+
+        Idle connections stay open, and so do all from the addresses in ``spared``.
+        """
+        del spared
+        return ()
 
     def recorded(self, contents: _T | None) -> _T:
         """Raises RigError for None: to restore nothing would be to delete everything."""

@@ -1,39 +1,63 @@
-"""Resets a stack between two tests: starts stopped servers, heals faults, restores data, messages and definitions.
+"""Resets a stack between two tests: heals faults, ends what a test left open, and restores settings and data.
 
-``sim reset`` also compares every setting and proves by canaries that its comparison works, which takes seconds.
+``sim reset`` closes no connection. It also compares network policies and limits, and proves by canaries that its
+comparison works, which takes seconds.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from sim.backends.containers import active_faults, freshness
+from sim.backends.containers.configured import ConfiguredServer, settings_of
 from sim.backends.containers.stack import LiveStack
-from sim.errors import RigError, Unreachable
+from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part
 from sim.servers.stack_data import parts_of
 from sim.support.waiting import poll
 
 _THREADS = 6
 _DEADLINE_S = 30.0
+_RELEASED_S = 10.0
+_RELEASED_POLL_S = 0.01
 
 
 def reset_contents(stack: LiveStack) -> None:
     """Raises RigError, which names what is left, when something cannot be restored."""
     _heal(stack)
     fresh = freshness.load(stack.id)
+    parts = {part.name: part for part in parts_of(stack.servers, fresh, stack.set_up)}
+    known = fresh.settings or {}
+    settings = {
+        name: ConfiguredServer(name, one, known[name])
+        for name, one in settings_of(stack.servers, stack.plan).items()
+        if name in known
+    }
+    names = list({**parts, **settings})
     with ThreadPoolExecutor(_THREADS) as pool:
-        parts = parts_of(stack.servers, fresh, stack.set_up)
 
         def restore() -> str:
-            list(pool.map(lambda part: part.restore(), parts))
-            return "; ".join(what for found in pool.map(_leftovers, parts) for what in found)
+            # All are restored before any is compared: a service may write to one what it has read from another.
+            touched = list(pool.map(lambda name: _restore(stack, parts.get(name), settings.get(name)), names))
+            left = pool.map(_leftovers, (one for some in touched for one in some))
+            return "; ".join(what for found in left for what in found)
 
         # A server that was just restarted, or a busy machine, can let one call time out.
-        left = poll(restore, stack.clock, deadline_s=_DEADLINE_S, satisfied=lambda left: not left, retry=Unreachable)
-        if left:
-            raise RigError(f"Stack {stack.id} could not be reset.", evidence=left, next_step="start a new one")
+        try:
+            left = poll(
+                restore, stack.clock, deadline_s=_DEADLINE_S, satisfied=lambda left: not left, retry=Unreachable
+            )
+        except SimError as error:
+            left = f"{error.what} {error.evidence}"
+    if left:
+        raise RigError(
+            f"Stack {stack.id} could not be reset.",
+            evidence=left,
+            next_step="end the threads and processes that an earlier test started;"
+            f" for new servers, sim down --stack {stack.id} after this run",
+        )
 
 
 def _heal(stack: LiveStack) -> None:
@@ -49,5 +73,46 @@ def _heal(stack: LiveStack) -> None:
         stack.wait_ready(server)
 
 
-def _leftovers(part: Part) -> Sequence[str]:
-    return [f"{part.name}: {what}" for what in part.differences()]
+def _restore(stack: LiveStack, part: Part | None, settings: ConfiguredServer | None) -> list[Part | ConfiguredServer]:
+    """Restore one server; returns what has to be compared afterwards.
+
+    Locks would block the other two steps, and the data is restored with an account that is one of the settings.
+    """
+    touched: list[Part | ConfiguredServer] = []
+    if part:
+        _release(stack, part)
+    if settings and (changed := settings.differences()):
+        settings.restore(changed)
+        touched.append(settings)
+    if part:
+        part.restore()
+        touched.append(part)
+    return touched
+
+
+def _release(stack: LiveStack, part: Part) -> None:
+    """Returns when no client outside the stack holds anything on that server."""
+    release = partial(part.release, frozenset(pod.address for pod in stack.plan.pods))
+    try:
+        held = release()
+    except (Refused, Unreachable):
+        if not part.restart_unlocks:
+            raise
+        _restart(stack, part.server.name)
+        held = release()
+    if held:
+        held = poll(release, stack.clock, deadline_s=_RELEASED_S, satisfied=lambda h: not h, poll_s=_RELEASED_POLL_S)
+    if held:
+        raise RigError(f"{part.name} is still in use after {_RELEASED_S:.0f} s:", evidence="; ".join(held))
+
+
+def _restart(stack: LiveStack, server: str) -> None:
+    if stack.engine.state(server).state == "running":
+        stack.engine.kill(server)
+    poll(lambda: stack.engine.state(server).state != "running", stack.clock, deadline_s=_DEADLINE_S)
+    stack.engine.start(server)
+    stack.wait_ready(server)
+
+
+def _leftovers(one: Part | ConfiguredServer) -> Sequence[str]:
+    return [f"{one.name}: {what}" for what in one.differences()]

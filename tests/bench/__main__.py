@@ -9,6 +9,7 @@ from sim.backends.containers.engine import connect
 from tests.bench import (
     auditing,
     backing_up,
+    between_tests,
     causes,
     compare,
     drilling,
@@ -55,6 +56,7 @@ _ON_A_STACK = {
     "tracing": tracing.measure,
     "ingress": ingress.measure,
     "own-tests": own_tests.measure,
+    "between-tests": between_tests.measure,
 }
 
 

@@ -37,6 +37,7 @@ _FIRST = (
     "test_sabotage.py",
     "test_drill_controls.py",
     "test_testing.py",
+    "test_between_tests.py",
     "cluster",
 )
 """The long groups. The short ones come after them, so that neither worker waits long for the other at the end."""

@@ -57,6 +57,14 @@ def record_contents(servers: LiveServers, plan: Plan, set_up: Callable[[ServerSp
     return fresh
 
 
+def _compared_again(settings: Configured, first: Restored) -> Restored:
+    """Some settings come back with the data, such as a view that a migration had made."""
+    if not first.left:
+        return first
+    again = reconcile(settings)
+    return replace(first, left=again.left, returned=max(0, len(first.found) - len(again.left)))
+
+
 @dataclass(frozen=True, slots=True)
 class Resetter:
     """Resets one stack.
@@ -83,7 +91,8 @@ class Resetter:
             healed = self._heal(pool)
             enforced = list(pool.map(reconcile, self._policies_and_limits()))
             healed = self._await_servers(pool, healed)
-            configured = list(pool.map(reconcile, self._settings(fresh)))
+            settings = self._settings(fresh)
+            configured = list(pool.map(reconcile, settings))
             parts = parts_of(self.servers, fresh, self.set_up)
             mark = f"sim_canary_{secrets.token_hex(4)}"
             planted = list(pool.map(lambda part: part.add_canary(mark), parts))
@@ -97,6 +106,7 @@ class Resetter:
             counts += pool.map(lambda part: part.restore(), [part for part in parts if part.kind != "broker"])
             answering = self._close_circuits()
             left = self._settle(pool, parts)
+            configured = list(pool.map(_compared_again, settings, configured))
         restored = [
             Restored(part.name, part.kind, what, still, *count)
             for part, what, still, count in zip(parts, found, left, counts, strict=True)

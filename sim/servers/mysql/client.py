@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
 from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint, Exec
-from sim.servers.mysql import contents
+from sim.servers.mysql import contents, holders
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
 from sim.servers.mysql.contents import Tables
 from sim.servers.mysql.driver import (
@@ -25,6 +25,7 @@ from sim.servers.mysql.driver import (
     thread_id,
 )
 from sim.servers.mysql.ledger_store import MySqlLedgerStore, faulty_migration
+from sim.servers.mysql.stored_objects import StoredObjects
 from sim.servers.protocol import Account, Answer
 
 _SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
@@ -143,16 +144,24 @@ class MySqlServer:
         with self._connection(self._user, self._password, schema) as connection, map_driver_errors(self.name):
             return contents.read(connection)
 
-    def differences(self, schema: str, fresh: Tables) -> tuple[str, ...]:
-        """The tables that differ from ``fresh``, the contents recorded when the stack came up."""
+    def stored_objects(self, schema: str) -> StoredObjects:
+        """The routines, views, triggers and events of a schema."""
         with self._connection(self._user, self._password, schema) as connection, map_driver_errors(self.name):
-            contents.begin(connection)
-            return contents.differences(fresh, contents.read_checksums(connection))
+            return contents.read_objects(connection)
 
-    def restore(self, schema: str, fresh: Tables) -> tuple[int, int]:
-        """Restore the tables that differ from ``fresh``; returns (rows removed, rows inserted)."""
+    def differences(self, schema: str, fresh: Tables, objects: StoredObjects | None = None) -> tuple[str, ...]:
+        """What differs from ``fresh`` and ``objects``, the contents recorded when the stack came up."""
         with self._connection(self._user, self._password, schema) as connection, map_driver_errors(self.name):
-            return contents.restore(connection, fresh)
+            return contents.compare(connection, fresh, objects)
+
+    def restore(self, schema: str, fresh: Tables, objects: StoredObjects | None = None) -> tuple[int, int]:
+        """Restore what differs from ``fresh`` and ``objects``; returns (rows removed, rows inserted)."""
+        with self._connection(self._user, self._password, schema) as connection, map_driver_errors(self.name):
+            return contents.restore(connection, fresh, objects)
+
+    def release(self, spared: Container[str]) -> list[str]:
+        """End the sessions that hold a transaction or a lock, except those from ``spared``; returns what was held."""
+        return holders.release(self._admin, spared)
 
     def set_global(self, name: str, value: str) -> None:
         # MySQL takes a quoted number as text, which most variables reject.

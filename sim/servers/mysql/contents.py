@@ -1,7 +1,7 @@
-"""Saves, compares and restores the tables of a schema.
+"""Saves, compares and restores the contents of a schema.
 
 A table is unchanged when its definition, its next AUTO_INCREMENT and its checksum are the same. Only changed tables are
-rewritten, so the cost of a restore depends on what was changed. Views, triggers and routines are left as they are.
+rewritten, so the cost of a restore depends on what was changed. Views, routines, triggers and events come back too.
 """
 
 from __future__ import annotations
@@ -9,9 +9,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
-from sim.servers.mysql.admin import quoted_identifier
+from sim.servers.mysql import stored_objects
+from sim.servers.mysql.session import backticked
+from sim.servers.mysql.stored_objects import StoredObjects
 
 _SESSION = (
     # Restore values unchanged: no time zone conversion, and a zero is not replaced by the next AUTO_INCREMENT.
@@ -19,6 +22,8 @@ _SESSION = (
     "SET SESSION lock_wait_timeout = 5",
 )
 _COUNTER = re.compile(r" AUTO_INCREMENT=(\d+)")
+_IMPLIED_CHARSET = re.compile(r" CHARACTER SET \w+(?= COLLATE )")
+"""Printed for a column only after its table was created from a printed definition."""
 _ROWS_AT_ONCE = 200
 
 
@@ -33,7 +38,7 @@ class TableContents:
 
     @property
     def definition(self) -> str:
-        return _COUNTER.sub("", self.create)
+        return _IMPLIED_CHARSET.sub("", _COUNTER.sub("", self.create))
 
     @property
     def counter(self) -> int:
@@ -42,7 +47,7 @@ class TableContents:
         return int(found[1]) if found else 1
 
     def like(self, other: TableContents) -> bool:
-        return (self.create, self.checksum) == (other.create, other.checksum)
+        return (self.definition, self.counter, self.checksum) == (other.definition, other.counter, other.checksum)
 
 
 Tables = Mapping[str, TableContents]
@@ -60,9 +65,9 @@ def read_checksums(connection: Any) -> Tables:
     names = [str(row[0]) for row in _ask(connection, "SHOW FULL TABLES WHERE Table_type = 'BASE TABLE'")]
     if not names:
         return {}
-    listed = ", ".join(map(quoted_identifier, names))
-    checksums = {str(row[0]).rpartition(".")[2]: str(row[1]) for row in _ask(connection, f"CHECKSUM TABLE {listed}")}
-    return {name: TableContents(_definition(connection, name), checksums.get(name, "")) for name in names}
+    listed = ", ".join(map(backticked, names))
+    checksums = dict(zip(names, (str(row[1]) for row in _ask(connection, f"CHECKSUM TABLE {listed}")), strict=True))
+    return {name: TableContents(_definition(connection, name), checksums[name]) for name in names}
 
 
 def differences(fresh: Tables, now: Tables) -> tuple[str, ...]:
@@ -71,14 +76,32 @@ def differences(fresh: Tables, now: Tables) -> tuple[str, ...]:
     return tuple(n for n in names if n not in fresh or n not in now or not now[n].like(fresh[n]))
 
 
-def restore(connection: Any, fresh: Tables) -> tuple[int, int]:
-    """Restore every table; returns the numbers of rows removed and inserted."""
+def read_objects(connection: Any) -> StoredObjects:
+    return stored_objects.read(partial(_ask, connection))
+
+
+def compare(connection: Any, fresh: Tables, objects: StoredObjects | None) -> tuple[str, ...]:
+    """The tables and stored objects that differ. ``objects`` is None where they were not recorded."""
     begin(connection)
+    stored = () if objects is None else stored_objects.differences(partial(_ask, connection), objects)
+    return (*differences(fresh, read_checksums(connection)), *stored)
+
+
+def restore(connection: Any, fresh: Tables, objects: StoredObjects | None = None) -> tuple[int, int]:
+    """Restore every table, and the stored objects unless None; returns the numbers of rows removed and inserted."""
+    begin(connection)
+    ask = partial(_ask, connection)
     now = read_checksums(connection)
     changed = differences(fresh, now)
     removed = sum(_count(connection, name) for name in changed if name in now)
-    for name in changed:
-        _put_table_back(connection, name, now.get(name), fresh.get(name))
+    if objects is not None:
+        # Triggers would fire on the restored rows.
+        triggers = [name for name in objects if changed and name.startswith("trigger ")]
+        if unwanted := [*stored_objects.differences(ask, objects), *triggers]:
+            stored_objects.drop(ask, unwanted)
+    _restore_tables(connection, changed, now, fresh)
+    if objects:
+        stored_objects.create_missing(ask, objects)
     return removed, sum(len(fresh[name].rows) for name in changed if name in fresh)
 
 
@@ -88,21 +111,23 @@ def begin(connection: Any) -> None:
         _ask(connection, statement)
 
 
-def _put_table_back(connection: Any, name: str, now: TableContents | None, was: TableContents | None) -> None:
-    table = quoted_identifier(name)
-    if was is not None and now is not None and now.definition == was.definition and was.counter == 1:
-        _ask(connection, f"TRUNCATE TABLE {table}")
-    else:
-        # Recreating the table also resets the counter. ALTER would too, but MySQL then prints the table's checks
-        # differently.
-        _ask(connection, f"DROP TABLE IF EXISTS {table}")
-        if was is None:
-            return
-        _ask(connection, was.create)
-    for some in _batches(was.rows):
-        columns = ", ".join(map(quoted_identifier, was.columns))
-        _ask(connection, f"INSERT INTO {table} ({columns}) VALUES {', '.join(some)}")  # noqa: S608 - quoted
-    connection.commit()
+def _restore_tables(connection: Any, changed: Sequence[str], now: Tables, fresh: Tables) -> None:
+    # Recreating a table also resets its counter. ALTER would too, but MySQL then prints the table's checks differently.
+    emptied = {
+        name
+        for name in changed
+        if name in fresh and name in now and now[name].definition == fresh[name].definition and fresh[name].counter == 1
+    }
+    # All are dropped first: a changed table's foreign key may not fit the table that is created again.
+    if dropped := [name for name in changed if name in now and name not in emptied]:
+        _ask(connection, f"DROP TABLE IF EXISTS {', '.join(map(backticked, dropped))}")
+    for name in (name for name in changed if name in fresh):
+        table, was = backticked(name), fresh[name]
+        _ask(connection, f"TRUNCATE TABLE {table}" if name in emptied else was.create)
+        columns = ", ".join(map(backticked, was.columns))
+        for some in _batches(was.rows):
+            _ask(connection, f"INSERT INTO {table} ({columns}) VALUES {', '.join(some)}")  # noqa: S608 - quoted
+        connection.commit()
 
 
 def _batches(rows: Sequence[str]) -> Iterable[Sequence[str]]:
@@ -112,11 +137,11 @@ def _batches(rows: Sequence[str]) -> Iterable[Sequence[str]]:
 def _with_rows(connection: Any, name: str, table: TableContents) -> TableContents:
     columns = tuple(
         str(row[0])
-        for row in _ask(connection, f"SHOW COLUMNS FROM {quoted_identifier(name)}")
+        for row in _ask(connection, f"SHOW COLUMNS FROM {backticked(name)}")
         if "VIRTUAL" not in str(row[5]) and "STORED" not in str(row[5]) and "PERSISTENT" not in str(row[5])
     )
-    listed = ", ".join(map(quoted_identifier, columns))
-    rows = _ask(connection, f"SELECT {listed} FROM {quoted_identifier(name)}")  # noqa: S608 - quoted
+    listed = ", ".join(map(backticked, columns))
+    rows = _ask(connection, f"SELECT {listed} FROM {backticked(name)}")  # noqa: S608 - quoted
     written = tuple(f"({', '.join(_literal(connection, value) for value in row)})" for row in rows)
     return TableContents(table.create, table.checksum, columns, written)
 
@@ -128,11 +153,11 @@ def _literal(connection: Any, value: Any) -> str:
 
 
 def _definition(connection: Any, name: str) -> str:
-    return str(_ask(connection, f"SHOW CREATE TABLE {quoted_identifier(name)}")[0][1])
+    return str(_ask(connection, f"SHOW CREATE TABLE {backticked(name)}")[0][1])
 
 
 def _count(connection: Any, name: str) -> int:
-    return int(_ask(connection, f"SELECT COUNT(*) FROM {quoted_identifier(name)}")[0][0])  # noqa: S608 - quoted
+    return int(_ask(connection, f"SELECT COUNT(*) FROM {backticked(name)}")[0][0])  # noqa: S608 - quoted
 
 
 def _ask(connection: Any, sql: str) -> tuple[tuple[Any, ...], ...]:

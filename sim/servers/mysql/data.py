@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from sim.history import Outcome
 from sim.servers.data_parts import DataPart
 from sim.servers.mysql.client import MySqlServer
+from sim.servers.mysql.contents import Tables
+from sim.servers.mysql.stored_objects import StoredObjects
 
 
 class DatabasePart(DataPart[MySqlServer]):
@@ -16,6 +18,7 @@ class DatabasePart(DataPart[MySqlServer]):
 
     def record(self) -> None:
         self.fresh.databases[self.name] = self.client.contents(self.server.facts["schema"])
+        self.fresh.stored_objects[self.name] = self.client.stored_objects(self.server.facts["schema"])
 
     def add_canary(self, mark: str) -> bool:
         ledger_store = self.client.ledger_store(self.server.facts["schema"], mark)
@@ -24,8 +27,14 @@ class DatabasePart(DataPart[MySqlServer]):
         finally:
             ledger_store.close()
 
+    def release(self, spared: Collection[str]) -> Sequence[str]:
+        return self.client.release(spared)
+
     def differences(self) -> Sequence[str]:
-        return self.client.differences(self.server.facts["schema"], self.fresh.databases[self.name])
+        return self.client.differences(*self._recorded_schema())
 
     def restore(self) -> tuple[int, int]:
-        return self.client.restore(self.server.facts["schema"], self.fresh.databases[self.name])
+        return self.client.restore(*self._recorded_schema())
+
+    def _recorded_schema(self) -> tuple[str, Tables, StoredObjects | None]:
+        return self.server.facts["schema"], self.fresh.databases[self.name], self.fresh.stored_objects.get(self.name)

@@ -29,6 +29,19 @@ RIG_FLAGS = (
     # Native asynchronous I/O uses a host-wide limit (fs.aio-max-nr), which the databases of two stacks exhaust.
     "--innodb-use-native-aio=OFF",
 )
+# For a user's own tests. Only the performance schema tells a reset which session holds a named lock or LOCK TABLES; its
+# statistics would take 150 MiB. These flags leave the data directory as it is.
+_LOCK_TRACKING = (
+    "--performance-schema=ON",
+    "--performance-schema-instrument=%=OFF",
+    "--performance-schema-instrument=wait/lock/metadata/sql/mdl=ON",
+    *(f"--performance-schema-{name}-size=0" for name in ("accounts", "digests", "error", "hosts", "users")),
+    *(
+        f"--performance-schema-events-{name}-history{length}-size=0"
+        for name in ("stages", "statements", "transactions", "waits")
+        for length in ("", "-long")
+    ),
+)
 _NATIVE_PASSWORD_PLUGIN_GONE = (8, 4)
 # MariaDB aborts on the first flag and reads NULL in the second as a directory name.
 _MYSQL_ONLY = ("--mysqlx", "--secure-file-priv")
@@ -78,6 +91,9 @@ def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
         "they keep eleven servers small; durability stays at its safe defaults",
         shape.section,
     )
+    if _lock_tracking(draft):
+        told = "the performance schema is on, for metadata locks only"
+        draft.add_deviation("mysql", told, "a reset between two tests ends the sessions that hold one", shape.section)
     if shape.data_path != DATA_PATH:
         told = f"data is kept in {DATA_PATH}, not in {shape.data_path}"
         draft.add_deviation("mysql", told, "that is where its image has an initialised data directory", shape.section)
@@ -85,6 +101,10 @@ def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
         told = f"one server for each service, not {shape.replicas}"
         draft.add_deviation("mysql", told, "nothing in the topology replicates from one to the other", shape.section)
     return tuple(_server(draft, service) for service in draft.topology.databases)
+
+
+def _lock_tracking(draft: Draft) -> tuple[str, ...]:
+    return _LOCK_TRACKING if draft.backing and draft.images["mysql"].software == "mysql" else ()
 
 
 def _server(draft: Draft, service: str) -> ServerSpec:
@@ -106,7 +126,13 @@ def _server(draft: Draft, service: str) -> ServerSpec:
         address=draft.next_address(),
         aliases=draft.names(name, namespace),
         image=image,
-        command=("mysqld", *server_flags(image, args), *_port(shape), f"--init-file={INIT_FILE}"),
+        command=(
+            "mysqld",
+            *server_flags(image, args),
+            *_lock_tracking(draft),
+            *_port(shape),
+            f"--init-file={INIT_FILE}",
+        ),
         environment={},
         files=(FileSpec(INIT_FILE, _init_sql(database, root_secret), 0o644),),
         ports=(PortSpec("mysql", shape.port),),

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from sim.errors import SimError
 from sim.servers.mysql.admin import Administrator, quoted_account, quoted_identifier, quoted_text
+from sim.servers.mysql.session import backticked
 from sim.servers.settings import Settings
 
 _SYSTEM = "('mysql', 'sys', 'performance_schema', 'information_schema')"
@@ -15,6 +16,8 @@ _OBJECTS = f"""
 SELECT 'account', user, host FROM mysql.user;
 SELECT 'persisted', variable_name, variable_value FROM performance_schema.persisted_variables;
 SELECT 'schema', schema_name, default_collation_name FROM information_schema.schemata;
+SELECT 'read-only', schema_name, options FROM information_schema.schemata_extensions WHERE options <> '';
+SELECT 'encrypted', schema_name, default_encryption FROM information_schema.schemata WHERE default_encryption = 'YES';
 SELECT 'view', CONCAT(table_schema, '.', table_name), SHA2(view_definition, 256)
   FROM information_schema.views WHERE table_schema NOT IN {_SYSTEM};
 SELECT LOWER(routine_type), CONCAT(routine_schema, '.', routine_name), SHA2(routine_definition, 256)
@@ -72,7 +75,8 @@ class MySqlSettings:
         }
 
     def restore(self, fresh: Settings, names: Collection[str]) -> None:
-        for name in names:
+        # Nothing else can be changed in a read-only schema.
+        for name in sorted(names, key=lambda name: not name.startswith("read-only ")):
             for statement in _statements(name, fresh.get(name)):
                 try:
                     self.admin.rows(statement)
@@ -93,10 +97,16 @@ def _statements(name: str, was: str | None) -> Iterator[str]:
             if name not in _OWN_ACCOUNTS:
                 yield from _account(quoted_account(user, host), was)
         case "schema" if was is None:
-            yield f"DROP DATABASE IF EXISTS {quoted_identifier(rest)}"
+            yield f"DROP DATABASE IF EXISTS {backticked(rest)}"
+        case "schema" if was is not None and f"'{rest}'" not in _SYSTEM:  # its contents are restored with the data
+            yield f"CREATE DATABASE IF NOT EXISTS {backticked(rest)}"
+            yield f"ALTER DATABASE {backticked(rest)} COLLATE {quoted_identifier(was)}"
+        case "read-only" if was is None:
+            yield f"ALTER DATABASE {backticked(rest)} READ ONLY = 0"
+        case "encrypted" if was is None:
+            yield f"ALTER DATABASE {backticked(rest)} ENCRYPTION = 'N'"
         case "view" | "procedure" | "function" | "trigger" | "event" if was is None:
-            where = ".".join(map(quoted_identifier, rest.split(".", 1)))
-            yield f"DROP {kind} IF EXISTS {where}"
+            yield f"DROP {kind} IF EXISTS {backticked(*rest.split('.', 1))}"
 
 
 def _account(account: str, was: str | None) -> Iterator[str]:

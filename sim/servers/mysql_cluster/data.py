@@ -8,6 +8,7 @@ from contextlib import closing
 from sim.history import Outcome
 from sim.servers.data_parts import DataPart
 from sim.servers.mysql import contents
+from sim.servers.mysql.stored_objects import StoredObjects
 from sim.servers.mysql_cluster.client import MySqlCluster
 
 
@@ -20,6 +21,7 @@ class ClusterPart(DataPart[MySqlCluster]):
         for schema in self.client.schemas:
             with self.client.connection(schema) as connection:
                 self.fresh.databases[self._key(schema)] = contents.read(connection)
+                self.fresh.stored_objects[self._key(schema)] = contents.read_objects(connection)
 
     def add_canary(self, mark: str) -> bool:
         self.client.create_ledger(mark)
@@ -30,20 +32,19 @@ class ClusterPart(DataPart[MySqlCluster]):
         found: list[str] = []
         for schema in self.client.schemas:
             with self.client.connection(schema) as connection:
-                contents.begin(connection)
-                now = contents.read_checksums(connection)
-            found += (f"{schema}.{table}" for table in contents.differences(self._fresh(schema), now))
+                found += (f"{schema}.{name}" for name in contents.compare(connection, *self._fresh(schema)))
         return found
 
     def restore(self) -> tuple[int, int]:
         counts = []
         for schema in self.client.schemas:
             with self.client.connection(schema) as connection:
-                counts.append(contents.restore(connection, self._fresh(schema)))
+                counts.append(contents.restore(connection, *self._fresh(schema)))
         return sum(removed for removed, _ in counts), sum(inserted for _, inserted in counts)
 
-    def _fresh(self, schema: str) -> contents.Tables:
-        return self.recorded(self.fresh.databases.get(self._key(schema)))
+    def _fresh(self, schema: str) -> tuple[contents.Tables, StoredObjects | None]:
+        key = self._key(schema)
+        return self.recorded(self.fresh.databases.get(key)), self.fresh.stored_objects.get(key)
 
     def _key(self, schema: str) -> str:
         return f"{self.name}/{schema}"

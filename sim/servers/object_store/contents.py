@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 Listing = Mapping[str, Mapping[str, tuple[str, ...]]]
@@ -13,11 +13,13 @@ Listing = Mapping[str, Mapping[str, tuple[str, ...]]]
 
 @dataclass(frozen=True, slots=True)
 class StoredObject:
-    """``body`` is base64, because objects are saved as JSON."""
+    """``body`` is base64, because objects are saved as JSON. ``tags`` is None where they were not recorded."""
 
     tag: str
     body: str
     content_type: str
+    metadata: Mapping[str, str] = field(default_factory=dict)
+    tags: Mapping[str, str] | None = None
 
     @property
     def content(self) -> bytes:

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from io import BytesIO
 from typing import Any
 
 from minio import Minio
+from minio.commonconfig import Tags
 from minio.error import S3Error
 
 from sim.servers.object_store import bulk, contents
 from sim.servers.object_store.contents import Objects, StoredObject
 
 _NO_BUCKET = "NoSuchBucket"
+_NO_UPLOAD = "NoSuchUpload"
+_METADATA = ("x-amz-meta-", "cache-control", "content-disposition", "content-encoding", "content-language")
 
 
 def read(client: Minio) -> Objects:
@@ -26,17 +29,26 @@ def read(client: Minio) -> Objects:
 
 def differences(client: Minio, fresh: Objects) -> tuple[str, ...]:
     """``bucket/key`` of everything that differs from ``fresh``."""
-    return tuple(f"{b}/{key}" for b, key in contents.differences(fresh, contents.listed(_versions(client))))
+    found = _versions(client)
+    return (
+        *(f"{bucket}/{key}" for bucket, key in _changed(client, fresh, found)),
+        *(f"unfinished upload of {bucket}/{one.object_name}" for bucket in found for one in _uploads(client, bucket)),
+    )
 
 
 def restore(client: Minio, fresh: Objects) -> tuple[int, int]:
     """Restore every bucket's objects, with one version each: (versions deleted, objects uploaded).
 
+    Unfinished multipart uploads are aborted, and the tags of buckets deleted: the set-up gives them none.
     A missing bucket is not recreated here, because its life-cycle rules and policies are not saved with the objects.
     """
     removed = returned = 0
     found = _versions(client)
-    wrong = contents.differences(fresh, contents.listed(found))
+    for bucket in found:
+        removed += _abort_uploads(client, bucket)
+        if bucket in fresh and client.get_bucket_tags(bucket):
+            client.delete_bucket_tags(bucket)
+    wrong = _changed(client, fresh, found)
     for bucket in sorted({bucket for bucket, _ in wrong} & {*found}):
         keys = {key for where, key in wrong if where == bucket}
         is_new = "" in keys
@@ -47,10 +59,48 @@ def restore(client: Minio, fresh: Objects) -> tuple[int, int]:
             continue
         for key, kept in fresh[bucket].items():
             if key in keys:
-                body = kept.content
-                client.put_object(bucket, key, BytesIO(body), len(body), content_type=kept.content_type)
+                _upload(client, bucket, key, kept)
                 returned += 1
     return removed, returned
+
+
+def _changed(client: Minio, fresh: Objects, found: Mapping[str, list[Any]]) -> list[tuple[str, str]]:
+    """As :func:`contents.differences`, and the objects whose tags were changed, which makes no new version."""
+    wrong = contents.differences(fresh, contents.listed(found))
+    same = {(bucket, key) for bucket in {*fresh} & {*found} for key in fresh[bucket]} - {*wrong}
+    recorded = ((bucket, key, fresh[bucket][key].tags) for bucket, key in sorted(same))
+    return [*wrong, *((b, key) for b, key, tags in recorded if tags is not None and tags != _tags(client, b, key))]
+
+
+def _upload(client: Minio, bucket: str, key: str, kept: StoredObject) -> None:
+    body, tags = kept.content, Tags.new_object_tags()
+    tags.update(kept.tags or {})
+    metadata: Any = dict(kept.metadata)
+    client.put_object(bucket, key, BytesIO(body), len(body), kept.content_type, metadata, tags=tags)
+
+
+def _uploads(client: Minio, bucket: str) -> Iterator[Any]:
+    """The first 1000 unfinished uploads. MinIO lists only those begun since its last start."""
+    try:
+        yield from client._list_multipart_uploads(bucket).uploads  # noqa: SLF001 - the driver has no public call
+    except S3Error as error:
+        if error.code != _NO_BUCKET:
+            raise
+
+
+def _abort_uploads(client: Minio, bucket: str) -> int:
+    found = list(_uploads(client, bucket))
+    for one in found:
+        try:
+            client._abort_multipart_upload(bucket, one.object_name, one.upload_id)  # noqa: SLF001 - as above
+        except S3Error as error:
+            if error.code != _NO_UPLOAD:
+                raise
+    return len(found)
+
+
+def _tags(client: Minio, bucket: str, key: str) -> dict[str, str]:
+    return dict(client.get_object_tags(bucket, key) or {})
 
 
 def _versions(client: Minio) -> Mapping[str, list[Any]]:
@@ -69,7 +119,8 @@ def _stored(client: Minio, bucket: str, key: str, tag: str) -> StoredObject:
     answer = client.get_object(bucket, key)
     try:
         kind = answer.headers.get("content-type", "application/octet-stream")
-        return StoredObject(tag, base64.b64encode(answer.read()).decode(), kind)
+        metadata = {name: value for name, value in answer.headers.items() if name.lower().startswith(_METADATA)}
+        return StoredObject(tag, base64.b64encode(answer.read()).decode(), kind, metadata, _tags(client, bucket, key))
     finally:
         answer.close()
         answer.release_conn()

@@ -45,7 +45,7 @@ def build_plan(
     for a name that is not in the topology.
     """
     declares_queues = backing and not replaces_coordinator(topology, only)
-    draft = Draft(topology, environment, images, subnet, environment_limits, declares_queues=declares_queues)
+    draft = Draft(topology, environment, images, subnet, environment_limits, None, declares_queues, backing)
     servers = _servers(draft)
     replaced = services_named(topology, servers, only) if backing else ()
     named_servers = _without(topology, replaced, only)
@@ -56,7 +56,7 @@ def build_plan(
         chosen |= _chosen(topology, servers, also, None)
     if chosen != _default_servers(servers):
         # Plan again, now knowing which servers will run, so that monitoring is configured only for those.
-        draft = Draft(topology, environment, images, subnet, environment_limits, chosen, declares_queues)
+        draft = Draft(topology, environment, images, subnet, environment_limits, chosen, declares_queues, backing)
         servers = _servers(draft)
     kept = tuple(server for server in servers if server.name in chosen)
     secrets = {name for server in (*kept, *replaced) for name in secret_names_of(server)}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, TypeVar
 
 from sim.clock import Clock
@@ -11,7 +11,7 @@ from sim.errors import Refused, RigError, Unreachable
 from sim.servers.endpoint import EndpointLookup, Exec
 from sim.servers.messaging_protocol import ConsumerMode, RaftLog, Tuning
 from sim.servers.protocol import Answer
-from sim.servers.rabbitmq import contents
+from sim.servers.rabbitmq import contents, holders
 from sim.servers.rabbitmq.amqp import AmqpLink, AmqpLogin, dial
 from sim.servers.rabbitmq.consumer import Drain, get_one, take_marked
 from sim.servers.rabbitmq.contents import Definitions
@@ -32,6 +32,7 @@ _DIAL_TIMEOUT_S = 3.0
 _CALL_TIMEOUT_S = 10.0
 _REPORT_TIMEOUT_S = 12.0
 _REPORT_PERIOD_S = 0.25
+_UNAUTHORIZED = "401"
 _LEADERS_S = 15.0
 """The longest an election may take before a queue counts as leaderless."""
 _T = TypeVar("_T")
@@ -246,6 +247,20 @@ class RabbitCluster:
             if name in kept:
                 self.purge(name)
         return sum(held.values()), changed
+
+    def release(self, spared: Collection[str]) -> list[str]:
+        """Close the connections that hold something, except those from ``spared``; returns what was held."""
+        return holders.release(self._execute, self.nodes[0], spared)
+
+    def restore_access(self, fresh: Definitions) -> None:
+        """Restore users, virtual hosts, permissions and limits, also when the administrator's own were changed."""
+        try:
+            contents.restore_access(self._management, fresh)
+        except Refused as refusal:
+            if refusal.code != _UNAUTHORIZED:
+                raise
+            holders.import_users(self._execute, self.nodes[0], fresh)
+            contents.restore_access(self._management, fresh)
 
     def ready(self, queue: str, node: str) -> int:
         link = self._dial(node, _DIAL_TIMEOUT_S)

@@ -22,18 +22,25 @@ _KINDS: Mapping[str, tuple[str, ...]] = {
     "exchanges": ("vhost", "name"),
     "policies": ("vhost", "name"),
     "parameters": ("component", "vhost", "name"),
+    "global_parameters": ("name",),
     "topic_permissions": ("user", "vhost", "exchange"),
     "permissions": ("user", "vhost"),
     "users": ("name",),
     "vhosts": ("name",),
 }
+_ACCESS = ("parameters", "topic_permissions", "permissions", "users", "vhosts")
+"""The kinds that can keep a client out; limits are parameters."""
+_KEPT_BY_THE_NODES = frozenset({"internal_cluster_id", "imported_definition_hash_value"})
+"""Global parameters that change when a node loses its disk."""
 _NOT_FOUND = "404"
 
 
 def read(management: Management) -> Definitions:
     """All definitions of the cluster."""
     whole: Definitions = management.ask_any("definitions")
-    return {kind: list(whole.get(kind) or ()) for kind in _KINDS}
+    found = {kind: list(whole.get(kind) or ()) for kind in _KINDS}
+    found["global_parameters"] = [one for one in found["global_parameters"] if one["name"] not in _KEPT_BY_THE_NODES]
+    return found
 
 
 def differences(fresh: Definitions, now: Definitions) -> tuple[str, ...]:
@@ -47,14 +54,28 @@ def differences(fresh: Definitions, now: Definitions) -> tuple[str, ...]:
 
 def restore(management: Management, fresh: Definitions) -> int:
     """Delete added or changed definitions and import missing ones; returns how many differed."""
+    return _restore(management, fresh, tuple(_KINDS))
+
+
+def restore_access(management: Management, fresh: Definitions) -> None:
+    """Restore only users, virtual hosts, permissions and limits, which restoring the rest depends on."""
+    _restore(management, fresh, _ACCESS)
+
+
+def _restore(management: Management, fresh: Definitions, kinds: Sequence[str]) -> int:
     now = read(management)
-    for kind in _KINDS:
+    users = {user["name"] for user in fresh["users"]}
+    for kind in kinds:
         for item in _missing_from(kind, now, fresh):
-            _remove(management, kind, item)
-    changed = differences(fresh, now)
-    if any(_missing_from(kind, fresh, now) for kind in _KINDS):
-        management.post(("definitions",), dict(fresh))
-    return len(changed)
+            if kind == "users" and item["name"] in users:
+                # The import overwrites all but its limits. Deleting the user would close its connections, also ours.
+                for limit in item.get("limits") or ():
+                    _remove(management, ("user-limits", item["name"], limit))
+            else:
+                _remove(management, _path(management, kind, item))
+    if any(_missing_from(kind, fresh, now) for kind in kinds):
+        management.post(("definitions",), {kind: fresh[kind] for kind in kinds if kind in fresh})
+    return len(differences(fresh, now))
 
 
 def transient_queues(management: Management, vhost: str, fresh: Definitions) -> tuple[str, ...]:
@@ -69,6 +90,8 @@ def transient_queues(management: Management, vhost: str, fresh: Definitions) -> 
 
 def _missing_from(kind: str, these: Definitions, those: Definitions, *, both: bool = True) -> list[Mapping[str, Any]]:
     """Items of ``these`` that are missing from ``those`` or differ there; without ``both``, only the missing ones."""
+    if kind not in these or kind not in those:  # an earlier version of sim did not record it
+        return []
     known = {_key(kind, item): item for item in those[kind]}
     return [
         item for item in these[kind] if (known.get(_key(kind, item)) != item if both else _key(kind, item) not in known)
@@ -85,10 +108,10 @@ def _described(kind: str, item: Mapping[str, Any]) -> str:
     return " ".join(str(item.get(part)) for part in _KINDS[kind] if part != "vhost" or kind == "permissions")
 
 
-def _remove(management: Management, kind: str, item: Mapping[str, Any]) -> None:
+def _remove(management: Management, path: Sequence[str]) -> None:
     """Ignore a 404: deleting another object may already have deleted this one."""
     try:
-        management.remove(_path(management, kind, item))
+        management.remove(path)
     except Refused as refusal:
         if refusal.code != _NOT_FOUND:
             raise
@@ -108,7 +131,7 @@ def _path(management: Management, kind: str, item: Mapping[str, Any]) -> Sequenc
             return ("topic-permissions", item["vhost"], item["user"])
         case "parameters":
             return ("parameters", item["component"], item["vhost"], item["name"])
-        case "users" | "vhosts":
-            return (kind, item["name"])
+        case "users" | "vhosts" | "global_parameters":
+            return (kind.replace("_", "-"), item["name"])
         case _:
             return (kind, item["vhost"], item["name"])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from sim.history import Outcome
 from sim.servers.data_parts import DataPart
@@ -32,6 +32,12 @@ class BrokerPart(DataPart[RabbitCluster]):
             )
         finally:
             publisher.close()
+
+    def release(self, spared: Collection[str]) -> Sequence[str]:
+        held = self.client.release(spared)
+        if not held:  # the last call of a reset
+            self.client.restore_access(self.recorded(self.fresh.broker))
+        return held
 
     def differences(self) -> Sequence[str]:
         return self.client.differences(self.recorded(self.fresh.broker))

@@ -19,9 +19,15 @@ printf 'io:format("~p~n", [begin %s end]).\n' "${1%.}" |
 """
 
 
-def evaluate(execute: Exec, node: str, expression: str) -> str:
-    """The value as Erlang prints it. Raises Unreachable when the node does not answer or the expression fails."""
-    code, said = execute(node, ("sh", "-c", _EVALUATE, "sh", expression), {})
+def evaluate(execute: Exec, node: str, expression: str, *, secret: bool = False) -> str:
+    """The value as Erlang prints it. Raises Unreachable when the node does not answer or the expression fails.
+
+    A ``secret`` expression goes through the environment, because arguments show in the process list.
+    """
+    if secret:
+        code, said = execute(node, ("sh", "-c", f'set -- "$SIM_ERLANG"{_EVALUATE}'), {"SIM_ERLANG": expression})
+    else:
+        code, said = execute(node, ("sh", "-c", _EVALUATE, "sh", expression), {})
     if code != 0 or not said.strip():  # erl_call prints nothing for an expression that fails, with exit code 0
         raise Unreachable(f"{node} evaluated nothing (exit code {code}).", evidence=said[-300:])
     return said.strip()

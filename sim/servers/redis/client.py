@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, cast
 
 import redis
 from redis.backoff import NoBackoff
+from redis.client import NEVER_DECODE
 from redis.retry import Retry
 
 from sim.errors import Refused, Unreachable
 from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocol import Answer
+from sim.servers.redis import holders
 from sim.servers.redis.ledger_store import RedisLedgerStore
 from sim.servers.redis.streams import RedisStreams
 
@@ -23,8 +25,11 @@ _READ_TIMEOUT_S = 5.0
 
 @also_called(STORE)
 class RedisServer:
-    def __init__(self, name: str, endpoint: Callable[[], Endpoint], *, password: str) -> None:
+    """``kept_prefix``: :meth:`clear` keeps the keys of database 0 that begin with it; empty to keep none."""
+
+    def __init__(self, name: str, endpoint: Callable[[], Endpoint], *, password: str, kept_prefix: str = "") -> None:
         self.name = name
+        self._kept_prefix = kept_prefix.encode()
         self._endpoint = endpoint
         self._password = password
 
@@ -84,14 +89,25 @@ class RedisServer:
         """Write all keys to the data directory; returns when they are there."""
         self._ask(lambda client: client.save())
 
-    def clear(self, *, keep: str) -> int:
-        """Delete every key that does not begin with ``keep``. Returns how many."""
+    def clear(self) -> int:
+        """Delete the keys of every database. Returns how many."""
 
-        def work(client: redis.Redis) -> int:
-            found = [key for key in client.scan_iter(count=1000) if not key.startswith(keep)]
-            return client.unlink(*found) if found else 0
+        def work(client: Any) -> int:
+            removed = 0
+            for database in [int(name.removeprefix("db")) for name in client.info("keyspace")]:
+                client.execute_command("SELECT", database)
+                kept = self._kept_prefix if database == 0 else b""
+                keys = client.scan_iter(count=1000, **{NEVER_DECODE: True})  # a key need not be text
+                found = [key for key in keys if not (kept and key.startswith(kept))]
+                removed += client.unlink(*found) if found else 0
+            return removed
 
         return int(self._ask(work))
+
+    def release(self, spared: Container[str]) -> list[str]:
+        """Close the connections that wait for something, except those from ``spared``; returns what was held."""
+        with self._client() as client:
+            return holders.release(client, spared)
 
     def streams(self, prefix: str) -> RedisStreams:
         return RedisStreams(prefix, self._ask)

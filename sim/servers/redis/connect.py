@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from sim.servers.connector import Connector
 from sim.servers.live import Live
+from sim.servers.log_agent.configuration import STREAM
+from sim.servers.log_agent.plan import KIND as LOG_AGENT
 from sim.servers.redis.access import RedisAccess
 from sim.servers.redis.client import RedisServer
 from sim.servers.redis.data import CachePart
@@ -14,7 +16,12 @@ from sim.topology.plan.model import ServerSpec
 
 
 def client(stack: Connector, server: ServerSpec) -> RedisServer:
-    return RedisServer(server.name, stack.port(server, "redis"), password=stack.secret(server, "password_secret"))
+    return RedisServer(
+        server.name,
+        stack.port(server, "redis"),
+        password=stack.secret(server, "password_secret"),
+        kept_prefix=STREAM if stack.plan.of_kind(LOG_AGENT) else "",
+    )
 
 
 def access(stack: Connector, server: ServerSpec) -> RedisAccess:

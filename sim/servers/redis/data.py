@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from sim.servers.data_parts import DataPart
-from sim.servers.log_agent.configuration import STREAM
 from sim.servers.redis.client import RedisServer
 
 
@@ -16,6 +15,7 @@ class CachePart(DataPart[RedisServer]):
     """
 
     kind = "cache"
+    restart_unlocks = True  # after CLIENT PAUSE, a script that never ends, or a change of the operator's user
     mark = ""
 
     def record(self) -> None:
@@ -26,8 +26,11 @@ class CachePart(DataPart[RedisServer]):
         self.client.set(mark, "canary")
         return True
 
+    def release(self, spared: Collection[str]) -> Sequence[str]:
+        return self.client.release(spared)
+
     def differences(self) -> Sequence[str]:
         return (self.mark,) if self.mark and self.client.get(self.mark) is not None else ()
 
     def restore(self) -> tuple[int, int]:
-        return self.client.clear(keep=STREAM), 0
+        return self.client.clear(), 0

@@ -1,4 +1,4 @@
-"""Reads and restores a Redis server's configuration and its ACL users."""
+"""Reads and restores a Redis server's configuration, its ACL users and its function libraries."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from sim.errors import SimError
+from sim.errors import Refused, SimError
 from sim.servers.settings import Settings
 
 _WORD = re.compile(r"\([^)]*\)|\S+")
@@ -53,7 +53,17 @@ class RedisSettings:
         for line in self.administer("ACL", "LIST"):
             _, name, *rules = _WORD.findall(str(line))
             found[f"user {name}"] = " ".join(in_order(rules))
-        return found
+        return found | self._libraries()
+
+    def _libraries(self) -> dict[str, str]:
+        try:
+            told = self.administer("FUNCTION", "LIST", "WITHCODE")
+        except Refused as refusal:
+            if refusal.code != "DISABLED":  # as before Redis 7
+                raise
+            return {}
+        libraries = (dict(zip(one[::2], one[1::2], strict=True)) for one in told)
+        return {f"library {one['library_name']}": str(one["library_code"]) for one in libraries}
 
     def restore(self, fresh: Settings, names: Collection[str]) -> None:
         """Restores directives before users: the password directive also changes the operator's user."""
@@ -65,6 +75,8 @@ class RedisSettings:
                     self.administer("ACL", "DELUSER", rest)
                 elif kind == "user":
                     self.administer("ACL", "SETUSER", rest, "reset", *_WORD.findall(str(was)))
+                elif kind == "library":
+                    self.administer("FUNCTION", *(("DELETE", rest) if was is None else ("LOAD", "REPLACE", was)))
                 elif was is not None:
                     self.administer("CONFIG", "SET", rest, was)
             except SimError:

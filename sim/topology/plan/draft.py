@@ -24,6 +24,7 @@ class Draft:
 
     ``running`` names the servers this stack will start, None for all: monitoring is configured only for those.
     ``declares_queues``: RabbitMQ's definitions declare the services' queues, because no service of this stack does.
+    ``backing``: the servers are for a user's own tests, without the services that use them.
     ``object_store_address`` and ``ingress_address`` are known once these are planned, which comes before the services.
     The latter stays empty in a stack without an ingress.
     """
@@ -35,6 +36,7 @@ class Draft:
     environment_limits: bool = False
     running: frozenset[str] | None = None
     declares_queues: bool = False
+    backing: bool = False
     object_store_address: str = ""
     ingress_address: str = ""
     departures: list[Departure] = field(default_factory=list)

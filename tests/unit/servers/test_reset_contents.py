@@ -92,9 +92,8 @@ def test_restore_changes_only_the_tables_that_differ() -> None:
     )
     assert mysql_contents.restore(connection, fresh) == (21, 2)
     assert connection.changes() == [
+        "DROP TABLE IF EXISTS `sim_canary`, `users`",
         "TRUNCATE TABLE `roles`",
-        "DROP TABLE IF EXISTS `sim_canary`",
-        "DROP TABLE IF EXISTS `users`",
         fresh["users"].create,
         "INSERT INTO `users` (`id`) VALUES (1), (2)",
     ]
@@ -105,10 +104,9 @@ def test_missing_or_redefined_table_is_created_again_with_its_rows() -> None:
     connection = _FakeConnection({"other": ("CREATE TABLE `other` (`id` text)", 1)})
     mysql_contents.restore(connection, fresh)
     assert connection.changes() == [
-        "DROP TABLE IF EXISTS `gone`",
+        "DROP TABLE IF EXISTS `other`",
         fresh["gone"].create,
         "INSERT INTO `gone` (`id`) VALUES (1)",
-        "DROP TABLE IF EXISTS `other`",
         fresh["other"].create,
     ]
 
@@ -167,6 +165,18 @@ def test_restore_removes_new_rabbitmq_definitions_and_imports_missing_ones() -> 
     ]
     assert now.posted == [("definitions",)]
     assert broker_contents.differences(fresh, fresh) == ()
+
+
+def test_changed_rabbitmq_user_is_overwritten_and_not_deleted() -> None:
+    """It may be the administrator who restores it. A kind that an earlier sim did not record is left alone."""
+    fresh = {**broker_contents.read(_FakeManagement({"users": [{"name": "operator", "limits": {}}]}))}  # type: ignore[arg-type]
+    del fresh["global_parameters"]
+    now = _FakeManagement(
+        {"users": [{"name": "operator", "limits": {"max-channels": 1}}], "global_parameters": [{"name": "flag"}]}
+    )
+    assert broker_contents.restore(now, fresh) == 1  # type: ignore[arg-type]
+    assert now.removed == [("user-limits", "operator", "max-channels")]
+    assert now.posted == [("definitions",)]
 
 
 def _version(key: str, tag: str, *, deleted: bool = False) -> Any:

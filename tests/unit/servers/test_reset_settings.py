@@ -45,6 +45,8 @@ class _FakeRedis:
                 raise RigError("can't set immutable config")
             case ("CONFIG", "SET", name, value):
                 self.directives[name] = value
+            case ("FUNCTION", "LIST", "WITHCODE"):
+                return []
             case ("ACL", "LIST"):
                 return [f"user {name} {rules}" for name, rules in self.users.items()]
             case ("ACL", "SETUSER", name, "reset", *rules):
@@ -112,11 +114,14 @@ def test_redis_acl_rules_are_equal_in_any_order_except_across_a_category() -> No
         ("schema intruder", None, ["DROP DATABASE IF EXISTS `intruder`"]),
         ("trigger db.late", None, ["DROP trigger IF EXISTS `db`.`late`"]),
         ("account root@localhost", "CREATE USER `root`@`localhost`", []),
-        ("schema orders", "utf8mb4", []),
+        ("schema mysql", "utf8mb4_bin", []),
+        ("schema a", "utf8mb4_bin", ["CREATE DATABASE IF NOT EXISTS `a`", "ALTER DATABASE `a` COLLATE `utf8mb4_bin`"]),
+        ("read-only a", None, ["ALTER DATABASE `a` READ ONLY = 0"]),
+        ("view db.née `x`", None, ["DROP view IF EXISTS `db`.`née ``x```"]),
     ],
 )
 def test_each_mysql_setting_is_restored_by_its_statement(name: str, was: str | None, statements: list[str]) -> None:
-    """The root account, and a schema that is missing, cannot be restored safely."""
+    """The root account and the server's own schemas cannot be restored safely."""
     assert list(_statements(name, was)) == statements
 
 

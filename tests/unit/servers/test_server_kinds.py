@@ -80,7 +80,8 @@ def test_each_part_with_data_is_restored_to_what_it_recorded_and_the_broker_come
     broker.client.restore.assert_called_once_with(broker.client.definitions.return_value)
     objects.client.restore.assert_called_once_with(objects.client.contents.return_value)
     for part in databases:
-        part.client.restore.assert_called_once_with(part.server.facts["schema"], part.client.contents.return_value)
+        recorded = part.client.contents.return_value, part.client.stored_objects.return_value
+        part.client.restore.assert_called_once_with(part.server.facts["schema"], *recorded)
     assert set_up == [objects.server]
 
 
