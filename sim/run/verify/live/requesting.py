@@ -21,6 +21,7 @@ from sim.run.verify.context import LiveOptions
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.paths import Route, routes_of, unusable_urls
 from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.support.waiting import poll
 
 _EVERY_S = 0.5
 MOST_PER_S = 60.0
@@ -30,6 +31,7 @@ _MORE_CLIENTS, _MOST_CLIENTS = 5, 120
 _LONGEST_S = 3600.0
 _QUEUED_S = 0.5
 _BASELINE = 2
+_ROUTED_S = 10.0
 _JOINED_S = 10.0
 _TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
 """A program may decide at any time that sim asks too often."""
@@ -66,14 +68,36 @@ def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) ->
         if (str(each.service.id), each.port.number) in is_open and platform.view.address_of(each.service)
         if not any(_leads_to_a_stand_in(platform, each, workload) for workload in each.service.workloads)
     ]
-    # A program's first answer may take long, so the second counts.
-    alone = _ask(platform, [replace(_client(platform, [each]), count=2) for each in routes])
-    last = {routes[each.client]: each for each in alone}
+    last = _first_answers(platform, routes)
     for route, answer in last.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
         recorder.record(ops.ROUTE, str(route.service.id), outcome_of(is_good), **described(route, answer))
     good = [each for each in routes if outcome_of_answer(last[each]) is Outcome.OK]
     return Routes(good, [each for group in _by_port(good) if _queues(platform, group, last) for each in group])
+
+
+def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
+    """kube-proxy follows a Ready pod with a delay, to the program and from there to its servers."""
+    last: dict[Route, HttpAnswer] = {}
+
+    def may_be_early() -> list[Route]:
+        return [
+            each
+            for each in routes
+            if each not in last
+            or last[each].failure == "refused"
+            or last[each].status >= HTTPStatus.INTERNAL_SERVER_ERROR
+        ]
+
+    def are_final() -> bool:
+        asked = may_be_early()
+        # A program's first answer may take long, so the second counts.
+        answers = _ask(platform, [replace(_client(platform, [each]), count=2) for each in asked])
+        last.update((asked[each.client], each) for each in answers)
+        return not may_be_early()
+
+    poll(are_final, platform.recorder.clock, deadline_s=_ROUTED_S * platform.patience(), poll_s=1.0)
+    return last
 
 
 def _leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:

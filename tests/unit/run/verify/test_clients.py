@@ -166,3 +166,25 @@ def test_an_outage_outlasts_the_liveness_probe_and_proves_its_effect(takes_effec
     assert (not hit.refusal, hit.left_out) == (takes_effect and is_open, not is_open)
     assert [16 < each < 20 for each in held] == [True] * (not hit.refusal)
     assert ["reject" in each for each in scripts] == [True, False] * is_open
+
+
+@pytest.mark.parametrize(
+    ("status", "early_s", "counts"), [(0, 3, True), (503, 3, True), (0, 60, False), (404, 3, False)]
+)
+def test_a_path_counts_although_kube_proxy_was_late(
+    monkeypatch: pytest.MonkeyPatch, status: int, early_s: float, counts: bool
+) -> None:
+    sample = Sample(shared=False)
+    platform = sample.run(WEB, service("web", 80))
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+        now = status if sample.time.at_s < early_s else 200
+        return [
+            HttpAnswer(number, 0, 0.0, 0.0, now, "refused" * (not now), kept_alive=False, retried=False)
+            for number in range(len(clients))
+        ]
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    found = requesting._first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    assert {each.status == 200 for each in found.values()} == {counts}
+    assert sample.time.at_s < 15
