@@ -25,6 +25,7 @@ def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
     from sim.backends.containers.doctor import examine  # noqa: PLC0415
     from sim.backends.containers.doctor_checks import CGROUPS, Check, Level, healthy  # noqa: PLC0415 - loaded only when needed
     from sim.backends.containers.provision import provision  # noqa: PLC0415
+    from sim.backends.kubernetes.control_plane.prerequisites import why_no_nodes  # noqa: PLC0415
 
     checks: tuple[Check, ...] = ()
     if install:
@@ -33,6 +34,9 @@ def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
         except SimError as error:
             checks = (Check("engine", Level.PROBLEM, f"{error.what} {error.evidence}".strip(), error.next_step),)
     checks = checks or examine()
+    if why := why_no_nodes():
+        advice = "for steps 3 to 6 of sim verify: kind create cluster, then --context kind-kind --deploy"
+        checks += (Check("Kubernetes nodes", Level.WARNING, f"sim's own cannot run here: {why}", advice),)
     fit = healthy(checks)
     if as_json:
         click.echo(json.dumps({"fit": fit, "checks": [asdict(check) for check in checks]}, indent=2))

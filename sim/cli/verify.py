@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -15,13 +15,29 @@ import click
 from sim.checks.verify import acceptance
 from sim.cli import options
 from sim.cli.output_file import write_output
-from sim.cli.spinner import spinner
+from sim.cli.spinner import say, spinner
 from sim.cli.verify_baseline import baseline_of
 from sim.cli.verify_images import image_options
-from sim.cli.verify_options import COPIES, chosen_drills, chosen_steps, refuse_contradictions, verify_options
-from sim.cli.verify_output import next_command, print_report, say_units, showing_progress, telling_news
+from sim.cli.verify_options import (
+    COPIES,
+    chosen_drills,
+    chosen_steps,
+    chosen_workloads,
+    refuse_contradictions,
+    verify_options,
+)
+from sim.cli.verify_output import (
+    deploying_command,
+    kept_cluster_text,
+    next_command,
+    print_report,
+    say_units,
+    showing_progress,
+    telling_news,
+)
 from sim.cli.verify_topology import compared_with
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.report.verify import write
 from sim.report.verify.model import Report
@@ -56,11 +72,7 @@ def verify_manifests(**given: Any) -> int:
     Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
     something got worse. See 'sim docs verify'.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    if not given["paths"]:
-        given["paths"], given["units"] = find_project().verify, given["units"] or find_project().units
-    if not given["paths"]:
-        raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
-    given["pull"] = (find_project().pull or None) if given["pull"] is None else given["pull"]
+    _add_the_projects_settings(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     refuse_contradictions(given, steps)
     acceptances = _acceptances(given["accepted"])
@@ -85,26 +97,27 @@ def verify_manifests(**given: Any) -> int:
         topology, environment = compared.topology, compared.environment
         steps = tuple(each for each in steps if topology or each is not Step.DOCUMENTED)
     say_units(units, steps)
+    drilled, purpose = chosen_workloads(given, steps, units[0].inventory), f"{sources.base}: {sources.command()}"
+    live = replace(live, workloads=drilled, reuse=given["reuse"], purpose=purpose)
+    command, elsewhere = deploying_command(sources, given), ""
     if steps[-1].number > Step.DOCUMENTED.number and not (given["print_role"] or given["context_name"]):
-        live = replace(live, obtaining=image_options(given, units[0].inventory))
-    with showing_progress() as progress:
-        if given["print_role"] or given["context_name"]:
-            from sim.cli.verify_on_context import remit_for  # noqa: PLC0415 - slow to load
+        from sim.cli.verify_elsewhere import kind_commands  # noqa: PLC0415 - slow to load
 
-            shared = remit_for(given, units[0].inventory, steps, live)
-            if shared is None:
-                return EXIT_PASS
-            live = replace(live, shared=shared)
+        elsewhere = kind_commands(command.text)
+        live = live if elsewhere else replace(live, obtaining=image_options(given, units[0].inventory))
+    with showing_progress() as progress:
+        if (placed := _on_context(given, units[0].inventory, steps, live, progress)) is None:
+            return EXIT_PASS
+        live = placed
         with (
             baseline_of(given["against"], sources, deploys=live.shared is None) as baseline,
             _report_folder(given["reports"]) as folder,
         ):
             context = Verification(units, topology, environment, steps, folder, progress, live)
-            context.server, context.secrets = given["server"], sources.secrets(units)
+            context.server, context.secrets = False if elsewhere else given["server"], sources.secrets(units)
             context.topology_text, context.documented = compared.text, compared.documented
             context.local_command = sources.command() + " --no-topology" * (topology is None)
-            context.notes += [f"on {live.shared.consent}"] if live.shared else []
-            context.notes += [f"step 5 ran only these drills: {', '.join(live.drills)}"] * bool(live.drills)
+            context.notes += _notes_on(live)
             heading = Report(
                 tuple(map(str, sources.paths)),
                 datetime.now(UTC).isoformat(timespec="seconds"),
@@ -113,6 +126,7 @@ def verify_manifests(**given: Any) -> int:
                 seed,
                 given["strict"],
                 why_no_topology=compared.why_not,
+                command=command,
             )
             report = verify(context, heading, acceptances, baseline, telling_news())
             report = _with_fixes(report, context, sources) if given["fix"] else report
@@ -124,12 +138,52 @@ def verify_manifests(**given: Any) -> int:
         print_report(
             report, folder / write.PAGE_FILE, everything=given["everything"], command=next_command(sources, given)
         )
+    if after := elsewhere or (
+        context.kept_cluster and kept_cluster_text(context.kept_cluster, context.inventory, report)
+    ):
+        say(f"\n{after}")
     for option, name in COPIES.items():
         if given[option] is not None:
             write_output(given[option], files[name])
     if report.interrupted:
         raise KeyboardInterrupt
     return _EXIT_CODES[report.status]
+
+
+def _add_the_projects_settings(given: dict[str, Any]) -> None:
+    if not given["paths"]:
+        given["paths"], given["units"] = find_project().verify, given["units"] or find_project().units
+    if not given["paths"]:
+        raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
+    given["pull"] = (find_project().pull or None) if given["pull"] is None else given["pull"]
+
+
+def _on_context(
+    given: dict[str, Any], inventory: Inventory, steps: Sequence[Step], live: LiveOptions, say: Callable[[str], None]
+) -> LiveOptions | None:
+    """With what may be done in a cluster of the user's. None once ``--print-role`` or ``--dry-run`` has answered."""
+    if given["deploy"]:
+        from sim.cli.verify_deploy import site_for  # noqa: PLC0415 - slow to load
+
+        site = site_for(given, inventory, say)
+        return replace(live, deploy=site) if site else None
+    if given["print_role"] or given["context_name"]:
+        from sim.cli.verify_on_context import remit_for  # noqa: PLC0415 - slow to load
+
+        shared = remit_for(given, inventory, steps, live)
+        return replace(live, shared=shared) if shared else None
+    return live
+
+
+def _notes_on(live: LiveOptions) -> Iterator[str]:
+    if live.shared:
+        yield f"on {live.shared.consent}"
+    if live.deploy:
+        yield f"deployed to context {live.deploy.context}"
+    if live.drills:
+        yield f"step 5 ran only these drills: {', '.join(live.drills)}"
+    if live.workloads:
+        yield f"step 5 drilled only these workloads: {', '.join(sorted(each.name for each in live.workloads))}"
 
 
 def _with_fixes(report: Report, context: Verification, sources: Sources) -> Report:

@@ -10,13 +10,18 @@ import click
 
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE, Limits
 from sim.checks.verify import acceptance
+from sim.checks.verify.live.repeats import names_of, shortest_name
 from sim.cli import context_options, options
 from sim.cli.api_server import settings_option
 from sim.errors import BadInput
+from sim.manifests.discover.clusters import clusters_of
+from sim.manifests.discover.inventory import Inventory
 from sim.report.verify import write
 from sim.result import Step
+from sim.topology.object_id import ObjectId
 from sim.topology.problems import suggest
 
+_LISTED = 20
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
 COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
@@ -60,6 +65,9 @@ _OPTIONS = (
     click.option("--skip", multiple=True, metavar="STEPS", help="Leave these steps out."),
     click.option("--drills", multiple=True, metavar="NAMES", help="Step 5 runs only these drills: rollout,power-loss."),
     click.option(
+        "--workload", "workloads", multiple=True, metavar="NAMES", help="Step 5 drills only these: web,shop/db."
+    ),
+    click.option(
         "--against",
         multiple=True,
         metavar="OLD",
@@ -98,6 +106,12 @@ _OPTIONS = (
     ),
     context_options.context_options,
     click.option(
+        "--deploy",
+        is_flag=True,
+        help="With --context: deploy the manifests there, into new namespaces without egress, and remove them again.",
+    ),
+    click.option("--storage-class", default="", metavar="NAME", help="With --deploy: the StorageClass of every PVC."),
+    click.option(
         "--error-limit",
         type=click.FloatRange(0, 100),
         default=Limits().error_percent,
@@ -107,6 +121,11 @@ _OPTIONS = (
     ),
     click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices."),
     click.option("--keep", is_flag=True, help="Leave the cluster running."),
+    click.option(
+        "--reuse",
+        is_flag=True,
+        help="Use the cluster that --keep has left for these manifests, if there is one: only what changed restarts.",
+    ),
     click.option("--all", "everything", is_flag=True, help="Print every finding in full."),
     options.json_option,
     click.option(
@@ -162,7 +181,7 @@ def chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, ..
     for name in names or ("",):
         if name not in known:
             raise BadInput(f"There is no drill {name!r}{suggest(name, known)}.", next_step=", ".join(known))
-        if (given["context_name"] or given["print_role"]) and known[name].permissions is None:
+        if (given["context_name"] or given["print_role"]) and not given["deploy"] and known[name].permissions is None:
             raise BadInput(
                 f"The drill {name} runs only on a cluster of sim's own: it could harm yours.",
                 next_step=f"leave out --context, or choose among {', '.join(n for n in known if known[n].permissions)}",
@@ -170,6 +189,24 @@ def chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, ..
     if "upgrade" in names and not given["against"]:
         raise BadInput("The drill upgrade needs an old side.", next_step="--against REVISION, or --against PATH")
     return names
+
+
+def chosen_workloads(given: dict[str, Any], steps: Sequence[Step], inventory: Inventory) -> frozenset[ObjectId]:
+    """With the monitors of a server, such as its Sentinels. Raises BadInput."""
+    if not given["workloads"]:
+        return frozenset()
+    if Step.SURVIVES not in steps:
+        raise BadInput("--workload is for step 5, which is left out.", next_step="add it to --only")
+    ids, chosen = [each.id for each in inventory.workloads if not each.runs_to_completion], set[ObjectId]()
+    for name in options.split_names(*given["workloads"]) or ("",):
+        if not (meant := [each for each in ids if name in names_of(each)]):
+            known = [shortest_name(each, ids) for each in ids]
+            raise BadInput(
+                f"There is no workload {name!r} to drill{suggest(name, known)}.", next_step=", ".join(known[:_LISTED])
+            )
+        chosen.update(meant)
+    watched = (each for each in clusters_of(inventory) if each.server.workload.id in chosen)
+    return frozenset(chosen | {one.workload.id for each in watched for one in each.watchers})
 
 
 def refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
@@ -181,8 +218,9 @@ def refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
         raise BadInput("--url is for step 6, which is left out.", next_step="add it to --only, or leave --url out")
     if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
-    context_options.refuse_misuse(given["context_name"], ("keep",))
-    if given["context_name"] and set(options.named_images(given["images"])) - {LOCUST_IMAGE}:
+    _refuse_misuse_of_deploy(given, steps)
+    context_options.refuse_misuse(given["context_name"], ("keep", "reuse"))
+    if given["context_name"] and not given["deploy"] and set(options.named_images(given["images"])) - {LOCUST_IMAGE}:
         raise BadInput(
             "--image does not work with --context: sim deploys nothing there.", next_step="leave out --image"
         )
@@ -195,3 +233,22 @@ def refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
     for option in COPIES:
         if given[option] is not None and not given[option].parent.is_dir():
             raise BadInput(f"--{option} {given[option]}: its folder does not exist.", next_step="create it")
+
+
+def _refuse_misuse_of_deploy(given: dict[str, Any], steps: Sequence[Step]) -> None:
+    if not given["deploy"]:
+        if given["storage_class"]:
+            raise BadInput("--storage-class is for --deploy.", next_step="add --context NAME --deploy")
+        return
+    if given["context_name"] is None and not given["print_role"]:
+        raise BadInput("--deploy needs a cluster, and sim never uses the current context.", next_step="--context NAME")
+    if steps[-1].number <= Step.DOCUMENTED.number:
+        raise BadInput("Steps 1 and 2 deploy nothing.", next_step="add a later step, or leave out --deploy")
+    for name, why in (
+        ("keep", "sim leaves nothing in your cluster"),
+        ("reuse", "sim leaves nothing in your cluster"),
+        ("build", "your nodes pull the images"),
+        ("disposable", "sim changes only the namespaces that it creates"),
+    ):
+        if given[name]:
+            raise BadInput(f"--{name} does not work with --deploy: {why}.", next_step=f"leave out --{name}")

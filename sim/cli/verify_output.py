@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,10 +14,12 @@ import click
 from sim.cli import options
 from sim.cli.echoing import echo_text, text_columns
 from sim.cli.spinner import is_animated, say, spinner
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
-from sim.report.printable import one_line
+from sim.report.printable import one_line, printable
+from sim.report.verify.causes import causes_of
 from sim.report.verify.causes_text import News
-from sim.report.verify.model import Report, unit_rows
+from sim.report.verify.model import Command, Report, unit_rows
 from sim.report.verify.terminal import View
 from sim.result import Step
 from sim.run.verify.sources import Sources
@@ -24,6 +27,11 @@ from sim.support.waiting_text import without_time_left
 from sim.support.wrapping import wrapped
 
 _LISTED_UNITS = 25
+_DEPLOYING = (
+    *("settings", "pull", "build", "images", "no_topology", "environment", "url", "context_name", "deploy"),
+    *("storage_class", "disposable", "probe_image", "probe_user", "topology_path"),
+)
+_WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})
 _TYPED = click.core.ParameterSource.COMMANDLINE
 _REPEATED = {"paths", "values", "release", "namespace", "units", "only", "skip", "drills", "no_topology", "server"}
 
@@ -69,11 +77,49 @@ def next_command(sources: Sources, given: dict[str, Any]) -> str:
     line = click.get_current_context()
     typed = {each.name for each in line.command.params if line.get_parameter_source(each.name or "") is _TYPED}
     if typed - _REPEATED:
-        return "" if given["context_name"] else "the same command with"
+        return "" if given["context_name"] and not given["deploy"] else "the same command with"
     lists = {name: ",".join(options.split_names(*given[name])) for name in ("only", "skip", "drills") if given[name]}
     words = [sources.command(), *(f"--{name} {text}" for name, text in lists.items())]
     words += ["--no-topology"] * given["no_topology"]
     return " ".join(words + {True: ["--server"], False: ["--no-server"], None: []}[given["server"]])
+
+
+def deploying_command(sources: Sources, given: dict[str, Any]) -> Command:
+    """With the options that decide what runs, and where. The report redacts it."""
+    line = click.get_current_context()
+
+    def typed(*names: str) -> list[str]:
+        found = (each for each in line.command.params if each.name in names)
+        return [
+            word
+            for each in found
+            if line.get_parameter_source(each.name or "") is _TYPED
+            for word in _as_typed(each, given[each.name or ""])
+        ]
+
+    text = " ".join([sources.command(), *map(shlex.quote, typed(*_DEPLOYING))])
+    load, old_side = shlex.join(typed("locustfile", "workers")), shlex.join(typed("against"))
+    return Command(text, load, old_side, keeps=not given["context_name"])
+
+
+def _as_typed(option: click.Parameter, value: object) -> list[str]:
+    if isinstance(value, bool):
+        return [option.opts[0] if value else option.secondary_opts[0]]
+    return [word for each in (value if isinstance(value, tuple) else (value,)) for word in (option.opts[0], str(each))]
+
+
+def kept_cluster_text(cluster: str, inventory: Inventory, report: Report) -> str:
+    """For the workload of the worst finding."""
+    subjects = [subject for cause in causes_of(report) if cause.is_measured for subject in cause.subjects]
+    usable = {str(each.id): each for each in inventory.workloads if each.id.kind in _WITH_PODS}
+    workload = next((usable[each] for each in (*subjects, *usable) if each in usable), None)
+    kubectl = f"  sim cluster kubectl --stack {cluster} --"
+    lines = [f"The cluster {cluster} is kept.", f"{kubectl} get pods -A"]
+    if workload:
+        name = f"-n {shlex.quote(workload.namespace)} {shlex.quote(f'{workload.id.kind.lower()}/{workload.name}')}"
+        lines += [f"{kubectl} logs {name}", f"{kubectl} exec -it {name} -- sh"]
+        lines.append(f"  With a new build: repeat with --reuse --image {workload.name}=IMAGE")
+    return "\n".join(map(printable, [*lines, f"  sim cluster down --stack {cluster}"]))
 
 
 def print_report(report: Report, page: Path, *, everything: bool, command: str = "") -> None:

@@ -44,6 +44,7 @@ _WITHOUT_ENGINE = {
 }
 _ON_A_STACK = {
     "drills": drilling.measure,
+    "repeat": drilling.measure_repeat,
     "gateway": gateway.measure,
     "services": services.measure,
     "drivers": drivers.measure,

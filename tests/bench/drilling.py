@@ -1,4 +1,4 @@
-"""``sim verify`` with all drills, on one application with one database."""
+"""``sim verify`` with all drills, on one application with one database; and one drill again on a kept cluster."""
 
 from __future__ import annotations
 
@@ -6,23 +6,53 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from docker import DockerClient
 
+from sim.backends.containers import cluster_state, state
+from sim.checks.verify.live import operations as ops
+from sim.history import only, read_history
 from tests.bench.measuring import Figure, keep
 from tests.docker.client_manifests import LIVE, MYSQL, PAUSE, READY, mysql, web, write_manifests
 
+_SIM = (sys.executable, "-m", "sim")
 
-def _wall_s(manifests: Path) -> float:
+
+@contextmanager
+def _shop() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="sim-bench-") as folder:
+        yield write_manifests(Path(folder), [*mysql(), *web("web", "", READY | LIVE | PAUSE, 2, uses=MYSQL)])
+
+
+def _wall_s(manifests: Path, *options: str) -> float:
     began_s = time.monotonic()
-    command = [sys.executable, "-m", "sim", "verify", manifests.name, "--no-topology", "--skip", "6"]
-    subprocess.run(command, cwd=manifests.parent, check=True)
+    subprocess.run([*_SIM, "verify", manifests.name, "--no-topology", *options], cwd=manifests.parent, check=True)
     return time.monotonic() - began_s
 
 
 def measure(_client: DockerClient, rounds: int, reports: Path) -> None:
-    with tempfile.TemporaryDirectory(prefix="sim-bench-") as folder:
-        manifests = write_manifests(Path(folder), [*mysql(), *web("web", "", READY | LIVE | PAUSE, 2, uses=MYSQL)])
-        walls_s = [_wall_s(manifests) for _ in range(rounds)]
+    with _shop() as manifests:
+        walls_s = [_wall_s(manifests, "--skip", "6") for _ in range(rounds)]
     keep("Drills", (Figure("seconds for steps 1 to 5", "≤", 180, walls_s),), {"wall_s": walls_s}, reports)
+
+
+def measure_repeat(_client: DockerClient, rounds: int, reports: Path) -> None:
+    repeat, walls_s, drills_s = ("--only", "5", "--drills", "rollout", "--workload", "web", "--keep", "--reuse"), [], []
+    before = set(cluster_state.remembered())
+    with _shop() as manifests:
+        try:
+            _wall_s(manifests, "--only", "3", "--keep")
+            for _ in range(rounds):
+                walls_s.append(_wall_s(manifests, *repeat))
+                (turn,) = only(read_history(manifests.parent / "reports/verify/latest/history.jsonl"), ops.TURN)
+                drills_s.append(turn.t_s - turn.detail["began_s"])
+        finally:
+            for name in set(cluster_state.remembered()) - before:
+                if str(manifests.parent) in (state.folder(name) / "verified-for").read_text():
+                    subprocess.run([*_SIM, "cluster", "down", "--stack", name], check=True)
+    beyond_s = [wall_s - drill_s for wall_s, drill_s in zip(walls_s, drills_s, strict=True)]
+    figures = (Figure("seconds beyond the drill's own", "≤", 15, beyond_s),)
+    keep("A drill again", figures, {"wall_s": walls_s, "drill_s": drills_s}, reports)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Protocol
 
@@ -36,6 +36,8 @@ class Provided:
     software: str = ""
     version: str = ""
     reason: str = ""
+    content: str = field(default="", compare=False)
+    """Differs between two builds under one tag."""
 
 
 class Activity(StrEnum):
@@ -61,14 +63,16 @@ class Undo:
 
 
 class DrilledCluster(Protocol):
-    """``shared``: others use it too. Then sim deploys nothing, and drills what runs there a few workloads at a time.
+    """``shared``: the workloads are the user's. Then sim deploys nothing, and drills them a few at a time.
 
+    ``own_nodes``: sim has started the nodes, and may change them and enter their pods.
     ``namespaces`` are those that sim may see, where ``""`` is all; ``home`` has sim's own pods. ``left_out``: what may
     not be done here, each with the reason.
     """
 
     api: KubernetesApi
     shared: bool
+    own_nodes: bool
     namespaces: Sequence[str]
     home: str
     probe_image: str
@@ -87,7 +91,7 @@ class DrilledCluster(Protocol):
         ...
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
-        """Runs a network tool as root in the pod's network namespace. Raises RigError, always on a shared cluster."""
+        """Runs a network tool as root in the pod's network namespace. Raises RigError, always without own nodes."""
         ...
 
     def remember(self, undo: Undo) -> None:
@@ -111,7 +115,7 @@ class DrilledCluster(Protocol):
         ...
 
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:
-        """Stops or resumes the container with that status. Raises RigError, always on a shared cluster."""
+        """Stops or resumes the container with that status. Raises RigError, always without own nodes."""
         ...
 
     def host(self) -> HostLoad | None:
@@ -134,15 +138,15 @@ def apply_undo(api: KubernetesApi, undo: Undo) -> bool:
     return True
 
 
-def undo_of(resource: Resource, found: Object, what: str, field: str, values: tuple[object, object]) -> Undo:
-    """``field`` is a JSON pointer; ``values`` are the one before the fault (None: absent) and the fault's."""
+def undo_of(resource: Resource, found: Object, what: str, pointer: str, values: tuple[object, object]) -> Undo:
+    """``pointer`` leads to the field; ``values`` are the one before the fault (None: absent) and the fault's."""
     before, during = values
     back = {"op": "remove"} if before is None else {"op": "replace", "value": before}
     tests = [
         {"op": "test", "path": path, "value": value}
-        for path, value in (("/metadata/uid", uid_of(found)), (field, during))
+        for path, value in (("/metadata/uid", uid_of(found)), (pointer, during))
     ]
-    return Undo(what, resource.path(namespace_of(found), name_of(found)), [*tests, back | {"path": field}])
+    return Undo(what, resource.path(namespace_of(found), name_of(found)), [*tests, back | {"path": pointer}])
 
 
 def cordon_of(node: Object) -> tuple[Object, Undo]:

@@ -4,48 +4,89 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from sim.backends.containers import host
+from sim.backends.containers import cluster_state, host, state
 from sim.backends.containers.engine import connect
+from sim.backends.containers.sweeping import sweep
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
+from sim.backends.kubernetes.api import CONFLICT
+from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
 from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
-from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, start_cluster
+from sim.backends.kubernetes.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.pods import NodePods
 from sim.backends.kubernetes.nodes.volatile_disks import PodDisks
-from sim.backends.kubernetes.resources import NAMESPACES, Object, Resource, name_of
+from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
+from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
 
 if TYPE_CHECKING:
     import docker
 
 _HOME = "sim-verify"
+_PURPOSE, _IN_USE = "verified-for", "verifying"
+"""Files in the cluster's folder."""
 
 
 @contextmanager
-def own_cluster(topology: str, progress: Progress, *, keep: bool = False) -> Iterator[OwnCluster]:
-    """``topology`` is the topology file's text. If this process is killed, the watchdog removes the cluster."""
+def own_cluster(
+    topology: str, progress: Progress, *, keep: bool = False, purpose: str = "", reuse: bool = False
+) -> Iterator[OwnCluster]:
+    """``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster.
+
+    ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it.
+    """
+    require_supported_machine()
     client = connect()
-    with start_cluster(client, ClusterSpec(f"verify-{secrets.token_hex(3)}", topology), progress) as running:
-        running.api.create(NAMESPACES, {"metadata": {"name": _HOME}})
-        yield OwnCluster(client, running, progress)
-        if keep:
-            running.api.delete(NAMESPACES, "", _HOME)
+    with ExitStack() as held:
+        running = _kept(client, purpose, progress, held) if reuse else None
+        if running is None:
+            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology)
+            running = held.enter_context(start_cluster(client, spec, progress))
+        running.api.apply(NAMESPACES, {"metadata": {"name": _HOME}})
+        folder, cluster = running.cluster.folder, OwnCluster(client, running, progress, stays=keep or running.keep)
+        (folder / _IN_USE).touch()
+        yield cluster
+        if cluster.stays:
+            for pod in running.api.items(PODS, _HOME):
+                if not pod["metadata"].get("ownerReferences"):  # the relay stays, for the next run
+                    running.api.delete(PODS, _HOME, name_of(pod), {"gracePeriodSeconds": 0})
+            (folder / _PURPOSE).write_text(purpose, encoding="utf-8")
+            (folder / _IN_USE).unlink()
             running.keep = True
-            progress(f"kept: sim cluster status --stack {running.cluster.id}")
+
+
+def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
+    """The newest. One whose last run was killed may still have a fault, and is removed."""
+    files = (state.folder(name) / _PURPOSE for name in cluster_state.remembered())
+    own = [each for each in files if each.is_file() and each.read_text(encoding="utf-8") == purpose]
+    if not own:
+        return None
+    folder = max(own, key=lambda each: each.stat().st_mtime).parent
+    held.enter_context(state.ownership(folder.name))
+    if (folder / _IN_USE).exists():
+        progress(f"removing the cluster {folder.name}, whose last run was killed")
+        sweep(client, folder.name)
+        return None
+    progress(f"using the kept cluster {folder.name}")
+    running = open_cluster(folder.name)
+    resume_cluster(client, running, progress)
+    return running
 
 
 class OwnCluster:
     """It is removed as a whole, so nothing has to be undone, and everything may be done."""
 
-    def __init__(self, client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
-        self.api = running.api
-        self.shared = False
+    def __init__(
+        self, client: docker.DockerClient, running: RunningCluster, progress: Progress, *, stays: bool = False
+    ) -> None:
+        self.api, self.id, self.folder, self.stays = running.api, running.cluster.id, running.cluster.folder, stays
+        self.shared, self.own_nodes = False, True
         self.namespaces: Sequence[str] = ("",)
         self.home = _HOME
         self.probe_image = PYTHON_IMAGE
@@ -56,13 +97,19 @@ class OwnCluster:
         self._pods = NodePods(client, running.cluster)
 
     def create(self, resource: Resource, new: Object) -> Object:
-        return self.api.create(resource, new)
+        """An earlier run may have left it on a kept cluster."""
+        try:
+            return self.api.create(resource, new)
+        except Refused as error:
+            if error.code != CONFLICT or not self.stays:
+                raise
+            return self.api.apply(resource, new)
 
     def image_for(self, reference: str) -> Provided | None:
         found = None if is_stand_in(reference) else self._images.find(reference)
         if found and (built := found.replacement):
-            return Provided(built.fidelity, built.software, built.version, built.reason)
-        return Provided() if found else None
+            return Provided(built.fidelity, built.software, built.version, built.reason, found.manifest)
+        return Provided(content=found.manifest) if found else None
 
     def endpoint(self, address: str, port: int) -> Endpoint | None:
         return Endpoint(address, port)

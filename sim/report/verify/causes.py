@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.checks.verify.causes import edits
@@ -49,6 +49,8 @@ class Cause:
     results: tuple[Result, ...]
     is_measured: bool
     is_hygiene: bool
+    repeat: str = ""
+    """The command that measures its worst measured consequence again."""
 
     @property
     def consequences(self) -> list[Alike]:
@@ -67,7 +69,8 @@ def causes_of(report: Report) -> list[Cause]:
     members: dict[str, list[Result]] = defaultdict(list)
     for each in report.failures:
         members[tracer.edit(each).key].append(each)
-    causes = [(_cause(own, tracer), tracer.edit(own[0]).target) for own in members.values()]
+    repeats = report.repeat_commands()
+    causes = [(_cause(own, tracer, repeats), tracer.edit(own[0]).target) for own in members.values()]
     titles = Counter(cause.title for cause, _ in causes)
     distinct = (
         replace(cause, title=f"{cause.title}: {target}") if target and titles[cause.title] > 1 else cause
@@ -117,7 +120,7 @@ def _tracer(report: Report) -> Tracer:
     return Tracer(report.results, servers, report.units[0].name if report.units else "")
 
 
-def _cause(failures: Sequence[Result], tracer: Tracer) -> Cause:
+def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[str, str, str], str]) -> Cause:
     edit = tracer.edit(failures[0])
     results = sorted(failures, key=lambda each: (each.severity.rank, not was_measured(each), precedence(each.rule)))
     roots = sorted(
@@ -140,6 +143,7 @@ def _cause(failures: Sequence[Result], tracer: Tracer) -> Cause:
         tuple(results),
         is_measured,
         is_hygiene=is_minor and severity is Severity.WARNING and not is_measured,
+        repeat=next((repeats[each.key] for each in results if each.key in repeats), ""),
     )
 
 

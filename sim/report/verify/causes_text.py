@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from sim.report.findings_text import FindingsText, styled
+from sim.report.printable import printable
 from sim.report.verify.causes import Cause, causes_of, own_fixes, summary_of, was_measured
 from sim.report.verify.fixes import Fix, FixState
 from sim.report.verify.groups import Alike, whose
@@ -38,11 +39,16 @@ class CausesText(FindingsText):
         if text:
             self.add(text, f"  {styled('Fix:', 'pass')} ", "    ")
 
-    def in_full(self, cause: Cause) -> None:
+    def repeat(self, command: str) -> None:
+        """In one line, for copying."""
+        self._lines += [f"  Repeat: {printable(command)}"] * bool(command)
+
+    def in_full(self, cause: Cause, repeats: Mapping[tuple[str, str, str], str]) -> None:
         self.title(cause)
         for each in cause.results:
             self._row(Alike([each]))
             self.add(f"{each.rule.name}, step {each.rule.step.number}, about {whose(each)}", "    ", dim=True)
+            self.repeat(repeats.get(each.key, ""))
         for text in (cause.fix, *own_fixes(cause)):
             self.fix(text)
         self.add(f"cause: {cause.key}", "  ", dim=True)

@@ -22,7 +22,7 @@ FORMAT = "sim-verify"
 
 def render_json(report: Report, folder: Path) -> str:
     changes = report.against.changes if report.against else None
-    cause_of = cause_keys(report)
+    cause_of, repeats = cause_keys(report), report.repeat_commands()
     document = {
         "format": FORMAT,
         "schema": SCHEMA,
@@ -57,7 +57,9 @@ def render_json(report: Report, folder: Path) -> str:
         "causes": [_cause(each) for each in causes_of(report)],
         "fixes": [asdict(each) for each in report.fixes],
         "results": [
-            _result(each) | {"cause": cause_of(each) if each.status is Status.FAIL else None} for each in report.results
+            _result(each)
+            | {"cause": cause_of(each) if each.status is Status.FAIL else None, "repeat": repeats.get(each.key)}
+            for each in report.results
         ],
         "replacements": [asdict(each) for each in report.replacements],
         "notes": report.notes,
@@ -77,6 +79,7 @@ def _cause(cause: Cause) -> dict[str, Any]:
         "title": cause.title,
         "severity": cause.severity,
         "fix": cause.fix,
+        "repeat": cause.repeat or None,
         "places": [asdict(each) for each in cause.places],
         "subjects": cause.subjects,
         "measured": cause.is_measured,

@@ -87,7 +87,8 @@ def _cause(cause: Cause) -> str:
     if len(cause.subjects) > 1:
         lines.append(f"- Concerns {_text(some(list(dict.fromkeys(map(short_name, cause.subjects))), 12))}")
     fixes = filter(None, (cause.fix, *own_fixes(cause)[:_ROWS]))
-    return "\n".join([*lines, *(f"\nFix: {_text(each)}" for each in fixes)])
+    repeat = [f"\nRepeat: {_code(cause.repeat)}"] * bool(cause.repeat)
+    return "\n".join([*lines, *(f"\nFix: {_text(each)}" for each in fixes), *repeat])
 
 
 def _at(cause: Cause) -> str:

@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.checks.verify.against import Changes
+from sim.checks.verify.live.operations import UPGRADE
+from sim.checks.verify.live.repeats import Repeat
 from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
@@ -60,6 +62,24 @@ class StepLine:
 
 
 @dataclass(frozen=True, slots=True)
+class Command:
+    """``text`` deploys the same. ``load`` and ``old_side`` are more options. ``keeps``: its cluster can be kept."""
+
+    text: str = ""
+    load: str = ""
+    old_side: str = ""
+    keeps: bool = False
+
+    def repeating(self, repeat: Repeat, seed: int) -> str:
+        is_upgrade = repeat.drill == UPGRADE
+        words = [self.text, f"--only {repeat.step.number}", self.load * (repeat.step is Step.FAST)]
+        words += [f"--drills {repeat.drill}"] * bool(repeat.drill)
+        words += [f"--workload {shlex.quote(','.join(repeat.workloads))}"] * bool(repeat.workloads)
+        words += [f"--seed {seed}", self.old_side if is_upgrade else "--keep --reuse" * self.keeps]
+        return " ".join(filter(None, words))
+
+
+@dataclass(frozen=True, slots=True)
 class Report:
     """``topology`` and ``environment`` are empty for a platform without a topology.
 
@@ -88,6 +108,12 @@ class Report:
     measured: Measured | None = None
     patch_root: str = ""
     """The folder that the patch's names begin in; empty if sim ran there."""
+    command: Command = Command()
+    repeats: tuple[Repeat, ...] = ()
+
+    def repeat_commands(self) -> dict[tuple[str, str, str], str]:
+        """By a measured finding's key. A report of an earlier version has none."""
+        return {each.key: self.command.repeating(each, self.seed) for each in self.repeats if self.command.text}
 
     @property
     def results(self) -> list[Result]:

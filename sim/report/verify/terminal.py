@@ -53,9 +53,9 @@ class View:
         return _Part(self._columns, everything=self._everything)
 
     def _all(self, report: Report, causes: Sequence[Cause]) -> _Part:
-        part = self._part()
+        part, repeats = self._part(), report.repeat_commands()
         for cause in causes:
-            part.in_full(cause)
+            part.in_full(cause, repeats)
         for word, results in (
             ("unknown", report.undecided),
             ("better", report.against.changes.better if report.against else ()),
@@ -107,6 +107,7 @@ class View:
             if at < told:
                 part.effect(cause, with_evidence=with_evidence)
                 part.fix(cause.fix)
+                part.repeat(cause.repeat)
         if left := Counter(each.severity for each in causes[shown:]):
             counts = (
                 f"{left[each]} critical" if each is Severity.CRITICAL else counted(left[each], each)

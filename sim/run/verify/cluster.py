@@ -6,14 +6,21 @@ from contextlib import AbstractContextManager
 
 from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
 from sim.backends.kubernetes.own_cluster import own_cluster
+from sim.backends.kubernetes.resources import NAMESPACES, name_of
 from sim.backends.kubernetes.shared.cluster import shared_cluster
 from sim.backends.preparing import read_topology_file
 from sim.run.verify.context import Verification
+from sim.run.verify.live.confining import namespaces_for
 
 
 def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
     """For ``context.once``. A new cluster reads from its topology only which images sim builds, so the usual serves."""
     if remit := context.options.shared:
         return shared_cluster(KubernetesApi(Context(remit.consent.context)), remit, context.say)
-    return own_cluster(read_topology_file(None, context.say).text, context.say, keep=context.options.keep)
+    if site := context.options.deploy:
+        existing = map(name_of, KubernetesApi(Context(site.context)).items(NAMESPACES))
+        return ephemeral_cluster(site, namespaces_for(context.inventory, set(existing)), context.say)
+    topology, options = read_topology_file(None, context.say).text, context.options
+    return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)

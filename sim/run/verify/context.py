@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -16,8 +16,10 @@ from sim.result import Replacement, Result, Step
 from sim.run.verify.images import ImageOptions
 from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
+from sim.topology.object_id import ObjectId
 
 if TYPE_CHECKING:
+    from sim.backends.kubernetes.ephemeral.site import Site
     from sim.backends.kubernetes.shared.cluster import Remit
     from sim.checks.verify.live.judging import Evidence
 
@@ -44,6 +46,17 @@ class LiveOptions:
     obtaining: ImageOptions = field(default_factory=ImageOptions)
     urls: tuple[str, ...] = ()
     """The project's, which the drills request."""
+    deploy: Site | None = None
+    """The cluster of the user's that the manifests are deployed to."""
+    workloads: frozenset[ObjectId] = frozenset()
+    """Those that ``--workload`` names; empty for all."""
+    reuse: bool = False
+    purpose: str = ""
+    """Tells a cluster that was kept for these manifests from others."""
+
+    def for_another_side(self) -> LiveOptions:
+        """For the old side, or a patched copy."""
+        return replace(self, keep=False, reuse=False)
 
 
 @dataclass
@@ -80,6 +93,8 @@ class Verification:
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
     found: Callable[[Step, Iterable[Result]], None] = lambda _step, _results: None
     """Is told all that a step has found so far. It may leave the results unread."""
+    kept_cluster: str = ""
+    """The id of the cluster that stays."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     @property

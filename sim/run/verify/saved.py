@@ -16,6 +16,7 @@ from sim.checks.verify.acceptance import Acceptance, with_acceptances
 from sim.checks.verify.against import compare_results
 from sim.checks.verify.live.coverage import coverage_of
 from sim.checks.verify.live.judging import LIVE_STEPS, Evidence, judge_step
+from sim.checks.verify.live.repeats import repeats_in
 from sim.checks.verify.live.stored_inventory import Places, from_document, to_document
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput
@@ -31,7 +32,7 @@ EVIDENCE_FILE = "evidence.json"
 _SCHEMA = 1
 _SIMS_OWN_WORDS = frozenset(
     {"phase", "of", "id", "whole", "broken", "facts", "drill", "fidelity", "reach", "resolved", "before", "after"}
-    | {"kind", "software", "group", "protocol", "source", "parts", "places"}
+    | {"option", "kind", "software", "group", "protocol", "source", "parts", "places"}
 )
 """Keys whose values never come from a Secret. Redacting one, because a password is the same word, would garble it."""
 
@@ -70,7 +71,10 @@ class Saved:
             against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))
         coverage = coverage_of(evidence.observations, evidence.inventory) if evidence else None
         measured = measured_in(evidence.observations, evidence.inventory, results) if evidence else None
-        return replace(self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage)
+        repeats = repeats_in(evidence, results) if evidence else ()
+        return replace(
+            self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage, repeats=repeats
+        )
 
 
 def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str, redact: Callable[[str], str]) -> None:

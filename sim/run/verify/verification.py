@@ -96,6 +96,7 @@ def verify(
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
         interrupted=interrupted,
+        command=replace(heading.command, text=redactor.text(heading.command.text)),
     )
     evidence = context.evidence() if context.evidence else None
     saved = Saved(
@@ -155,7 +156,8 @@ def _old_context(context: Verification, sources: Sources) -> Verification:
         context.folder / _OLD_FOLDER,
         lambda text: context.say(f"old side: {text}"),
         replace(
-            context.options, keep=False, obtaining=context.options.obtaining.moved(context.units[0].base, sources.base)
+            context.options.for_another_side(),
+            obtaining=context.options.obtaining.moved(context.units[0].base, sources.base),
         ),
         secrets=sources.secrets(units),
         documented=lambda unit: context.documented(context.units[0] if unit is units[0] else unit),

@@ -289,3 +289,46 @@ def test_an_interrupted_step_keeps_what_it_had_found(step_five: Callable[[Any], 
         "3 of 9 acknowledged rows were lost.",
         "Interrupted.",
     }
+
+
+@pytest.mark.parametrize(
+    ("options", "refusal"),
+    [
+        ("--deploy", "needs a cluster"),
+        ("--context a --deploy --keep", "leaves nothing"),
+        ("--context a --deploy --disposable shop", "only the namespaces that it creates"),
+        ("--context a --reuse", "does not work with --context"),
+        ("--storage-class fast", "is for --deploy"),
+        ("--workload wbe", "no workload 'wbe'"),
+    ],
+)
+def test_deploying_and_repeating_refuse_what_they_cannot_do(options: str, refusal: str) -> None:
+    error = _verify(SHOP, *options.split(), only="5").exception
+    assert isinstance(error, BadInput)
+    assert refusal in error.what
+
+
+@pytest.mark.parametrize(
+    ("system", "processor", "why"), [("Darwin", "arm64", "macOS"), ("Linux", "aarch64", "aarch64")]
+)
+def test_where_the_nodes_cannot_run_the_static_steps_do_and_kind_is_offered(
+    monkeypatch: pytest.MonkeyPatch, system: str, processor: str, why: str
+) -> None:
+    monkeypatch.setattr("platform.system", lambda: system)
+    monkeypatch.setattr("platform.machine", lambda: processor)
+    monkeypatch.setenv("DOCKER_HOST", "unix:///no-engine.sock")
+
+    ran = _verify(SHOP, only="1,3,5")
+
+    outcomes = {line.step.number: line.word for line in judge_folder(_LATEST).step_lines}
+    assert (ran.return_value, outcomes[3], outcomes[5]) == (3, "unknown", "unknown")
+    assert outcomes[1] in {"pass", "warning"}
+    assert why in ran.stdout
+    assert "kind create cluster" in ran.stderr
+    assert "\n  sim verify k8s --no-topology --context kind-sim --deploy\n" in ran.stderr
+
+
+def test_a_repeat_command_has_no_secret_of_the_command_line() -> None:
+    _verify(SHOP, "--set", "DB_PASSWORD=opens-nothing-51aa", "--set", "TAG=1.2")
+    command = judge_folder(_LATEST).command.text
+    assert ("opens-nothing" in command, "--set TAG=1.2" in command) == (False, True)

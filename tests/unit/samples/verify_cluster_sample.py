@@ -47,6 +47,7 @@ class Sample:
     """The cache, the cluster and its API in one. ``sent``: every request but the lists; ``answer`` may refuse one."""
 
     shared: bool = True
+    own_nodes: bool = field(init=False)
     stopped: bool = False
     is_cleaning_up: bool = False
     answer: Callable[[str, str, Any], bytes] = lambda _method, _path, _body: b""
@@ -55,6 +56,9 @@ class Sample:
     notes: list[str] = field(default_factory=list)
     time: Time = field(default_factory=Time)
     _stores: dict[Resource, Store] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        self.own_nodes = not self.shared
 
     def store(self, resource: Resource) -> Store:
         return self._stores.setdefault(resource, Store(resource))

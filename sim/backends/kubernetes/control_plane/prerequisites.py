@@ -10,8 +10,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from sim.backends.containers.engine import connect
 from sim.backends.images.ensure import ensure_images, resolve_present
-from sim.errors import RigError
+from sim.backends.images.processor import machine
+from sim.errors import RigError, SimError
 from sim.support.conda_forge import cache_folder
 from sim.topology.plan.model import LOOPBACK
 from sim.topology.resolved_image import ResolvedImage
@@ -24,24 +26,53 @@ _COMPONENTS = (COMPONENT, NODE_COMPONENT, "pause", "network-tools")
 # Below the ports that the kernel gives to outgoing connections, one of which could take it before the API server does.
 _API_PORTS = range(20_000, 30_000)
 _PORT_ATTEMPTS = 100
+_PROCESSOR = "x86_64"
+"""The only one for which Kubernetes' programs are locked."""
 
 
 def require_local_engine(client: docker.DockerClient) -> None:
-    """Raises RigError unless a container with the host's network shares this machine's loopback."""
+    """Raises RigError unless Kubernetes' programs run here, and their containers share this machine's loopback."""
+    require_supported_machine()
+    if why := _why_not_local(client):
+        raise RigError(
+            "A cluster needs an engine that shares this machine's network.",
+            evidence=why,
+            next_step="run sim on the engine's own Linux machine, with an engine that runs as root; or sim up",
+        )
+
+
+def require_supported_machine() -> None:
+    """Raises RigError, before anything is built or an engine is missed."""
+    if why := _why_not_this_machine():
+        raise RigError(
+            f"sim's Kubernetes nodes cannot run here: {why}.",
+            next_step="a cluster from kind, and sim verify --context NAME --deploy",
+        )
+
+
+def why_no_nodes() -> str:
+    """Empty also without an engine, which is another matter."""
+    try:
+        return _why_not_this_machine() or _why_not_local(connect())
+    except SimError:
+        return ""
+
+
+def _why_not_this_machine() -> str:
+    if (system := platform.system()) != "Linux":
+        return f"this is {'macOS' if system == 'Darwin' else system}, and they need Linux"
+    return "" if machine() == _PROCESSOR else f"the processor is {machine()}, and they are built for {_PROCESSOR}"
+
+
+def _why_not_local(client: docker.DockerClient) -> str:
     info = client.info()
     if not client.api.base_url.startswith("http+docker://") or client.api.base_url.endswith("ssh"):
-        reason = "the engine is reached over the network"
-    elif any("rootless" in option for option in info.get("SecurityOptions") or ()):
-        reason = "the engine is rootless, so its containers have a network of their own"
-    elif info.get("Name") != platform.node() or info.get("KernelVersion") != platform.release():
-        reason = f"the engine runs on {info.get('Name')!r}, and sim on {platform.node()!r}"
-    else:
-        return
-    raise RigError(
-        "A cluster needs an engine that shares this machine's network.",
-        evidence=reason,
-        next_step="run sim on the engine's own Linux machine, with an engine that runs as root; or sim up",
-    )
+        return "the engine is reached over the network"
+    if any("rootless" in option for option in info.get("SecurityOptions") or ()):
+        return "the engine is rootless, so its containers have a network of their own"
+    if info.get("Name") != platform.node() or info.get("KernelVersion") != platform.release():
+        return f"the engine runs on {info.get('Name')!r}, and sim on {platform.node()!r}"
+    return ""
 
 
 def cluster_images(

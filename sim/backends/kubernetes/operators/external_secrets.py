@@ -78,6 +78,21 @@ def target_secret(external: Object, entries: Mapping[str, Mapping[str, str]]) ->
     return secret(target.get("name", name_of(external)), kept | rendered, kind=template.get("type", "Opaque"))
 
 
+def generated_secrets(externals: Sequence[Object]) -> list[Object | None]:
+    """Without a store. Those that name the same property share its value. None for one that cannot be rendered."""
+    entries: dict[str, dict[str, str]] = {}
+
+    def generated(external: Object) -> Object | None:
+        try:
+            for key, name in _references(external).values():
+                entries[key] = secret_store.generated_values([name]) | entries.get(key, {})
+            return target_secret(external, entries)
+        except (BadInput, LookupError, TypeError, AttributeError):  # no API server has checked its form
+            return None
+
+    return list(map(generated, externals))
+
+
 def _references(external: Object) -> dict[str, tuple[str, str]]:
     """A key of the Secret → the store's key and property."""
     return {

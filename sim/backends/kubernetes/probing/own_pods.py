@@ -29,11 +29,17 @@ def fitted(resource: Resource, new: Object, user: int | None) -> Object:
     """A pod or Deployment of sim's for somebody's cluster: outside of any service mesh, and as ``user`` if given."""
     new = copy.deepcopy(new)
     if pod := new if resource == PODS else new["spec"]["template"] if resource == DEPLOYMENTS else None:
-        for field, entries in _NO_SIDECAR.items():
-            pod["metadata"][field] = pod["metadata"].get(field, {}) | entries
+        keep_out_of_meshes(pod)
         for container in pod["spec"]["containers"] if user is not None else ():
             container["securityContext"]["runAsUser"] = user
     return new
+
+
+def keep_out_of_meshes(pod: Object) -> None:
+    """Changes a pod or its template."""
+    metadata = pod["metadata"] = pod.get("metadata") or {}
+    for field, entries in _NO_SIDECAR.items():
+        metadata[field] = (metadata.get(field) or {}) | entries
 
 
 def named(role: str, namespace: str, name: str = "") -> Object:

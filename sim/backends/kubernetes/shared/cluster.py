@@ -5,9 +5,8 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
-from functools import cached_property
 
 from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
@@ -15,35 +14,20 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import Provided, Undo, Work, is_stand_in
 from sim.backends.kubernetes.permissions import RBAC, Disruption
 from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.probing.containers import source_of
-from sim.backends.kubernetes.probing.relay import ready_pod
 from sim.backends.kubernetes.resources import (
-    DEPLOYMENTS,
-    LEASES,
     NAMESPACES,
     NETWORK_POLICIES,
-    PODS,
-    SERVICE_ACCOUNTS,
     Object,
     Resource,
-    name_of,
 )
-from sim.backends.kubernetes.shared import lease, rights
+from sim.backends.kubernetes.shared import guarding, lease, rights
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.gate import Gate
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.clock import SystemClock
-from sim.errors import RigError, SimError
+from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
-from sim.support.waiting import wait_until
 
-_GUARD = "guard"
 _UID_RANGE = "openshift.io/sa.scc.uid-range"
-_WATCHING_S = 60.0
-_ROLES, _BINDINGS, _CLUSTER_ROLES, _CLUSTER_BINDINGS = (
-    Resource(f"{RBAC}/v1", f"{kind.lower()}s", kind)
-    for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding")
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +46,7 @@ class SharedCluster:
     def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
         self.api = api
         self.gate = gate
-        self.shared = True
+        self.shared, self.own_nodes = True, False
         self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
         self.home = remit.consent.home
         self.probe_image = remit.limits.probe_image
@@ -71,13 +55,12 @@ class SharedCluster:
         self.hold = hold
 
     def create(self, resource: Resource, new: Object) -> Object:
-        return self.hold.create(resource, own_pods.fitted(resource, new, self._user))
+        return self.hold.create(resource, own_pods.fitted(resource, new, self.user_in(self.home)))
 
-    @cached_property
-    def _user(self) -> int | None:
+    def user_in(self, namespace: str) -> int | None:
         """Of sim's pods: the one that was given, or the first that OpenShift has allotted to the namespace."""
-        home = self.api.get(NAMESPACES, "", self.home) or {"metadata": {}}
-        allotted = re.match(r"\d+", (home["metadata"].get("annotations") or {}).get(_UID_RANGE, ""))
+        found = self.api.get(NAMESPACES, "", namespace) or {"metadata": {}}
+        allotted = re.match(r"\d+", (found["metadata"].get("annotations") or {}).get(_UID_RANGE, ""))
         return self._remit.limits.probe_user or (int(allotted[0]) if allotted else None)
 
     def image_for(self, reference: str) -> Provided | None:
@@ -136,51 +119,18 @@ def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None])
 
 
 def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None:
-    home, allowed = cluster.home, list(filter(remit.does, remit.activities))
-    account = name_of(cluster.create(SERVICE_ACCOUNTS, {"metadata": own_pods.named(_GUARD, home)}))
-
-    def binding(role: Object) -> Object:
-        return {
-            "metadata": {
-                key: role["metadata"][key] for key in ("name", "namespace", "labels") if key in role["metadata"]
-            },
-            "roleRef": {"apiGroup": RBAC, "kind": role["kind"], "name": name_of(role)},
-            "subjects": [{"kind": SERVICE_ACCOUNTS.kind, "name": account, "namespace": home}],
-        }
-
-    rules = [
-        *(rule | {"resourceNames": [lease.NAME]} for rule in rights.rules_of(rights.LEASE)),
-        *rights.rules_of(right for each in allowed if isinstance(each, Disruption) for right in each.undoing),
-    ]
+    allowed = filter(remit.does, remit.activities)
+    undoing = rights.rules_of(right for each in allowed if isinstance(each, Disruption) for right in each.undoing)
     for namespace in cluster.namespaces:
-        role = cluster.create(_ROLES, {"metadata": own_pods.named(_GUARD, namespace), "rules": rules})
-        cluster.create(_BINDINGS, binding(role))
+        guarding.grant(cluster, namespace, [*guarding.ON_THE_LEASE, *undoing])
     if remit.consent.nodes:
-        name = f"sim-{_GUARD}-{secrets.token_hex(3)}"
+        name = f"sim-{guarding.GUARD}-{secrets.token_hex(3)}"
         rules = [
             {"apiGroups": [""], "resources": ["nodes"], "verbs": ["patch"], "resourceNames": list(remit.consent.nodes)},
             {"apiGroups": [RBAC], "resources": ["clusterroles"], "verbs": ["delete"], "resourceNames": [name]},
         ]
-        role = hold.create(
-            _CLUSTER_ROLES, {"metadata": {"name": name, "labels": {own_pods.ROLE: _GUARD}}, "rules": rules}
-        )
-        hold.create(_CLUSTER_BINDINGS, binding(role), owner=role)
-    cluster.create(NETWORK_POLICIES, own_pods.way_out(home))
-    program = source_of("sim.backends.kubernetes.probing.in_pod.guard")
-    spec = own_pods.python_spec(
-        cluster.probe_image, program, LEASES.path(home, lease.NAME), lease.WATCHED, lease.DUTIES
-    )
-    spec |= {"serviceAccountName": account, "automountServiceAccountToken": True}
-    cluster.create(DEPLOYMENTS, own_pods.deployment(_GUARD, home, spec))
-    log = PODS.path(home, name_of(ready_pod(cluster, _GUARD)), "log")
-
-    def unguarded() -> str | None:
-        found = cluster.api.get(LEASES, home, lease.NAME) or {"metadata": {}}
-        if lease.WATCHED in found["metadata"].get("annotations", {}):
-            return None
-        said = ""
-        with suppress(SimError):
-            said = cluster.api.request("GET", log, parameters={"tailLines": "1"}).text.strip()
-        return f"it has not reached the API server; its log: {said or 'empty'}"
-
-    wait_until(unguarded, "sim's guard watches its Lease", SystemClock(), deadline_s=_WATCHING_S, poll_s=0.5)
+        metadata = {"name": name, "labels": {own_pods.ROLE: guarding.GUARD}}
+        role = hold.create(guarding.CLUSTER_ROLES, {"metadata": metadata, "rules": rules})
+        hold.create(guarding.CLUSTER_BINDINGS, guarding.binding(role, cluster.home), owner=role)
+    cluster.create(NETWORK_POLICIES, own_pods.way_out(cluster.home))
+    guarding.start(cluster)

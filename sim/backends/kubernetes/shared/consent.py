@@ -58,17 +58,17 @@ def ask_consent(
     refused: dict[str, str] = {}
     left_out: dict[Work, str] = {}
     for name in dict.fromkeys(namespaces):
-        missing = _missing_rights(api, name, (Activity.OBSERVE, *activities))
+        missing = lacking_rights(api, name, (Activity.OBSERVE, *activities))
         found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
         if name.startswith(_SYSTEM):
             refused[name] = "it is one of Kubernetes' own"
         elif Activity.OBSERVE in missing:
-            refused[name] = _lacking(missing[Activity.OBSERVE])
+            refused[name] = lacking(missing[Activity.OBSERVE])
         elif found is None or label_of(found) != ALLOWED:
             refused[name] = f"it has no label {LABEL}={ALLOWED}" if found else "it does not exist"
         else:
             allowed[name] = uid_of(found)
-            left_out |= {activity: _lacking(rights) for activity, rights in missing.items()}
+            left_out |= {activity: lacking(rights) for activity, rights in missing.items()}
     if not allowed:
         labelling = f"kubectl --context {shlex.quote(api.context.name)} label namespace NAME {LABEL}={ALLOWED}"
         raise BadInput(
@@ -90,7 +90,7 @@ def ask_consent(
     return Consent(api.context.name, api.server, allowed, refused, left_out, nodes, frozenset(disposable))
 
 
-def _missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
+def lacking_rights(api: KubernetesApi, namespace: str, activities: Iterable[Work]) -> dict[Work, list[Right]]:
     try:
         return missing_rights(api, namespace, activities)
     except Refused as error:
@@ -103,6 +103,6 @@ def _missing_rights(api: KubernetesApi, namespace: str, activities: Iterable[Wor
         ) from error
 
 
-def _lacking(rights: list[Right]) -> str:
+def lacking(rights: list[Right]) -> str:
     more = f" and {len(rights) - 3} more" if len(rights) > 3 else ""
     return f"the account may not {', '.join(map(str, rights[:3]))}{more}"

@@ -257,16 +257,27 @@ def _heal(api: KubernetesApi, owed: Object, consent: Consent, say: Callable[[str
 def _require_dead(api: KubernetesApi, lease: Object, say: Callable[[str], None]) -> None:
     namespace, holder = namespace_of(lease), lease["spec"]["holderIdentity"]
     say(f"looking whether the drill of {holder} in {namespace} is still alive")
-
-    def renewed_at() -> object:
-        return (api.get(LEASES, namespace, NAME) or {"spec": {}})["spec"].get("renewTime")
-
-    before = lease["spec"].get("renewTime")
-    latest = poll(renewed_at, SystemClock(), deadline_s=DURATION_S, satisfied=lambda now: now != before, poll_s=1.0)
-    if latest not in {None, before}:
+    if is_renewed(api, namespace, lease):
         raise RigError(
             f"{holder} is running a drill in the namespace {namespace}.", next_step="wait until it has ended"
         )
+
+
+def is_renewed(api: KubernetesApi, namespace: str, seen: Object | None) -> bool:
+    """Whether that namespace's Lease changes from the one that was ``seen``, within its duration."""
+
+    def renewed_at(lease: Object | None) -> object:
+        return (lease or {"spec": {}})["spec"].get("renewTime")
+
+    before = renewed_at(seen)
+    latest = poll(
+        lambda: renewed_at(api.get(LEASES, namespace, NAME)),
+        SystemClock(),
+        deadline_s=DURATION_S,
+        satisfied=lambda now: now != before,
+        poll_s=1.0,
+    )
+    return latest not in {None, before}
 
 
 def is_within(path: str, consent: Consent) -> bool:

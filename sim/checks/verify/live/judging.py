@@ -101,7 +101,7 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
         if len(drilled) > len(before) or not upgraded:  # otherwise that was the only drill
             yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
         yield from judge_upgrade(upgraded, inventory)
-    elif not is_shared(seen) or only(seen, ops.HTTP_LOAD):
+    elif only(seen, ops.HTTP_LOAD) or not (is_shared(seen) or only(seen, ops.LEFT_OUT)):
         yield from judge_fast(seen, inventory)
 
 

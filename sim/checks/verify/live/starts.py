@@ -192,7 +192,7 @@ def _doubts(seen: Observation, workload: Workload, subjects: Subjects, stand_ins
     """Why the cause may be this cluster's and not that of the manifests."""
     detail, words = seen.detail, str(seen.detail["message"])
     if detail["reason"] not in _OF_THE_PROGRAM and any(each in words for each in _OF_THE_NODES):
-        yield "your nodes may be other than these three"
+        yield "your nodes may be other than these"
     for known, data in subjects.inventory.of(*_MAKE_SECRETS):
         made = at(data, "spec", "target", "name") or at(data, "spec", "secretName") or known.name
         if known.created_in == workload.namespace and (f'"{made}"' in words or f"/{made}" in words):

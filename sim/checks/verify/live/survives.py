@@ -53,7 +53,7 @@ CANNOT_MOVE = Rule(
     "A pod is down for as long as its node is",
     "Remove what ties it to one node: the scheduler's message names it.",
 )
-DRAINED = "node drained"
+DRAINED, EVICTED = "node drained", "pods evicted"
 """The aspect of ``drain-blocked``, whether an eviction was refused or not tried."""
 
 _NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}

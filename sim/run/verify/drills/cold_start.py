@@ -11,20 +11,17 @@ from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import DrillFacts
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.manifests.discover.containers import at
 from sim.manifests.discover.dependencies import dependencies
 from sim.manifests.discover.model import Workload
-from sim.run.verify.drills.dependency import NoOpenPortError, refusing, stands_alone
+from sim.run.verify.drills.dependency import NoOpenPortError, can_be_scaled_to_zero, has_stopped, refusing, scale
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
 from sim.run.verify.drills.early_jobs import EarlyJobs, has_started
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.clients import needs_of
 from sim.run.verify.live.deployed import Deployed
-from sim.run.verify.live.view import CONTROLLERS, has_ended
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
-_SCALED = frozenset({"Deployment", "StatefulSet"})
 _STARTED_S = 60.0
 _AHEAD_S = 5.0
 """How long the programs run before their servers start: time to try a connection."""
@@ -32,12 +29,10 @@ _AHEAD_S = 5.0
 
 def _can_start_again(survey: Survey, workload: Workload) -> bool:
     """A program that needs something or is needed, and a server that programs need and that keeps its data."""
-    policy = at(survey.view.controller(workload), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
-    if workload.id.kind not in _SCALED or policy == "Delete":
+    if not can_be_scaled_to_zero(survey, workload):
         return False
-    if server := survey.server_of(workload):
-        keeps_data = not server.has_no_persistent_volume and not server.durability.lost_with_pod
-        return keeps_data and stands_alone(survey, workload) and bool(survey.clients_of(workload))
+    if survey.server_of(workload):
+        return bool(survey.clients_of(workload))
     return workload.id in survey.needs and bool(survey.needs[workload.id] or survey.clients_of(workload))
 
 
@@ -53,24 +48,24 @@ def _start_cold(attempt: Attempt) -> Hits:
     needed = {one for each in needs.values() for one in each}
     servers = {each.workload.id: each.workload for each in platform.real_servers()}
     kept = [each for known, each in servers.items() if known in needed - wanted.keys() and view.is_complete(each)]
+    kept = kept if platform.cluster.own_nodes else []  # elsewhere sim cannot make them refuse
     began_s, refusal = recorder.clock.now_s(), ""
 
-    def scale(workloads: Sequence[Workload], *, up: bool) -> None:
+    def scale_all(workloads: Sequence[Workload], *, up: bool) -> None:
         for each in workloads:
-            change = {"spec": {"replicas": wanted[each.id] if up else 0}}
-            platform.cluster.api.patch(CONTROLLERS[each.id.kind], each.namespace, each.name, change)
+            scale(platform, each, wanted[each.id] if up else 0)
 
     try:
         with ExitStack() as later:
-            later.callback(scale, attempt.workloads, up=True)
-            scale(attempt.workloads, up=False)
-            if left := platform.wait_for(attempt.workloads, partial(_has_stopped, platform), "stopping everything"):
+            later.callback(scale_all, attempt.workloads, up=True)
+            scale_all(attempt.workloads, up=False)
+            if left := platform.wait_for(attempt.workloads, partial(has_stopped, platform), "stopping everything"):
                 refusal = f"{', '.join(each.name for each in left)} did not stop"
             else:
                 for each in kept:
                     with suppress(NoOpenPortError):
                         later.enter_context(refusing(platform, each))
-                scale(programs, up=True)
+                scale_all(programs, up=True)
                 _let_them_try(attempt, programs, {*wanted, *(each.id for each in kept)} & servers.keys())
     except SimError as error:
         refusal = f"{error.what} {error.evidence}"
@@ -94,10 +89,6 @@ def _let_them_try(attempt: Attempt, programs: Sequence[Workload], away: Collecti
         is_first = each in programs and has_started(platform, each)
         on = sorted(map(str, named[each.id]))
         attempt.recorder.record(ops.COLD, str(each.id), Outcome.OK, first=is_first, on=on)
-
-
-def _has_stopped(platform: Deployed, workload: Workload) -> bool:
-    return not platform.view.wanted(workload) and all(map(has_ended, platform.view.pods(workload)))
 
 
 def _is_scaled(platform: Deployed, workload: Workload, wanted: int) -> bool:

@@ -20,6 +20,7 @@ from sim.manifests.discover.probes import probe_number, tolerated_s
 from sim.run.verify.drills.drill import Attempt, Hit, Hits, Target
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.view import CONTROLLERS, has_ended
 from sim.servers.container import Container
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
@@ -73,6 +74,26 @@ def stands_alone(survey: Survey, workload: Workload) -> bool:
     members = (each.id for each in survey.inventory.workloads if not is_program(each, survey.inventory))
     is_watched = any(workload.id in survey.named[each] for each in members)
     return survey.server_of(workload) is not None and workload.replicas == 1 and not is_watched
+
+
+def can_be_scaled_to_zero(survey: Survey, workload: Workload) -> bool:
+    """And back, without a failover or the loss of its data."""
+    policy = at(survey.view.controller(workload), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
+    if workload.id.kind not in {"Deployment", "StatefulSet"} or policy == "Delete":
+        return False
+    if server := survey.server_of(workload):
+        keeps_data = not server.has_no_persistent_volume and not server.durability.lost_with_pod
+        return keeps_data and stands_alone(survey, workload)
+    return True
+
+
+def scale(platform: Deployed, workload: Workload, replicas: int) -> None:
+    change = {"spec": {"replicas": replicas}}
+    platform.cluster.api.patch(CONTROLLERS[workload.id.kind], workload.namespace, workload.name, change)
+
+
+def has_stopped(platform: Deployed, workload: Workload) -> bool:
+    return not platform.view.wanted(workload) and all(map(has_ended, platform.view.pods(workload)))
 
 
 def hold(attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[str]]) -> Hits:

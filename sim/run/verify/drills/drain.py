@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, field, replace
+from functools import partial
 
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import NOT_FOUND
@@ -13,7 +14,7 @@ from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, cordon_o
 from sim.backends.kubernetes.permissions import RBAC, Disruption, permissions
 from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
 from sim.checks.verify.live.drill_facts import DrillFacts
-from sim.checks.verify.live.survives import DRAINED
+from sim.checks.verify.live.survives import DRAINED, EVICTED
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
@@ -35,31 +36,46 @@ _NAMES_A_PDB = re.compile(r"disruption ?budget", re.IGNORECASE)
 
 
 def _on_busiest_node(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
-    """The node with pods of the most workloads."""
+    """The node with pods of the most workloads, and among those with the most pods."""
     on_node: dict[str, list[Target]] = {}
     for workload in workloads:
         pods = survey.view.ready_pods(workload)
         for node in filter(survey.may_drain, {pod["spec"]["nodeName"] for pod in pods}):
             there = tuple(name_of(pod) for pod in pods if pod["spec"]["nodeName"] == node)
             on_node.setdefault(node, []).append(Target(workload, there, node))
-    return max((on_node[node] for node in sorted(on_node)), key=len, default=[])
+    nodes = (on_node[node] for node in sorted(on_node))
+    return max(nodes, key=lambda targets: (len(targets), sum(len(each.pods) for each in targets)), default=[])
 
 
-def _drain(attempt: Attempt) -> Hits:
+def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+    """On a cluster of any size, no one node has pods of them all."""
+    return [target for each in workloads for target in _on_busiest_node(survey, [each], replaced)]
+
+
+def _drain(attempt: Attempt, *, cordons: bool = True) -> Hits:
     """Gives the node back once each successor has a place, or is seen to get none."""
     platform, node = attempt.platform, attempt.targets[0].node
-    evictions = {each.id: _Eviction(platform, each, node) for each in attempt.workloads}
+    evictions = {each.workload.id: _Eviction(platform, each.workload, each.node) for each in attempt.targets}
+
+    def is_decided(workload: Workload) -> bool:
+        """A PDB waits for pods that are not Ready, and those may wait for a server that waits for this node."""
+        own = evictions[workload.id]
+        if own.advance():
+            return True
+        if own.refusal and not platform.view.is_complete(workload):
+            others = (each for each in evictions.values() if each is not own and each.evicted and each.is_placed())
+            own.waits_for = next((each.workload.name for each in others if each.stranded), "")
+        return bool(own.waits_for)
 
     def are_placed() -> bool:
         platform.cluster.require_leave()
         attempt.check()
         return all([each.is_placed() for each in evictions.values()])  # noqa: C419 - each notes since when it waits
 
-    with _cordoned(platform.cluster, node):
-        platform.wait_for(
-            attempt.workloads, lambda each: evictions[each.id].advance(), f"draining {node}", attempt.check
-        )
-        poll(are_placed, platform.recorder.clock, deadline_s=_SCHEDULED_S)
+    with _cordoned(platform.cluster, node) if cordons else nullcontext():
+        platform.wait_for(attempt.workloads, is_decided, f"draining {node}" if cordons else "evicting", attempt.check)
+        if cordons:
+            poll(are_placed, platform.recorder.clock, deadline_s=_SCHEDULED_S)
         return {known: each.hit() for known, each in evictions.items()}
 
 
@@ -92,6 +108,7 @@ class _Eviction:
     refusal: str = ""
     is_blocked: bool = False
     stranded: str = ""
+    waits_for: str = ""
     began_s: float = 0.0
     asked_s: float = float("-inf")
     changing_s: float = 0.0
@@ -140,11 +157,14 @@ class _Eviction:
     def hit(self) -> Hit:
         evidence = f"evicted from {self.node}: {len(self.evicted)} of its pods"
         is_over = are_gone(self.platform, self.workload, self.evicted)
+        if self.waits_for:
+            why = f"its PDB waited for pods that were not Ready while {self.waits_for} fitted on no other node"
+            return Hit(self.began_s, evidence, is_over, why, left_out=True)
         by_budget = self.is_blocked and bool(_NAMES_A_PDB.search(self.refusal))
         return Hit(self.began_s, evidence, is_over, self.refusal, by_budget, self.stranded)
 
 
-DRILL = Drill(
+_DRAIN = Drill(
     name=DRAINED,
     option="drain",
     permissions=Disruption(
@@ -170,3 +190,12 @@ DRILL = Drill(
     aim=_on_busiest_node,
     inject=_drain,
 )
+_EVICTION = replace(
+    _DRAIN,
+    name=EVICTED,
+    facts=replace(_DRAIN.facts, when="its pod was evicted"),
+    does="Evicts each workload's pods from one node, which stays as it is",
+    aim=_each_on_its_busiest,
+    inject=partial(_drain, cordons=False),
+)
+DRILL = replace(_DRAIN, without_own_nodes=_EVICTION)

@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from sim.backends.kubernetes.ephemeral.egress import CHECK
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import JOBS, Object, name_of
 from sim.checks.verify.live import operations as ops
@@ -32,7 +33,7 @@ def has_started(platform: Deployed, workload: Workload) -> bool:
     """Whether a container of it has run, be it an init container."""
     kinds = ("initContainerStatuses", "containerStatuses")
     states = (each for pod in platform.view.pods(workload) for kind in kinds for each in pod["status"].get(kind, ()))
-    return any("waiting" not in each["state"] or each["restartCount"] for each in states)
+    return any("waiting" not in each["state"] or each["restartCount"] for each in states if each["name"] != CHECK)
 
 
 @dataclass(slots=True)

@@ -155,4 +155,5 @@ DRILL = Drill(
     suits=_suits,
     aim=_all_pods,
     inject=_stop,
+    needs_own_nodes=True,
 )

@@ -66,4 +66,5 @@ DRILL = Drill(
     suits=_has_clients,
     aim=in_turns,
     inject=_freeze,
+    needs_own_nodes=True,
 )

@@ -2,13 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
-from sim.checks.verify.live.drill_facts import DrillFacts
+from sim.checks.verify.live.drill_facts import DrillFacts, Reason
+from sim.errors import RigError
 from sim.manifests.discover.model import Workload
-from sim.run.verify.drills.dependency import hold, in_turns, may_ask_others, refusing
+from sim.run.verify.drills.dependency import (
+    can_be_scaled_to_zero,
+    has_stopped,
+    hold,
+    in_turns,
+    may_ask_others,
+    refusing,
+    scale,
+    stands_alone,
+)
 from sim.run.verify.drills.drill import Attempt, Drill, Hits
 from sim.run.verify.drills.survey import Survey
+from sim.run.verify.live.deployed import Deployed
+from sim.support.waiting import poll
+
+_SEEN_S = 30.0
 
 
 def _is_needed(survey: Survey, workload: Workload) -> bool:
@@ -23,7 +40,30 @@ def _take_away(attempt: Attempt) -> Hits:
     return hold(attempt, partial(refusing, attempt.platform))
 
 
-DRILL = Drill(
+def _must_keep_running(survey: Survey, workload: Workload) -> Reason | None:
+    server = survey.server_of(workload)
+    is_cache = server and server.store.often_a_cache and stands_alone(survey, workload) and workload.id.kind != "Pod"
+    if is_cache or can_be_scaled_to_zero(survey, workload):
+        return None
+    return Reason(
+        "it cannot be stopped without a failover or a loss, and refusing its clients needs nodes of sim's own"
+    )
+
+
+@contextmanager
+def _scaled_to_zero(platform: Deployed, workload: Workload) -> Iterator[str]:
+    wanted = platform.view.wanted(workload)
+    try:
+        scale(platform, workload, 0)
+        if platform.wait_for([workload], partial(has_stopped, platform), "stopping"):
+            raise RigError("Its pods did not stop.")
+        yield "it was scaled to 0"
+    finally:
+        scale(platform, workload, wanted)
+        poll(lambda: platform.view.wanted(workload) == wanted, platform.recorder.clock, deadline_s=_SEEN_S)
+
+
+_REFUSAL = Drill(
     name="outage",
     option="outage",
     facts=DrillFacts("its clients' connections were reset", replaces_pod=False, stops_all_pods=True),
@@ -32,3 +72,12 @@ DRILL = Drill(
     aim=in_turns,
     inject=_take_away,
 )
+_STOP = replace(
+    _REFUSAL,
+    facts=DrillFacts("it was scaled to 0", replaces_pod=False, stops_all_pods=True),
+    does="Scales it to 0, for longer than its clients' liveness probes tolerate",
+    spares=_must_keep_running,
+    inject=lambda attempt: hold(attempt, partial(_scaled_to_zero, attempt.platform)),
+    writes_per_s=0.0,
+)
+DRILL = replace(_REFUSAL, without_own_nodes=_STOP)

@@ -135,4 +135,5 @@ DRILL = Drill(
     does="Cuts one member off from the others",
     suits=_suits,
     inject=_partition,
+    needs_own_nodes=True,
 )

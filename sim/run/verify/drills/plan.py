@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from sim.backends.kubernetes.shared.consent import Consent
@@ -21,13 +21,17 @@ class Planned:
     spared: Sequence[tuple[Workload, Reason]]
 
 
-def allowed_drills(drills: Sequence[Drill], consent: Consent | None) -> list[Drill]:
+def allowed_drills(drills: Sequence[Drill], consent: Consent | None, *, own_nodes: bool = True) -> list[Drill]:
     if consent is None:
-        return list(drills)
+        return [each if own_nodes else each.without_own_nodes or each for each in drills]
     return [each for each in drills if each.permissions and each.permissions not in consent.left_out]
 
 
-def plan(drills: Sequence[Drill], survey: Survey, workloads: Sequence[Workload]) -> list[Planned]:
+def plan(
+    drills: Sequence[Drill], survey: Survey, workloads: Sequence[Workload], named: Collection[ObjectId] = ()
+) -> list[Planned]:
+    """If some workloads are ``named``, only those are drilled."""
+    workloads = [each for each in workloads if not named or each.id in named]
     planned, replaced = [], set[ObjectId]()
     for drill in drills:
         reasons = [(each, reason_to_spare(drill, survey, each)) for each in workloads if drill.suits(survey, each)]

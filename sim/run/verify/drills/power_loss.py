@@ -158,4 +158,5 @@ DRILL = Drill(
     inject=_cut,
     restore=_restore,
     writes_per_s=_WRITES_PER_S,
+    needs_own_nodes=True,
 )

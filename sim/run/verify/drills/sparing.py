@@ -29,10 +29,14 @@ def effect_on(drill: Drill, survey: Survey, workload: Workload) -> Effect:
 
 
 def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
+    if drill.needs_own_nodes and not survey.own_nodes:
+        return Reason("that needs nodes of sim's own")
     if (own := drill.spares(survey, workload)) and not own.unless_disposable:
         return own
-    if survey.consent is None:
-        return None
+    return _lacks_consent(drill, survey, workload) if survey.consent else None
+
+
+def _lacks_consent(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
     if why := why_spared(survey.view, workload):
         return Reason(why)
     if not survey.allows(effect_on(drill, survey, workload), workload):

@@ -46,7 +46,7 @@ class Pdb:
 
 @dataclass(frozen=True)
 class Survey:
-    """``servers`` run their own program. ``consent`` is None on sim's own cluster, where everything is allowed.
+    """``servers`` run their own program. ``consent`` is None where sim has deployed them, and everything is allowed.
 
     ``needs`` has each workload that runs a program of the user's, with those that it connects to.
     """
@@ -57,6 +57,7 @@ class Survey:
     pdbs: Sequence[Pdb]
     consent: Consent | None
     needs: Mapping[ObjectId, Collection[ObjectId]] = field(default_factory=dict)
+    own_nodes: bool = True
 
     @cached_property
     def sources(self) -> Sources:

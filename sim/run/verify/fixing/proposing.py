@@ -71,7 +71,7 @@ def _candidate(result: Result, units: Sequence[Unit], tree: Tree) -> Iterator[Ca
         return
     unit, known = about
     try:
-        change = FIXES[result.rule.name].fix(Finding(result, known, unit.inventory))
+        change = FIXES[result.rule.name](Finding(result, known, unit.inventory))
     except NoPatchError as advice:
         yield Candidate(result.rule.title, [result], FixState.ADVICE, str(advice) or result.mend)
         return

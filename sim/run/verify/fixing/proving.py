@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from sim.checks.verify.live.repeats import DRILLS_OF
 from sim.checks.verify.predicted.settling import settled
 from sim.manifests.units.finding import Unit
 from sim.report.verify.fixes import FixState
@@ -95,14 +96,20 @@ class Prover:
     def _drills(self, measured: Sequence[Result]) -> tuple[str, ...]:
         from sim.run.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
 
-        options, chosen = {each.name: each.option for each in DRILLS}, self._context.options.drills
+        options, chosen = (
+            {one.name: each.option for each in DRILLS for one in (each, each.without_own_nodes) if one},
+            self._context.options.drills,
+        )
         wanted = {
             option
             for each in measured
             if each.rule.step is Step.SURVIVES
-            for option in ([options[each.aspect]] if each.aspect in options else FIXES[each.rule.name].drills)
+            for option in ([options[each.aspect]] if each.aspect in options else DRILLS_OF.get(each.rule.name, ()))
         }
-        return tuple(each for each in options.values() if each in wanted and (not chosen or each in chosen)) or chosen
+        return (
+            tuple(each for each in dict.fromkeys(options.values()) if each in wanted and (not chosen or each in chosen))
+            or chosen
+        )
 
     def _sift(
         self,
@@ -175,7 +182,7 @@ class Prover:
             steps,
             self._folder,
             lambda text: given.say(f"proving the fixes: {text}"),
-            replace(given.options, keep=False, drills=drills, shared=None),
+            replace(given.options.for_another_side(), drills=drills, shared=None),
             secrets=set(given.secrets),
             documented=lambda unit: given.documented(originals.get(self._tree.as_given(unit.name), given.units[0])),
             server=False if given.options.shared else given.server,

@@ -1,4 +1,4 @@
-"""Makes the user's objects fit a cluster on one machine, and says what it has changed. Pure."""
+"""Makes the user's objects fit a test cluster, and says what it has changed. Pure."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ _NOT_APPLIED = {
     "ValidatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
     "MutatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
     "APIService": "a stand-in may run in place of its server",
-    "StorageClass": "claims get volumes of the cluster's default class",
-    "PersistentVolume": "claims get volumes of the cluster's default class",
+    "StorageClass": "PVCs get volumes of a class that the cluster has",
+    "PersistentVolume": "PVCs get new, empty volumes",
 }
-_OF_ONE_VOLUME = ("storageClassName", "volumeName", "selector", "dataSource", "dataSourceRef")
+_OF_ONE_VOLUME = ("volumeName", "selector", "dataSource", "dataSourceRef")
 _SCALED = frozenset({"Deployment", "StatefulSet", "ReplicaSet"})
 _CLASSES = {
     "priorityClassName": ("PriorityClass", ("priority", "preemptionPolicy")),
@@ -61,6 +61,8 @@ class Supply:
     node_labels: frozenset[tuple[str, str]] = frozenset()
     why_not: Mapping[str, str] = field(default_factory=dict)
     """By reference: why nothing runs for it."""
+    storage_class: str | None = None
+    """That of every PVC; if empty, each keeps its own. None on sim's own cluster, which has only one."""
 
 
 @dataclass(slots=True)
@@ -94,20 +96,18 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
         else:
             adapted.objects[known] = copy.deepcopy(dict(data))
     for known, found in adapted.objects.items():
-        _adapt_object(adapted, known, found)
+        _adapt_object(adapted, known, found, supply.storage_class)
     for workload in inventory.workloads:
         if workload.id in adapted.objects:
             _adapt_workload(adapted, inventory, workload, supply)
     return adapted
 
 
-def _adapt_object(adapted: Adapted, known: ObjectId, found: Object) -> None:
-    if known.kind == "Secret" and _below(found, "metadata", "annotations").pop(GENERATED, None):
+def _adapt_object(adapted: Adapted, known: ObjectId, found: Object, storage_class: str | None) -> None:
+    if known.kind == "Secret" and below(found, "metadata", "annotations").pop(GENERATED, None):
         adapted.note(known, "values generated: the real ones are encrypted, or not in the manifests")
-    templates = at(found, "spec", "volumeClaimTemplates")
-    claims = [found] if known.kind == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
-    for claim in claims:
-        _on_default_class(adapted, known, _below(claim, "spec"))
+    for claim in claims_in(found):
+        _on_new_volume(adapted, known, below(claim, "spec"), storage_class)
     if known.kind in OPERANDS and (change := OPERANDS[known.kind].adapt(found)):
         adapted.note(known, change)
 
@@ -119,30 +119,40 @@ def _why_not_run(job: Mapping[str, Any]) -> str:
     return "it is suspended" if at(job, "spec", "suspend") else ""
 
 
-def _on_default_class(adapted: Adapted, known: ObjectId, claim: Object) -> None:
+def claims_in(found: Object) -> list[Any]:
+    """The object itself if it is a PVC, or its templates for some."""
+    templates = at(found, "spec", "volumeClaimTemplates")
+    return [found] if found.get("kind") == "PersistentVolumeClaim" else templates if isinstance(templates, list) else []
+
+
+def _on_new_volume(adapted: Adapted, known: ObjectId, claim: Object, storage_class: str | None) -> None:
+    if storage_class is None and claim.pop("storageClassName", None) is not None:
+        adapted.note(known, "storageClassName dropped: PVCs get volumes of the cluster's default class")
+    elif chosen := storage_class or claim.pop("storageClassName", None):
+        claim["storageClassName"] = chosen
     if dropped := [key for key in _OF_ONE_VOLUME if claim.pop(key, None) is not None]:
-        adapted.note(known, f"{', '.join(dropped)} dropped: claims get volumes of the cluster's default class")
+        adapted.note(known, f"{', '.join(dropped)} dropped: PVCs get new, empty volumes")
 
 
 def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, supply: Supply) -> None:
     found = adapted.objects[workload.id]
     if workload.id.kind in _SCALED:
-        _below(found, "spec")["replicas"] = workload.replicas
-    pod = _below(found, *workload.path)
-    selector = _below(pod, "nodeSelector")
+        below(found, "spec")["replicas"] = workload.replicas
+    pod = below(found, *workload.path)
+    selector = below(pod, "nodeSelector")
     for key in [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]:
         adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)} dropped: no node here has that label")
     _drop_absent_classes(adapted, inventory, workload, pod)
     adapted.provided[workload.id] = {}
     for container in workload.containers:
-        spec = pod if workload.id.kind in OPERANDS else _below(found, *container.path)
+        spec = pod if workload.id.kind in OPERANDS else below(found, *container.path)
         image = wanted_image(workload, container, supply.chosen)
         provided = adapted.provided[workload.id][container.name] = supply.images.get(image)
         if not image:
             continue  # the API server says what is wrong with that
         spec["image"] = image if provided else STAND_IN
-        if _below(spec, "securityContext").pop("privileged", False):
-            adapted.note(workload.id, "privileged dropped: the nodes run on this machine")
+        if below(spec, "securityContext").pop("privileged", False):
+            adapted.note(workload.id, "privileged dropped: it could change the machine")
         if provided is None:
             why = supply.why_not.get(image, _NO_IMAGE)
             adapted.replacements.append(Replacement(str(workload.id), image, STAND_IN, Fidelity.STAND_IN, why))
@@ -195,7 +205,7 @@ def _declare_ports(spec: Object, inventory: Inventory, workload: Workload, conta
         spec["ports"] = [{"containerPort": port} for port in sorted(p for p in targets if isinstance(p, int))]
 
 
-def _below(found: Any, *path: str | int) -> Object:
+def below(found: Any, *path: str | int) -> Object:
     """The mapping at ``path``. Where the object has none, one that is part of nothing."""
     try:
         below = reduce(lambda value, key: value[key], path, found)

@@ -70,7 +70,9 @@ class Clients:
         self.reconnecting = Reconnecting(self.platform, self.needs)
 
     @contextmanager
-    def watching(self, recorder: Recorder, facts: DrillFacts, workloads: Sequence[Workload]) -> Iterator[Watch]:
+    def watching(
+        self, recorder: Recorder, option: str, facts: DrillFacts, workloads: Sequence[Workload]
+    ) -> Iterator[Watch]:
         platform, began_s, between = self.platform, recorder.clock.now_s(), self.changes.recorder
         replaced = workloads if facts.is_routine else ()
         outside_share = platform.measure_outside_load(platform.workloads)
@@ -89,6 +91,7 @@ class Clients:
                 began_s=began_s - recorder.origin_s,
                 fault_s=watch.fault_s - recorder.origin_s,
                 hit=sorted(map(str, watch.hit)),
+                option=option,
                 facts=asdict(facts),
                 outside_share=outside_share(),
             )

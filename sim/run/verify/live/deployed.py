@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+import re
 import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
@@ -11,6 +12,7 @@ from typing import Any
 
 from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
 from sim.backends.kubernetes.drilled import DrilledCluster, Provided
+from sim.backends.kubernetes.ephemeral import egress
 from sim.backends.kubernetes.probing.relay import Relay
 from sim.backends.kubernetes.readiness import has_condition
 from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
@@ -38,6 +40,7 @@ _MOST_PATIENCE = 3.0
 _NEW_NODE_S = 600.0
 _LONGEST_S = 1800.0
 """No wait is longer, whatever the probes allow. What has not arrived by then is UNKNOWN."""
+_ADDING_A_NODE = "the cluster was still adding a node for it"
 _LOG_LINES, _SEARCHED_LINES = 8, 200
 WITHHELD = "(not quoted: sim has not read this pod's Secrets, and could not redact them)"
 
@@ -104,10 +107,12 @@ class Deployed:
         """In the user's cluster a pod that fits on no node is what makes an autoscaler add one."""
         view, pods = self.view, self.view.pods(workload)
         cause = cause_of(view.controller(workload), pods, view.warnings(workload.namespace))
-        if cause.reason != UNSCHEDULABLE or not self.cluster.shared:
+        if not self.cluster.own_nodes and not self.cluster.shared and (doubt := _may_be_the_cluster(cause)):
+            cause = replace(cause, doubt=doubt)
+        if cause.reason != UNSCHEDULABLE or self.cluster.own_nodes:
             return cause
         is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
-        return replace(cause, seen_at_s=0.0, doubt="the cluster was still adding a node for it" if is_coming else "")
+        return replace(cause, seen_at_s=0.0, doubt=_ADDING_A_NODE if is_coming else cause.doubt)
 
     def message_of(self, workload: Workload, cause: Cause) -> str:
         """Without what its programs wrote, unless that can be redacted."""
@@ -208,12 +213,24 @@ class Deployed:
 
     def _allowed_s(self, workload: Workload, cause: Cause) -> float:
         between_pods_s = self.view.controller(workload).get("spec", {}).get("minReadySeconds", 0) * workload.replicas
-        return float(_QUIET_S + _spec_allows_s(workload) + between_pods_s + (_NEW_NODE_S if cause.doubt else 0.0))
+        return float(
+            _QUIET_S + _spec_allows_s(workload) + between_pods_s + _NEW_NODE_S * (cause.doubt == _ADDING_A_NODE)
+        )
 
     def patience(self) -> float:
         """Time counts for less while more than two processes want each core."""
         host = self.cluster.host()
         return min(max(1.0, host.running / host.cpus / 2), _MOST_PATIENCE) if host else 1.0
+
+
+def _may_be_the_cluster(cause: Cause) -> str:
+    """With ``--deploy``, on a cluster that is not the one for which the manifests are meant."""
+    if cause.container == egress.CHECK:
+        return "sim's init container had not yet seen its egress blocked"
+    if cause.reason in {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"}:
+        return "this cluster may lack the image or its pull secret: load it, or name another with --image"
+    has_no_room = cause.reason == UNSCHEDULABLE and re.search("Insufficient|Too many pods|unbound", cause.message)
+    return "this cluster may lack the room or the volumes for it" if has_no_room else ""
 
 
 def _cut_short(cause: Cause, allowed_s: float) -> Cause:

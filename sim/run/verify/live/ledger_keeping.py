@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+import secrets
 import string
 import threading
 from collections.abc import Iterator, Sequence
@@ -40,7 +41,10 @@ def own_suffix(consent: Consent | None, namespace: str) -> str:
     """Letters that no name of the user's ends with. The next run has the same, and removes what a killed one left."""
     if consent is None:
         return ""
-    digest = hashlib.sha256(consent.namespaces[namespace].encode()).digest()
+    return _letters(hashlib.sha256(consent.namespaces[namespace].encode()).digest())
+
+
+def _letters(digest: bytes) -> str:
     return "".join(string.ascii_lowercase[each % 26] for each in digest[:6])
 
 
@@ -51,13 +55,15 @@ class Ledgers:
     platform: Deployed
     consent: Consent | None
     pool: ThreadPoolExecutor
+    of_this_run: str = ""
+    """Ends the names on a kept cluster, which has the ledgers of earlier runs."""
     usable: dict[ObjectId, Server] = field(default_factory=dict)
     refusing: set[ObjectId] = field(default_factory=set)
     stopping: threading.Event = field(default_factory=threading.Event)
     _clustered: dict[ObjectId, Clustered] = field(default_factory=dict)
 
     def name(self, server: Server, drill: str) -> str:
-        return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace)
+        return re.sub("[^a-z]", "", drill) + own_suffix(self.consent, server.workload.namespace) + self.of_this_run
 
     def try_all(self, recorder: Recorder, servers: Sequence[Server]) -> None:
         def try_one(server: Server) -> None:
@@ -120,9 +126,16 @@ class Ledgers:
 
 
 @contextmanager
-def keeping_ledgers(platform: Deployed, consent: Consent | None, servers: Sequence[Server]) -> Iterator[Ledgers]:
+def keeping_ledgers(
+    platform: Deployed, consent: Consent | None, servers: Sequence[Server], *, reused: bool = False
+) -> Iterator[Ledgers]:
     """A cluster of sim's own is removed as a whole, so there Ctrl-C waits for no server."""
-    ledgers = Ledgers(platform, consent, ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger"))
+    ledgers = Ledgers(
+        platform,
+        consent,
+        ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger"),
+        _letters(secrets.token_bytes()) * reused,
+    )
     try:
         yield ledgers
     finally:

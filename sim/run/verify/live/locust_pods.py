@@ -8,7 +8,7 @@ from typing import Any
 from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.probing import own_pods
 from sim.backends.kubernetes.probing.relay import ready_pod
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, name_of
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, NODES, PODS, Object, name_of
 from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.clock import SystemClock
 from sim.errors import RigError
@@ -17,10 +17,13 @@ from sim.support.waiting import wait_until
 
 USERS = 20
 """For each worker."""
+_MOST_BY_DEFAULT = 4
+"""With ``--deploy`` there is a worker for each node, up to this many."""
 _MEASURED_S = 10
 _ENDS_S = 300
 _PART = "\n--- next part ---\n"
 _LEADER = "load-leader"
+_SPREAD: Object = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway"}
 _GETTING = """\
 import os
 from locust import FastHttpUser, constant_throughput, task
@@ -42,7 +45,8 @@ def load_from_pods(
     cluster: DrilledCluster, origin: str, asked: tuple[str, str], options: LiveOptions
 ) -> dict[str, Any]:
     """``asked``: the Host header and the path. The pods end by themselves. Raises RigError."""
-    workers, (host, path), file = options.workers or 1, asked, options.locustfile
+    (host, path), file = asked, options.locustfile
+    workers = options.workers or (min(len(cluster.api.items(NODES)), _MOST_BY_DEFAULT) if options.deploy else 1)
     image = options.images.get(LOCUST_IMAGE, LOCUST_IMAGE)
     cluster.image_for(image)
     text = file.read_text(encoding="utf-8", errors="replace") if file else _GETTING
@@ -59,6 +63,7 @@ def load_from_pods(
             "restartPolicy": "Never",
             "activeDeadlineSeconds": _ENDS_S,
             "volumes": [{"name": "files", "emptyDir": {}}],
+            "topologySpreadConstraints": [_SPREAD | {"labelSelector": {"matchLabels": {own_pods.ROLE: role}}}],
         }
         return cluster.create(PODS, {"metadata": own_pods.named(role, cluster.home, name), "spec": spec})
 

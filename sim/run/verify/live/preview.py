@@ -71,7 +71,7 @@ def _lines(
         drills = allowed_drills(chosen_drills(options.drills), remit.consent)
         pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
         survey = Survey(view, inventory, servers, pdbs, remit.consent)
-        planned = plan(drills, survey, present)
+        planned = plan(drills, survey, present, options.workloads)
         yield from plan_lines(planned, survey, remit)
         if any(each.targets for each in planned):
             yield from request_lines(inventory, present, options)

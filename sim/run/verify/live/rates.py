@@ -43,9 +43,9 @@ def fast_enough(context: Verification) -> None:
     recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
     measured: dict[tuple[str, Objective | None], str] = {}
     objectives = _objectives(context)
-    if platform.cluster.shared:
+    if not platform.cluster.own_nodes:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
-    for server in () if platform.cluster.shared else platform.real_servers():
+    for server in platform.real_servers() if platform.cluster.own_nodes else ():
         objective = objective_of(objectives, server.workload.name, server.workload.namespace)
         subject, settings = str(server.workload.id), (_settings(server), objective)
         if server.workload.id not in running:

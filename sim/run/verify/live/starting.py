@@ -12,8 +12,10 @@ from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.drilled import Activity, DrilledCluster, Provided
+from sim.backends.kubernetes.ephemeral.cluster import EphemeralCluster
+from sim.backends.kubernetes.own_cluster import OwnCluster
 from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
-from sim.backends.kubernetes.resources import NAMESPACES, NODES, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, NODES, Object, name_of, namespace_of
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import Evidence
 from sim.checks.verify.live.stored_inventory import Places, reduced
@@ -25,12 +27,15 @@ from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.record import HISTORY_FILE
 from sim.run.verify.cluster import drilled_cluster
 from sim.run.verify.context import Verification
+from sim.run.verify.live import fencing
 from sim.run.verify.live.adapting import adapt
 from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
+from sim.run.verify.live.confining import Confinement, confine, why_not_applied
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.finding import find_workloads, secrets_of
 from sim.run.verify.live.mesh import accepts_everything
 from sim.run.verify.live.operators import made_by_operators
+from sim.run.verify.live.reapplying import Earlier, mark_inputs
 from sim.run.verify.live.recording import Recorder, outcome_of
 from sim.run.verify.live.supplying import supply_for
 from sim.run.verify.live.view import View
@@ -40,6 +45,7 @@ from sim.topology.object_id import ObjectId
 _AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
 _STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0
 _ESTABLISHED_S = 10.0
+_APPLIED_FILE = "applied.json"
 
 
 def starts(context: Verification) -> None:
@@ -69,11 +75,24 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 
 def _deploy(context: Verification, platform: Deployed) -> None:
     adapted = adapt(context.inventory, supply_for(context, platform.cluster, context.inventory, platform.recorder))
+    start, cluster = _Start(context, platform, adapted.objects), platform.cluster
+    platform.provided, platform.applied = adapted.provided, adapted.objects
+    confinement = fencing.start_listener(cluster) if isinstance(cluster, EphemeralCluster) else None
+    if confinement:
+        confine(adapted, context.inventory, confinement)
     context.replacements += adapted.replacements
     context.notes += adapted.notes()
-    platform.provided, platform.applied = adapted.provided, adapted.objects
-    _crowd_one_node(platform.cluster)
-    _Start(context, platform, adapted.objects).run()
+    if confinement:
+        start.block_egress(confinement)
+    else:
+        _crowd_one_node(cluster)
+    if isinstance(cluster, OwnCluster) and cluster.stays:
+        context.kept_cluster = cluster.id
+        mark_inputs(adapted, list(context.inventory.workloads))
+        start.earlier = Earlier.read(platform, cluster.folder / _APPLIED_FILE)
+        context.resources.callback(start.earlier.save)
+        start.earlier.prune(adapted.objects)
+    start.run()
 
 
 def _find(context: Verification, platform: Deployed) -> None:
@@ -94,7 +113,7 @@ def _find(context: Verification, platform: Deployed) -> None:
 
 def _crowd_one_node(cluster: DrilledCluster) -> None:
     """Pods share a node unless their manifests keep them apart, so one drain tries them all, and at their worst."""
-    for node in cluster.api.items(NODES)[1:]:
+    for node in (each for each in cluster.api.items(NODES)[1:] if _AVOIDED not in each["spec"].get("taints", ())):
         cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": [*node["spec"].get("taints", ()), _AVOIDED]}})
 
 
@@ -131,6 +150,20 @@ class _Start:
     built_in: set[str] = field(default_factory=set)
     applied_s: dict[ObjectId, float] = field(default_factory=dict)
     ready_s: dict[ObjectId, float] = field(default_factory=dict)
+    earlier: Earlier | None = None
+
+    def block_egress(self, confinement: Confinement) -> None:
+        platform = self.platform
+        for each in platform.inventory.workloads:
+            if each.id.kind != "CronJob" and (why := why_not_applied(each.id, confinement.checks)):
+                platform.recorder.leave_out(str(each.id), why)
+        platform.say("proving that egress is blocked")
+        self._apply(known for known in self.objects if known.kind == NETWORK_POLICIES.kind)
+        canaries = fencing.block_egress(platform.cluster, confinement, platform.workloads, self.objects.values())
+        platform.note(
+            f"egress was blocked, but for DNS: {canaries} of {canaries} canaries proved it before any workload was"
+            " applied, and each pod waited for it in an init container, which adds to its start"
+        )
 
     def run(self) -> None:
         platform = self.platform
@@ -139,7 +172,7 @@ class _Start:
         self.context.say(f"applying {len(self.objects)} objects")
         self.built_in = {each["name"] for each in platform.cluster.api.request("GET", "/apis").json()["groups"]}
         create_namespaces(platform.cluster.api, self.objects)
-        self._apply(self.objects.keys() - later)
+        self._apply(self.objects.keys() - later - self.applied_s.keys())
         self._admit_relay()
         if later:
             platform.wait_for(self._accepted(servers.values()), self._is_up, "starting the servers")
@@ -160,10 +193,16 @@ class _Start:
         detail: Object = {"shared": platform.cluster.shared, "command": self.context.local_command}
         platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
+        for known, cause in causes.items():
+            self._require_admission(known, cause.message)
         self._read_secrets()
         for workload in self._accepted(platform.workloads):
             self._record(workload, causes.get(workload.id))
         platform.provided = {known: each for known, each in platform.provided.items() if known not in self.refused}
+
+    def _require_admission(self, known: ObjectId, refusal: str) -> None:
+        if self.context.options.deploy:
+            fencing.require_admission(self.platform.inventory, known, refusal)
 
     def _images(self, workload: Workload) -> Iterable[Provided | None]:
         return self.platform.provided[workload.id].values()
@@ -185,8 +224,15 @@ class _Start:
             try:
                 # A new kind is served, and a new namespace has the ServiceAccount for a bare pod, a moment later.
                 deadline_s = _ESTABLISHED_S if known.kind in {*defined, "Pod"} else 0.0
-                poll(partial(applier.create, wanted), recorder.clock, deadline_s=deadline_s, retry=Refused)
+                create = partial(
+                    poll, partial(applier.create, wanted), recorder.clock, deadline_s=deadline_s, retry=Refused
+                )
+                if self.earlier:
+                    self.earlier.apply(known, wanted, create)
+                else:
+                    create()
             except Refused as error:
+                self._require_admission(known, error.evidence)
                 self.refused.add(known)
                 no_kind = error.code == NOT_FOUND and error.evidence.startswith("no matches for kind")
                 is_built_in = "." not in known.group or (known.group in self.built_in and not is_custom(known))
@@ -195,7 +241,8 @@ class _Start:
 
     def _is_up(self, workload: Workload) -> bool:
         platform = self.platform
-        if platform.view.is_complete(workload) and not closed_port(platform, workload):
+        is_current = self.earlier is None or self.earlier.has_rolled_out(workload)
+        if is_current and platform.view.is_complete(workload) and not closed_port(platform, workload):
             self.ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
             return True
         return False

@@ -43,6 +43,11 @@ def supply_for(
 ) -> Supply:
     """Records each image that could not be had."""
     options, users = context.options, images_of(inventory, context.options.images)
+    labels = frozenset(label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
+    if options.deploy:  # those nodes pull for themselves
+        named = {image: cluster.image_for(image) for image in users}
+        why_not = dict.fromkeys(users, "the stand-in was asked for")
+        return Supply(named, options.images, labels, why_not, options.deploy.storage_class)
     obtained = _Obtaining(Registries(connect(), context.say), options.obtaining, context.say).all(users)
     built = {image: each.built for image, each in obtained.items() if each.built}
     images = {}
@@ -64,9 +69,8 @@ def supply_for(
                     is_absent=bool(IS_ABSENT.search(why)) and not _may_be_built_first(image, options.obtaining),
                     build_failed=found.build_failed,
                 )
-    labels = (label for node in cluster.api.items(NODES) for label in node["metadata"]["labels"].items())
     why_not = {image: each.why_not for image, each in obtained.items() if each.why_not}
-    return Supply(images, {**built, **options.images}, frozenset(labels), why_not)
+    return Supply(images, {**built, **options.images}, labels, why_not)
 
 
 def _may_be_built_first(reference: str, options: ImageOptions) -> bool:

@@ -62,12 +62,15 @@ def survives(context: Verification) -> None:
             recorder.leave_out(f"to {work}", why)
     if remit:
         caution.require_health(platform)
-    drills, running = allowed_drills(chosen_drills(context.options.drills), consent), platform.running()
-    survey = replace(_survey(platform, consent, running if drills else ()), needs=needs_of(platform))
-    planned = plan(drills, survey, running)
+    running, own_nodes = platform.running(), platform.cluster.own_nodes
+    drills = allowed_drills(chosen_drills(context.options.drills), consent, own_nodes=own_nodes)
+    survey = replace(
+        _survey(platform, consent, running if drills else ()), needs=needs_of(platform), own_nodes=own_nodes
+    )
+    planned = plan(drills, survey, running, context.options.workloads)
     _record_plan(platform, planned)
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
-    with keeping_ledgers(platform, consent, servers) as ledgers:
+    with keeping_ledgers(platform, consent, servers, reused=context.options.reuse) as ledgers:
         platform.say("trying the ledgers")
         ledgers.try_all(recorder, servers)
         if any(each.targets for each in planned):
@@ -195,7 +198,7 @@ class _Run:
     def _attempt(self, drill: Drill, attempt: Attempt) -> None:
         if workloads := attempt.workloads:
             self.platform.say(f"{drill.name}: {counted(len(workloads), 'workload')}")
-            with self.clients.watching(attempt.recorder, drill.facts, workloads) as watch:
+            with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
                 recovered = self._disturb_and_restore(drill, attempt, watch)
                 watch.await_programs(self.running, {each.id for each in workloads} - recovered)
 

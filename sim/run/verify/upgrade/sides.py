@@ -66,8 +66,8 @@ class Upgrade:
 
     def _why_not(self) -> str:
         new, old = self.new, self.old
-        if new.options.shared:
-            return "with --context sim deploys nothing"
+        if new.options.shared or new.options.deploy:
+            return "with --context sim deploys nothing" if new.options.shared else "it needs clusters of sim's own"
         if old is None:
             return "the old side is a report, which has no manifests to deploy"
         if self._earlier(new.units[0]) is not old.units[0]:

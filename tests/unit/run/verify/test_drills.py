@@ -80,6 +80,37 @@ def test_the_error_limit_ends_a_drain_and_the_node_is_uncordoned_all_the_same() 
     assert sample.sent.count(("PATCH", NODES.path("", NODE))) == 2
 
 
+def test_without_own_nodes_pods_are_evicted_and_no_node_is_changed() -> None:
+    sample = refusing_evictions("429", _BY_PDB)
+    assert drain.DRILL.without_own_nodes
+    (hit,) = drain.DRILL.without_own_nodes.inject(attempt(sample.run(WEB))).values()
+    assert hit.by_budget
+    assert ("PATCH", NODES.path("", NODE)) not in sample.sent
+
+
+def test_a_pdb_that_waits_for_a_server_without_a_node_does_not_hold_the_drain_up() -> None:
+    sample, store = with_node(Sample()), deployment("store", "redis:7")
+    platform = sample.run(WEB, store)
+
+    def evict(_method: str, path: str, _body: object) -> bytes:
+        if path.endswith("/store-0/eviction"):
+            sample.store(PODS).update("DELETED", sample.pod("store-0"))
+            sample.put(PODS, unschedulable(store, 1, "didn't match pod anti-affinity rules"))
+            sample.pod("web-0")["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+        elif path.endswith("/eviction"):
+            raise Refused("refused", "429", evidence=_BY_PDB)
+        return b""
+
+    sample.answer = evict
+    targets = [Target(each, (), NODE) for each in platform.workloads]
+    hits = drain.DRILL.inject(Attempt(platform, platform.recorder, targets, lambda: None))
+    assert {each.name: (hit.left_out, hit.by_budget) for each, hit in hits.items()} == {
+        "web": (True, False),
+        "store": (False, False),
+    }
+    assert sample.time.at_s < 30
+
+
 @pytest.mark.parametrize("fits", [True, False])
 def test_a_successor_that_fits_on_no_other_node_is_noted(fits: bool) -> None:
     sample = with_node(Sample())

@@ -2,6 +2,7 @@
 
 Arguments: the Lease's path, and the names of its two annotations: one says that this program watches, the other has
 what is to be undone and deleted. While anything is not undone the Lease stays, and with it this pod and its log.
+Further arguments are namespaces that sim has created: this pod's own, and those that it owns.
 """
 
 from __future__ import annotations
@@ -41,13 +42,16 @@ def _ask(method: str, path: str, body: object = None, kind: str = "application/j
     return answer.status, json.loads(content) if answer.status < HTTPStatus.MULTIPLE_CHOICES else None
 
 
-def _heal(path: str, lease: Any, stored: str) -> None:
+def _heal(path: str, lease: Any, stored: str, *namespaces: str) -> None:
     """Taking the Lease first keeps a sim that was only slow from going on."""
     taking = {
         "metadata": {"resourceVersion": lease["metadata"]["resourceVersion"]},
         "spec": {"holderIdentity": "guard"},
     }
     if _ask("PATCH", path, taking, _MERGE)[1] is None:
+        return
+    if namespaces:
+        _remove(*namespaces)
         return
     duties = json.loads(lease["metadata"]["annotations"][stored])
     left = [undo for undo in reversed(duties["undo"]) if not _is_undone(undo)][::-1]
@@ -63,13 +67,32 @@ def _heal(path: str, lease: Any, stored: str) -> None:
         _ask("DELETE", path)
 
 
+def _remove(home: str, *owned: str) -> None:
+    """Pods end first: a namespace that is deleted may lose its NetworkPolicies before them."""
+    while not all([_is_emptied(each) for each in owned]):  # noqa: C419 - all at once
+        time.sleep(_POLL_S)
+    _ask("DELETE", f"/api/v1/namespaces/{home}")
+
+
+def _is_emptied(namespace: str) -> bool:
+    """This pod has no permission in a namespace that sim has not created."""
+    path = f"/api/v1/namespaces/{namespace}"
+    _ask("POST", f"{path}/resourcequotas", {"metadata": {"name": "sim-no-pods"}, "spec": {"hard": {"pods": "0"}}})
+    quota = _ask("GET", f"{path}/resourcequotas/sim-no-pods")[1]
+    is_closed = quota is None or bool(quota.get("status", {}).get("hard"))
+    if not (_ask("GET", f"{path}/pods")[1] or {}).get("items"):
+        return is_closed
+    _ask("DELETE", f"{path}/pods", {"gracePeriodSeconds": 1})
+    return False
+
+
 def _is_undone(undo: Any) -> bool:
     """Also where the object is gone, or somebody has changed the same thing since."""
     status, patched = _ask("PATCH", undo["path"], undo["patch"], _JSON_PATCH)
     return patched is not None or status in {HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESSABLE_ENTITY}
 
 
-def main(path: str, watching: str, stored: str) -> None:
+def main(path: str, watching: str, stored: str, *namespaces: str) -> None:
     renewed, seen_s = None, time.monotonic()
     while True:
         try:
@@ -80,7 +103,7 @@ def main(path: str, watching: str, stored: str) -> None:
             if lease is None or lease["spec"]["renewTime"] != renewed:
                 renewed, seen_s = lease and lease["spec"]["renewTime"], time.monotonic()
             elif time.monotonic() - seen_s > lease["spec"]["leaseDurationSeconds"]:
-                _heal(path, lease, stored)
+                _heal(path, lease, stored, *namespaces)
                 seen_s = time.monotonic()
         except (OSError, HTTPException) as error:
             print(error, flush=True)  # noqa: T201 - as above

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from sim.checks.verify.live.survives import DRAINED
+from sim.checks.verify.live.survives import DRAINED, EVICTED
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods
 from sim.manifests.read.values import selector
@@ -100,7 +100,7 @@ def keep_a_pod(found: Finding) -> Change:
     """All its pods went at once, or the one that was left did not get the requests."""
     if "at once" not in found.result.message:
         return pause_before_stop(found)
-    if found.result.aspect != DRAINED:
+    if found.result.aspect not in {DRAINED, EVICTED}:
         return surge_first(found)
     if not (edits := tuple(_protection(found))):
         raise NoPatchError(found.result.mend)

@@ -1,0 +1,161 @@
+"""The NetworkPolicies that keep the pods of one run within its namespaces, and the container that waits for them. Pure.
+
+Policies only add up. So the user's are narrowed, since they would open what sim's close. And sim's allow nothing to a
+pod that one of the user's isolates, since step 4 measures those.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from sim.backends.kubernetes.probing import own_pods
+from sim.backends.kubernetes.probing.containers import PYTHON, restricted, source_of
+from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object
+from sim.manifests.read.values import entries, mapping, selector
+from sim.topology.marked_yaml import Plain
+
+RUN = "sim.local/run"
+"""The label of the namespaces that a run deploys into. Its value is the name of the one with sim's own pods."""
+LISTENER, CHECK = "outside", "sim-egress-check"
+OPEN_PORT, BLOCKED_PORT = 8125, 8126
+_PROGRAM = "sim.backends.kubernetes.probing.in_pod.egress"
+_DNS_PORT = 53
+_DNS_NAMESPACE, _DNS_POD = {"kubernetes.io/metadata.name": "kube-system"}, {"k8s-app": "kube-dns"}
+_TO_DNS = {"ports": [{"protocol": each, "port": _DNS_PORT} for each in ("UDP", "TCP")]}
+"""To any address: a node-local cache is no pod."""
+_OPPOSITES = {"In": "NotIn", "NotIn": "In", "Exists": "DoesNotExist", "DoesNotExist": "Exists"}
+_Labels = Mapping[str, str]
+
+
+def isolates_egress(policy: Object) -> bool:
+    spec = mapping(policy.get("spec"))
+    types = spec.get("policyTypes")
+    return "Egress" in types if isinstance(types, list) and types else bool(spec.get("egress"))
+
+
+def selects(policy: Object, labels: _Labels) -> bool:
+    return selector(mapping(policy.get("spec")).get("podSelector") or {}).matches(labels)
+
+
+def narrowed(policy: Object, run: str) -> Object:
+    """It allows what it did within the run's namespaces, and DNS if it did. It isolates the same pods."""
+    if not isolates_egress(policy):
+        return policy
+    new = copy.deepcopy(policy)
+    spec = new["spec"]
+    spec["policyTypes"] = spec.get("policyTypes") or ["Ingress", "Egress"]
+    rules = _listed(spec.get("egress"))
+    inside = [rule | {"to": peers} for rule in rules if (peers := list(_peers_inside(rule, run)))]
+    spec["egress"] = inside + [each for rule in rules for each in _for_dns(rule)]
+    return new
+
+
+def _listed(value: Plain) -> list[Object]:
+    return [dict(mapping(each)) for each in entries(value)]
+
+
+def _peers_inside(rule: Object, run: str) -> Iterator[Object]:
+    """A rule without any would allow everything."""
+    in_run = {"key": RUN, "operator": "In", "values": [run]}
+    for peer in _listed(rule.get("to")) or [{"namespaceSelector": {}}]:
+        if block := mapping(peer.pop("ipBlock", None)):
+            if str(block.get("cidr")).endswith("/0") and not block.get("except"):
+                yield {"namespaceSelector": {"matchExpressions": [in_run]}}
+        elif peer.get("namespaceSelector") is not None:
+            chosen = dict(mapping(peer["namespaceSelector"]))
+            expressions = [*entries(chosen.get("matchExpressions")), in_run]
+            yield {**peer, "namespaceSelector": {**chosen, "matchExpressions": expressions}}
+        else:
+            yield peer
+
+
+def _for_dns(rule: Object) -> list[Object]:
+    def is_dns(peer: Object) -> bool:
+        """Which addresses the user's cluster has is not known."""
+        if peer.get("namespaceSelector") is None:
+            return bool(peer.get("ipBlock"))
+        in_namespace = selector(peer["namespaceSelector"]).matches(_DNS_NAMESPACE)
+        return in_namespace and selector(peer.get("podSelector") or {}).matches(_DNS_POD)
+
+    def covers(port: Object) -> bool:
+        first, last = port.get("port"), port.get("endPort")
+        is_range = isinstance(first, int) and isinstance(last, int) and first <= _DNS_PORT <= last
+        return is_range or first in (None, _DNS_PORT, "dns", "dns-tcp")
+
+    peers, ports = _listed(rule.get("to")), _listed(rule.get("ports"))
+    if peers and not any(map(is_dns, peers)):
+        return []
+    wanted = [{"protocol": each.get("protocol", "TCP"), "port": _DNS_PORT} for each in ports if covers(each)]
+    return [{"ports": wanted}] if wanted else [] if ports else [_TO_DNS]
+
+
+def fence(run: str, namespace: str, policies: Sequence[Object], pods: Iterable[_Labels]) -> list[Object]:
+    """``policies``: the user's in that namespace. ``pods``: the labels of its workloads' pods."""
+    listener = {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": run}},
+        "podSelector": {"matchLabels": {own_pods.ROLE: LISTENER}},
+    }
+    closed = _policy(namespace, "sim-no-egress", {}, [{"to": [listener], "ports": [{"port": OPEN_PORT}]}])
+    isolating = [each for each in policies if isolates_egress(each)]
+    free = (each for each in pods if not any(selects(policy, each) for policy in isolating))
+    selectors = sorted({json.dumps(_apart_from(isolating, each), sort_keys=True) for each in free})
+    return [
+        closed,
+        *(
+            _policy(namespace, f"sim-egress-inside-{number}", json.loads(each), _inside(run))
+            for number, each in enumerate(selectors, 1)
+        ),
+    ]
+
+
+def fence_of_home(run: str, guard: str) -> list[Object]:
+    """A Sentinel or a Locust file can send sim's own pods anywhere, too. Only the guard needs the API server."""
+    is_guard = {"key": own_pods.ROLE, "operator": "In", "values": [guard]}
+    return [
+        _policy(run, "sim-egress-inside", {}, [*_inside(run), {"to": [{"podSelector": {}}]}]),
+        _policy(run, "sim-way-out", {"matchExpressions": [is_guard]}, [{}]),
+    ]
+
+
+def _inside(run: str) -> list[Object]:
+    return [{"to": [{"namespaceSelector": {"matchLabels": {RUN: run}}}]}, _TO_DNS]
+
+
+def _policy(namespace: str, name: str, pods: Object, rules: Sequence[Object]) -> Object:
+    return {
+        "apiVersion": NETWORK_POLICIES.api_version,
+        "kind": NETWORK_POLICIES.kind,
+        "metadata": own_pods.named("policy", namespace, name),
+        "spec": {"podSelector": pods, "policyTypes": ["Egress"], "egress": list(rules)},
+    }
+
+
+def _apart_from(policies: Sequence[Object], labels: _Labels) -> Object:
+    """Selects a pod with these labels, and none that one of the policies selects: it fails a requirement of each."""
+    opposites = []
+    for policy in policies:
+        chosen = mapping(policy["spec"].get("podSelector"))
+        exact = mapping(chosen.get("matchLabels")).items()
+        required: list[Object] = [{"key": key, "operator": "In", "values": [str(value)]} for key, value in exact]
+        required += _listed(chosen.get("matchExpressions"))
+        failed = [each for each in required if not selector({"matchExpressions": [each]}).matches(labels)]
+        opposites += [each | {"operator": _OPPOSITES[each["operator"]]} for each in failed[:1]]
+    return {"matchExpressions": opposites} if opposites else {}
+
+
+def listener_spec(image: str) -> Object:
+    return own_pods.python_spec(image, source_of(_PROGRAM), "listen", str(OPEN_PORT), str(BLOCKED_PORT))
+
+
+def check_container(image: str, user: int, listener: str, deadline_s: float) -> Object:
+    """It ends with 0 once its pod's egress is blocked. ``listener`` is an address."""
+    arguments = ("check", listener, str(OPEN_PORT), str(BLOCKED_PORT), str(deadline_s))
+    return {
+        "name": CHECK,
+        "image": image,
+        "command": [*PYTHON, source_of(_PROGRAM), *arguments],
+        "securityContext": restricted(user),
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    }

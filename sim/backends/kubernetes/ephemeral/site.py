@@ -1,0 +1,16 @@
+"""Where ``--deploy`` deploys. It loads no client, so that the command line and the options can name it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.backends.kubernetes.shared.limits import Limits
+
+
+@dataclass(frozen=True, slots=True)
+class Site:
+    """``storage_class``: the one that all PVCs get; if empty, each keeps its own."""
+
+    context: str
+    limits: Limits
+    storage_class: str = ""

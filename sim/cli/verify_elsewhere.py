@@ -1,0 +1,19 @@
+"""``sim verify`` on a machine where sim's nodes cannot run: the way to a cluster that kind makes."""
+
+from __future__ import annotations
+
+from sim.backends.kubernetes.control_plane.prerequisites import why_no_nodes
+from sim.support.wrapping import wrapped
+
+
+def kind_commands(command: str) -> str:
+    """Empty where the nodes can run. ``command`` verifies the same manifests."""
+    if not (why := why_no_nodes()):
+        return ""
+    lines = (
+        wrapped(f"sim's Kubernetes nodes cannot run here: {why}. For steps 3 to 6, use kind:"),
+        "  kind create cluster --name sim",
+        "  kind load docker-image --name sim IMAGE    # each that no registry has",
+        f"  {command} --context kind-sim --deploy",
+    )
+    return "\n".join(lines)
