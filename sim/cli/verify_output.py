@@ -28,7 +28,7 @@ from sim.support.wrapping import wrapped
 
 _LISTED_UNITS = 25
 _DEPLOYING = (
-    *("settings", "pull", "build", "images", "no_topology", "environment", "url", "context_name", "deploy"),
+    *("settings", "pull", "build", "images", "no_topology", "environment", "context_name", "deploy"),
     *("storage_class", "disposable", "probe_image", "probe_user", "topology_path"),
 )
 _WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})
@@ -98,8 +98,8 @@ def deploying_command(sources: Sources, given: dict[str, Any]) -> Command:
         ]
 
     text = " ".join([sources.command(), *map(shlex.quote, typed(*_DEPLOYING))])
-    load, old_side = shlex.join(typed("locustfile", "workers")), shlex.join(typed("against"))
-    return Command(text, load, old_side, keeps=not given["context_name"])
+    url, load, old_side = (shlex.join(typed(*each)) for each in (("url",), ("locustfile", "workers"), ("against",)))
+    return Command(text, url, load, old_side, keeps=not given["context_name"])
 
 
 def _as_typed(option: click.Parameter, value: object) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -239,6 +240,15 @@ def test_a_quota_of_the_cluster_is_not_the_fault_of_the_manifests(theirs: _Their
         said = " ".join(process.communicate()[0].split())
 
     assert (process.returncode, "quota: of-the-team" in said) == (3, True), said
+
+
+def test_ctrl_c_removes_what_was_deployed(theirs: _Theirs) -> None:
+    with theirs.start(redis(), "--only", "3,5") as process:
+        theirs.wait(lambda: theirs.running.api.get(PODS, "shop", "cache-0"))
+        process.send_signal(signal.SIGINT)
+        said = process.communicate()[0]
+
+    assert (process.returncode, theirs.sims_namespaces()) == (130, []), said
 
 
 @pytest.mark.parametrize("by", ["the guard", "the next run"])

@@ -63,16 +63,18 @@ class StepLine:
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """``text`` deploys the same. ``load`` and ``old_side`` are more options. ``keeps``: its cluster can be kept."""
+    """``text`` deploys the same. The next three are options for some steps. ``keeps``: its cluster can be kept."""
 
     text: str = ""
+    url: str = ""
     load: str = ""
     old_side: str = ""
     keeps: bool = False
 
     def repeating(self, repeat: Repeat, seed: int) -> str:
         is_upgrade = repeat.drill == UPGRADE
-        words = [self.text, f"--only {repeat.step.number}", self.load * (repeat.step is Step.FAST)]
+        words = [self.text, f"--only {repeat.step.number}"]
+        words += {Step.SURVIVES: [self.url], Step.FAST: [self.url, self.load]}.get(repeat.step, [])
         words += [f"--drills {repeat.drill}"] * bool(repeat.drill)
         words += [f"--workload {shlex.quote(','.join(repeat.workloads))}"] * bool(repeat.workloads)
         words += [f"--seed {seed}", self.old_side if is_upgrade else "--keep --reuse" * self.keeps]

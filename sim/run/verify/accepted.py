@@ -39,7 +39,8 @@ class _Checked:
 
 def accepted(context: Verification) -> Iterator[Result]:
     answers, why_not, needed = dict[str, ServerAnswers](), "no API server was asked (--no-server)", False
-    live = context.steps[-1].number > Step.DOCUMENTED.number and not (context.options.shared or context.options.deploy)
+    options = context.options  # a dry run needs a cluster that is new and sim's own
+    live = context.steps[-1].number > Step.DOCUMENTED.number and not (options.shared or options.deploy or options.reuse)
     checked = [_Checked.of(context, each) for each in context.units]
     if context.server is not False:
         context.found(Step.ACCEPTED, _without_server(checked))  # a server takes up to minutes to start

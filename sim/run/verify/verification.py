@@ -96,7 +96,9 @@ def verify(
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
         interrupted=interrupted,
-        command=replace(heading.command, text=redactor.text(heading.command.text)),
+        command=replace(
+            heading.command, text=redactor.text(heading.command.text), url=redactor.text(heading.command.url)
+        ),
     )
     evidence = context.evidence() if context.evidence else None
     saved = Saved(

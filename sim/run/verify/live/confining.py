@@ -127,6 +127,8 @@ def _confine_object(adapted: Adapted, known: ObjectId, found: Object, run: str) 
     annotations = below(metadata, "annotations")
     if [annotations.pop(key) for key in list(annotations) if key not in _ANNOTATIONS]:
         adapted.note(known, "annotations dropped: your cluster's controllers could act on them")
+    for template in claims_in(found):  # one of them names a StorageClass
+        below(template, "metadata").pop("annotations", None)
     if known.kind == "Service" or known.kind in OPERANDS:
         _keep_inside(adapted, known, spec if known.kind == "Service" else below(spec, "service"))
     if known.kind == NETWORK_POLICIES.kind and (narrow := egress.narrowed(found, run)) != found:

@@ -57,6 +57,7 @@ def starts(context: Verification) -> None:
 def deployed(context: Verification) -> Iterator[Deployed]:
     """For ``context.once``: everything is there, and each workload is ready or has its cause in the history."""
     cluster, clock = context.once(drilled_cluster), SystemClock()
+    context.kept_cluster = cluster.id if isinstance(cluster, OwnCluster) and cluster.stays else ""
     with ExitStack() as undo:
         history, stopping = undo.enter_context(closing(History(context.folder / HISTORY_FILE))), threading.Event()
         undo.callback(stopping.set)
@@ -87,7 +88,6 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     else:
         _crowd_one_node(cluster)
     if isinstance(cluster, OwnCluster) and cluster.stays:
-        context.kept_cluster = cluster.id
         mark_inputs(adapted, list(context.inventory.workloads))
         start.earlier = Earlier.read(platform, cluster.folder / _APPLIED_FILE)
         context.resources.callback(start.earlier.save)

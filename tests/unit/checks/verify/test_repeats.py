@@ -33,7 +33,7 @@ HISTORY = [
     ),
 ]
 SHOP = inventory_of(WEB, OTHER, STORE, NAMESAKE)
-COMMAND = Command("sim verify k8s", "--workers 2", "--against main", keeps=True)
+COMMAND = Command("sim verify k8s", "", "--workers 2", "--against main", keeps=True)
 
 
 def failure(rule, of, message="", aspect="", step=Step.SURVIVES):
@@ -54,6 +54,12 @@ def failure(rule, of, message="", aspect="", step=Step.SURVIVES):
 def test_it_has_the_drill_that_showed_it_and_only_the_workloads_concerned(result, options):
     (repeat,) = repeats_in(Evidence(HISTORY, SHOP, None), [result])
     assert COMMAND.repeating(repeat, 7) == f"sim verify k8s --only {options} --seed 7 --keep --reuse"
+
+
+@pytest.mark.parametrize(("step", "has_it"), [(Step.STARTS, False), (Step.ISOLATED, False), (Step.FAST, True)])
+def test_only_steps_that_take_a_url_get_it(step, has_it):
+    (repeat,) = repeats_in(Evidence((), SHOP, None), [failure("any", WEB, step=step)])
+    assert ("--url" in replace(COMMAND, url="--url http://web").repeating(repeat, 7)) == has_it
 
 
 def test_an_upgrade_needs_its_old_side_and_keeps_no_cluster():
