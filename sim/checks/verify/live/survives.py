@@ -61,6 +61,9 @@ _OF_THESE_NODES = ("anti-affinity", "Insufficient", "topology spread", "free por
 _NOTICED_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
 _WITH_PODS_LEFT = "Add a readiness probe that depends on nothing but the pod itself, and a preStop pause."
+_WAITS_FOR_PEERS = (
+    "Its other pods are created only once this one is Ready. If it waits for them, set podManagementPolicy: Parallel."
+)
 _VOLUME_IN_USE = "Use the strategy Recreate, or a StatefulSet: the new pod needs the volume that the old one holds."
 
 
@@ -185,6 +188,8 @@ def not_back(seen: Observation, what: str, details: Details, subjects: Subjects)
         details |= {"severity": Severity.WARNING, "mend": "Keep a node to spare, or set maxUnavailable to 1."}
     elif cause["reason"] == "FailedAttachVolume":
         details |= {"mend": _VOLUME_IN_USE, "place": subjects.place(subject, "spec", "strategy")}
+    elif cause.get("uncreated") and cause["reason"] in {"Unhealthy", "NotReady"}:
+        details |= {"mend": _WAITS_FOR_PEERS, "place": subjects.place(subject, "spec", "podManagementPolicy")}
     elif cause["reason"] == "NoController":
         details["mend"] = "Make it a Deployment or a StatefulSet."
     return NO_RETURN.failed(subject, message, *evidence, **details)

@@ -111,12 +111,14 @@ class _Start:
         view = self.platform.view
         spec, pods = view.controller(self.workload).get("spec", {}), view.pods(self.workload)
         unready = [name_of(pod) for pod in pods if not is_ready(pod)]
-        is_ordered = spec.get("podManagementPolicy") != "Parallel"
-        uncreated = view.wanted(self.workload) - len(pods) if is_ordered and unready else 0
         name = spec.get("serviceName", "")
         service = self.platform.cluster.api.get(SERVICES, self.workload.namespace, name) if name else None
         hides_all = service and not service["spec"].get("publishNotReadyAddresses") and len(unready) == len(pods)
-        return {"unready": unready, "uncreated": uncreated, "unpublished": name if hides_all else ""}
+        return {
+            "unready": unready,
+            "uncreated": view.uncreated(self.workload),
+            "unpublished": name if hides_all else "",
+        }
 
     def _deadlock(self) -> Cause | None:
         platform, workload = self.platform, self.workload

@@ -130,6 +130,7 @@ class Deployed:
             "container": cause.container,
             "definite": cause.seen_at_s > 0,
             "doubt": cause.doubt,
+            "uncreated": self.view.uncreated(workload),
             "log": "\n".join(lines[-_LOG_LINES:]),
             "evidence": next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
             "outside_share": self._outside_load_now(workload) if cause.may_be_a_time_out else None,

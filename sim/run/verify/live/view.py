@@ -106,6 +106,12 @@ class View:
     def ready_pods(self, workload: Workload) -> list[Object]:
         return [pod for pod in self.pods(workload) if is_ready(pod)]
 
+    def uncreated(self, workload: Workload) -> int:
+        """How many pods of an OrderedReady StatefulSet wait for an earlier one to become Ready."""
+        live, pods = self.controller(workload), self.pods(workload)
+        is_ordered = live.get("kind") == "StatefulSet" and live["spec"].get("podManagementPolicy") != "Parallel"
+        return max(0, self.wanted(workload) - len(pods)) if is_ordered and not all(map(is_ready, pods)) else 0
+
     def is_complete(self, workload: Workload) -> bool:
         """Whether it has all its pods ready, or has done its work."""
         if workload.id.kind == "Job":

@@ -15,6 +15,8 @@ from sim.checks.verify.live.cold_start import judge_cold_start
 from sim.checks.verify.live.dropped import judge_dropped
 from sim.checks.verify.live.reconnects import judge_reconnects
 from sim.checks.verify.live.stopping import judge_stopping
+from sim.checks.verify.live.subjects import Subjects
+from sim.checks.verify.live.survives import not_back
 from sim.history import Observation, Outcome
 from tests.unit.samples.verify_live_sample import Object, deployment, inventory_of, outcomes, seen, service, subject
 
@@ -284,3 +286,13 @@ def test_a_job_gives_up_only_if_the_order_is_why_it_failed(
 @pytest.mark.parametrize("check", [judge_dropped, judge_reconnects, judge_cascades, judge_stopping, judge_cold_start])
 def test_nothing_passes_without_evidence(check: Any) -> None:
     assert not list(check([], SHOP))
+
+
+@pytest.mark.parametrize(
+    ("uncreated", "reason", "is_named"), [(2, "Unhealthy", True), (0, "Unhealthy", False), (2, "OOMKilled", False)]
+)
+def test_a_pod_that_holds_its_peers_back_is_told_of_the_pod_management_policy(
+    uncreated: int, reason: str, is_named: bool
+) -> None:
+    cause = seen(ledger.FAULT, WEB, ok=False, reason=reason, message="", definite=False, uncreated=uncreated)
+    assert ("podManagementPolicy" in not_back(cause, "It is not back", {}, Subjects(SHOP)).mend) == is_named
