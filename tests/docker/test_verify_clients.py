@@ -92,3 +92,18 @@ def test_a_server_goes_away_hangs_and_starts_last(tmp_path: Path) -> None:
         "PASS"
     }
     assert found["job-gives-up", "patient"] == found["blast-radius", "cache"] == "PASS"
+
+
+def test_a_cache_that_loses_its_keys_with_its_pod_is_still_taken_away(tmp_path: Path) -> None:
+    cache = redis()
+    del cache[0]["spec"]["volumeClaimTemplates"]
+    cache[0]["spec"]["template"]["spec"]["volumes"] = [{"name": "data", "emptyDir": {}}]
+    programs = [
+        *web("probing", "deep-liveness", READY | LIVE, uses=REDIS),
+        *web("healthy", "", READY | LIVE, uses=REDIS),
+    ]
+
+    found = _verify(tmp_path, "delete,outage", [*cache, *programs])
+
+    assert found["writes-lost", "cache"] != "PASS"
+    assert (found["liveness-cascades", "probing"], found["liveness-cascades", "healthy"]) == ("error", "PASS")

@@ -148,14 +148,16 @@ class _Run:
                 goes_first = each.drill.in_two_turns and target.workload.id in apart
                 turns.setdefault(-1 if goes_first else target.turn, []).append(target)
             for turn in sorted(turns):
-                self._drill(each.drill, self._still_wanted(turns[turn]))
+                self._drill(each.drill, self._still_wanted(each.drill, turns[turn]))
             after_drill()
         self._settle()
 
-    def _still_wanted(self, targets: Sequence[Target]) -> list[Target]:
-        """A server that has lost writes would show nothing new, and in the user's cluster it might lose more."""
+    def _still_wanted(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
+        """Replacing a pod that has lost its data would show nothing new. In the user's cluster it might lose more."""
         self._settle()
-        lost = lost_with_its_pod(of_drills(self.platform.recorder.history), self.platform.inventory)
+        lost = set[str]()
+        if drill.facts.replaces_pod or self.platform.cluster.shared:
+            lost = lost_with_its_pod(of_drills(self.platform.recorder.history), self.platform.inventory)
         running = {each.id for each in self.running if str(each.id) not in lost or self._is_disposable(each)}
         return [each for each in targets if each.workload.id in running]
 
