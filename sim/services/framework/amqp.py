@@ -110,8 +110,9 @@ async def connect(settings: BrokerSettings, host: str, port: int, name: str) -> 
     try:
         outcome = await asyncio.wait_for(asyncio.shield(opened), CONNECT_TIMEOUT_S * 1.5)
     except (TimeoutError, asyncio.CancelledError) as error:
-        # In a starved loop pika's own timeout fires in the same turn. Its complaint would end the link's retries.
-        with suppress(AMQPConnectorException, AMQPError):
+        # In a starved loop pika's own timeout fires in the same turn. Its complaint would end the link's retries,
+        # and during the AMQP handshake that is a failed assertion.
+        with suppress(AMQPConnectorException, AMQPError, AssertionError):
             workflow.abort()
         if isinstance(error, asyncio.CancelledError):
             raise

@@ -11,9 +11,12 @@ from pika.adapters.utils.connection_workflow import AMQPConnectorWrongState
 from sim.services.framework import amqp
 
 
-def test_a_timeout_that_pika_has_noticed_too_is_only_a_failed_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("complaint", [AMQPConnectorWrongState, AssertionError])
+def test_a_timeout_that_pika_has_noticed_too_is_only_a_failed_attempt(
+    monkeypatch: pytest.MonkeyPatch, complaint: type[Exception]
+) -> None:
     def abort() -> None:
-        raise AMQPConnectorWrongState("Cannot abort after completion was reported")
+        raise complaint
 
     monkeypatch.setattr(amqp, "CONNECT_TIMEOUT_S", 0.001)
     monkeypatch.setattr(amqp.PatchedConnection, "create_connection", lambda *_, **__: SimpleNamespace(abort=abort))
