@@ -201,7 +201,7 @@ class _Start:
         platform.provided = {known: each for known, each in platform.provided.items() if known not in self.refused}
 
     def _require_admission(self, known: ObjectId, refusal: str) -> None:
-        if self.context.options.deploy:
+        if isinstance(self.platform.cluster, EphemeralCluster):
             fencing.require_admission(self.platform.inventory, known, refusal)
 
     def _images(self, workload: Workload) -> Iterable[Provided | None]:
