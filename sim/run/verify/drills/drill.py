@@ -94,10 +94,9 @@ def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collect
 class Drill:
     """``name`` is the aspect of its results, and ``option`` its name for ``--drills``.
 
-    Without ``permissions`` it runs only on workloads that sim has deployed.
-    ``does`` and ``undo`` are its wording in a dry run. ``suits``: whether it applies to a workload.
-    ``spares``: a reason of its own to leave one out; those of all drills are
-    in :mod:`.sparing`. ``aim`` chooses among the rest, and is told whose every pod an earlier drill replaces.
+    Without ``permissions`` it runs only on what sim has deployed. ``does`` and ``undo`` are its wording in a dry run.
+    ``suits``: whether it applies to a workload. ``spares``: a reason of its own to leave one out; those of all drills
+    are in :mod:`.sparing`. ``aim`` chooses among the rest, and is told whose every pod an earlier drill replaces.
     ``restore`` runs on every way out of an attempt, and is told which workloads have recovered.
     ``in_two_turns``: programs with several pods go apart from the servers, whose downtime would look like their own.
     """
