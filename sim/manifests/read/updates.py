@@ -12,6 +12,8 @@ Manifest = Mapping[str, Any]
 
 _HOOKS = ("helm.sh/hook", "argocd.argoproj.io/hook")
 _OF_A_PVC = ("accessModes", "storageClassName", "volumeMode", "selector", "dataSource")
+HOLD_DATA = frozenset({"Namespace", "PersistentVolumeClaim", "CustomResourceDefinition", "RabbitmqCluster"})
+"""Kinds whose deletion deletes data."""
 _IMMUTABLE = {
     "Deployment": ("spec.selector",),
     "DaemonSet": ("spec.selector",),

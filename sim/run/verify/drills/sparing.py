@@ -11,6 +11,7 @@ from sim.checks.verify.live.drill_facts import Loss, Reason
 from sim.manifests.discover.containers import read_containers
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.servers import servers_of
+from sim.manifests.read.values import entries, mapping
 from sim.run.verify.drills.drill import Drill
 from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.caution import why_spared
@@ -33,7 +34,19 @@ def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason 
         return Reason("that needs nodes of sim's own")
     if (own := drill.spares(survey, workload)) and not own.unless_disposable:
         return own
-    return _lacks_consent(drill, survey, workload) if survey.consent else None
+    if survey.consent:
+        return _lacks_consent(drill, survey, workload)
+    return None if survey.own_nodes else _has_a_replaced_volume(survey, workload)
+
+
+def _has_a_replaced_volume(survey: Survey, workload: Workload) -> Reason | None:
+    """``--deploy`` puts an emptyDir in the place of an inline volume, so a loss there would be sim's doing."""
+    server = survey.server_of(workload)
+    for volume in map(mapping, entries(workload.spec.get("volumes"))):
+        if server and server.data and volume.get("name") == server.data.volume:
+            for kind in volume.keys() - {"name", "persistentVolumeClaim", *_TEMPORARY}:
+                return Reason(f"an emptyDir stands in for the {kind} volume that has its data")
+    return None
 
 
 def _lacks_consent(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:

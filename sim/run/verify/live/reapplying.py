@@ -15,7 +15,7 @@ from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.updates import merge_patch
+from sim.manifests.read.updates import HOLD_DATA, merge_patch
 from sim.run.verify.live.adapting import Adapted, below
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.view import is_ending
@@ -24,7 +24,6 @@ from sim.topology.object_id import ObjectId
 
 _INPUTS = "sim.local/inputs"
 _INVALID = "422"
-_HOLD_DATA = frozenset({"Namespace", "PersistentVolumeClaim", "CustomResourceDefinition", "RabbitmqCluster"})
 _GONE_S = 300.0
 
 
@@ -72,7 +71,7 @@ class Earlier:
             if was["kind"] == NETWORK_POLICIES.kind and was != now.get(name):
                 for each in api.items(NETWORK_POLICIES, namespace_of(was) or "default", labelSelector=ROLE):
                     api.delete(NETWORK_POLICIES, namespace_of(each), name_of(each))
-            if name not in now and was["kind"] not in _HOLD_DATA:
+            if name not in now and was["kind"] not in HOLD_DATA:
                 self._delete(self.objects.pop(name))
 
     def apply(self, known: ObjectId, wanted: Object, create: Callable[[], Object]) -> None:
@@ -82,7 +81,7 @@ class Earlier:
             wanted = self._with_earlier_values(known, was, wanted)
         # A Job may have deleted itself.
         if was != wanted or (known.kind in {"Job", "Pod"} and not self.platform.cluster.api.get(*self._address(was))):
-            self._changed[known] = create() if was is None else self._update(was, wanted, create)
+            self._changed[known] = create() if was is None else self._update(known, was, wanted, create)
         self.objects[str(known)] = wanted
 
     def has_rolled_out(self, workload: Workload) -> bool:
@@ -105,13 +104,14 @@ class Earlier:
             self.platform.note(f"{known} keeps the values that it had on this cluster; for new ones leave out --reuse")
         return kept
 
-    def _update(self, was: Object, wanted: Object, create: Callable[[], Object]) -> Object:
+    def _update(self, known: ObjectId, was: Object, wanted: Object, create: Callable[[], Object]) -> Object:
         try:
             return self.platform.cluster.api.patch(*self._address(was), merge_patch(was, wanted))
         except Refused as error:
-            if error.code not in {NOT_FOUND, _INVALID} or was["kind"] in _HOLD_DATA:
+            if error.code not in {NOT_FOUND, _INVALID} or was["kind"] in HOLD_DATA:
                 raise
         self._delete(was)  # a field that is immutable has changed
+        del self.objects[str(known)]  # if the new one is rejected, the next run must not take it to be there
         return create()
 
     def _delete(self, found: Object) -> None:

@@ -17,7 +17,7 @@ from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.updates import hooks_of, immutable_changes, is_made_anew, merge_patch
+from sim.manifests.read.updates import HOLD_DATA, hooks_of, immutable_changes, is_made_anew, merge_patch
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.recording import Recorder
 from sim.run.verify.live.starting import closed_port, create_namespaces
@@ -26,7 +26,6 @@ from sim.support.waiting import poll, wait_until
 from sim.topology.object_id import ObjectId
 
 _INVALID = "422"
-_HOLD_DATA = frozenset({"Namespace", "PersistentVolumeClaim", "CustomResourceDefinition", "RabbitmqCluster"})
 _GONE_S = 300.0
 _OPERATOR_S = _ESTABLISHED_S = 10.0
 _BEFORE_THE_OTHERS = re.compile(r"pre-upgrade|PreSync")
@@ -115,7 +114,7 @@ class Update:
         fields = immutable_changes(known.kind, written[0][known], written[1][known]) if was else []
         record = partial(self.recorder.record, ops.UPDATE, str(known), immutable=fields)
         try:
-            if was is not None and is_made_anew(wanted) and known.kind not in _HOLD_DATA:
+            if was is not None and is_made_anew(wanted) and known.kind not in HOLD_DATA:
                 self._delete(known, was, wait=True)
             self._applied[known] = self._patched(known, was, wanted) or self._created(wanted)
         except Refused as error:
@@ -155,7 +154,7 @@ class Update:
     def _recreate(self, known: ObjectId, was: Object, wanted: Object) -> bool:
         """What its owner would have to do next, so that the rest of the upgrade is tried too."""
         if (
-            known.kind in _HOLD_DATA
+            known.kind in HOLD_DATA
             or at(was, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") == "Delete"
         ):
             return False

@@ -10,6 +10,9 @@ import pytest
 from sim.backends.kubernetes.drilled import Provided
 from sim.backends.kubernetes.ephemeral import egress, preflight
 from sim.errors import BadInput, RigError
+from sim.run.verify.drills import delete
+from sim.run.verify.drills.sparing import reason_to_spare
+from sim.run.verify.drills.survey import Survey
 from sim.run.verify.live.adapting import Supply, adapt
 from sim.run.verify.live.confining import Confinement, confine, namespaces_for, storage_classes_for
 from sim.run.verify.live.fencing import require_admission
@@ -54,6 +57,15 @@ def test_a_pod_gets_nothing_of_its_node_and_waits_for_the_fence_first():
     assert applied["containers"][0]["securityContext"] == {"capabilities": {"add": ["CHOWN"]}}
     assert [each["name"] for each in applied["initContainers"]] == [egress.CHECK, "migrate"]
     assert confined(WEB).notes() == []
+
+
+@pytest.mark.parametrize(("source", "is_spared"), [({"nfs": {"server": "a"}}, True), ({"emptyDir": {}}, False)])
+def test_a_server_is_not_blamed_for_the_emptydir_that_sim_gave_it(source, is_spared):
+    mounts = [{"name": "data", "mountPath": "/var/lib/mysql"}]
+    db = deployment("db", "mysql:8.0", pod={"volumes": [{"name": "data", **source}]}, volumeMounts=mounts)
+    inventory = inventory_of(db)
+    survey = Survey(None, inventory, inventory.servers, (), None, own_nodes=False)
+    assert bool(reason_to_spare(delete.DRILL, survey, inventory.workloads[0])) == is_spared
 
 
 def test_a_service_takes_no_address_or_name_outside():
