@@ -69,7 +69,8 @@ def _install_browser(session: nox.Session) -> None:
 def verify(session: nox.Session) -> None:
     """The main job: engine, images, stack, scenarios, report, teardown. ``-- --full`` runs every scenario.
 
-    ``--jobs 2`` behind it rehearses on two stacks at once. ``-- PATH… [OPTIONS]`` verifies your own manifests instead.
+    ``--jobs 2`` behind it rehearses on two stacks at once, and ``--shard 2/4`` runs the second part of four.
+    ``-- PATH… [OPTIONS]`` verifies your own manifests instead.
     """
     _install(session, ".")
     session.run("sim", "doctor", "--provision")  # the run gets the images that it needs, and no others

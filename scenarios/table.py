@@ -10,6 +10,7 @@ from sim.topology.model import Topology
 from .alerts import table as alerts
 from .conformance import table as conformance
 from .contract import table as contract
+from .durations import with_duration
 from .edge import table as edge
 from .effects import with_effect
 from .failover import own_service
@@ -27,7 +28,7 @@ from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: with_effect(with_subject(scenario))
+    scenario.name: with_duration(with_effect(with_subject(scenario)))
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,

@@ -165,6 +165,8 @@ class ScenarioResult:
     """Like ``runtime``, set only where the scenario's batch had another than the run."""
     about: Subject | None = None
     cause: str = ""
+    shard_missing: bool = False
+    """In a merged report: its shard's folder was not given, so nothing is known of it."""
 
     @property
     def group(self) -> str:
@@ -182,6 +184,26 @@ class LeftOut:
 
 
 @dataclass(frozen=True, slots=True)
+class ShardRun:
+    """What a merged report keeps of one shard's run, because it differs from machine to machine."""
+
+    run_id: str
+    seed: int
+    host: Host
+    images: tuple[ImageRow, ...]
+    durations: Mapping[str, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Shard:
+    """One part of a split run. ``run`` is set in a merged report, unless the shard is missing."""
+
+    number: int
+    scenarios: tuple[str, ...]
+    run: ShardRun | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Record:
     """One run. ``durations`` are seconds by phase (``images_s``, ``up_s``, ``scenarios_s``, ``down_s``).
 
@@ -189,6 +211,9 @@ class Record:
     their starts, and overlaps ``scenarios_s`` when a scenario began before the last was up. ``options``: the words of
     the command line that a repetition needs beside scenario, environment and seed. ``minutes``: by scenario, for those
     with an adjustable duration.
+
+    ``shards`` is the whole split of ``--shard``, and ``shard`` the number of the one that ran; 0 in a merged report,
+    whose ``durations`` are the sums of all shards.
     """
 
     run_id: str
@@ -215,6 +240,22 @@ class Record:
     interrupted: bool = False
     options: tuple[str, ...] = ()
     minutes: Mapping[str, float] = field(default_factory=dict)
+    server_versions: str = ""
+    shard: int = 0
+    shards: tuple[Shard, ...] = ()
+
+    @property
+    def missing_shards(self) -> tuple[Shard, ...]:
+        return () if self.shard else tuple(shard for shard in self.shards if shard.run is None)
+
+    @property
+    def is_empty_shard(self) -> bool:
+        """It had nothing to run, which is neither a verdict nor an error."""
+        return bool(self.shard) and not self.scenarios
+
+    def shard_run_of(self, scenario: str) -> ShardRun | None:
+        """In a merged report, the run in which the scenario ran."""
+        return next((shard.run for shard in self.shards if scenario in shard.scenarios), None)
 
     def to_json(self) -> str:
         """The JSON document: sorted keys, two spaces of indentation, a newline at the end."""

@@ -24,6 +24,7 @@ from sim.record import (
     KUBERNETES,
     RECORD_FILE,
     TOPOLOGY_FILE,
+    ImageRow,
     Record,
     ScenarioResult,
     read_record,
@@ -97,6 +98,12 @@ def overall(results: Iterable[ScenarioResult], *, strict: bool) -> Status:
     return worst(r.verdict for r in results if counts(r, strict=strict))
 
 
+def run_verdict(record: Record) -> Status:
+    """:func:`overall`, but never PASS while a shard is missing."""
+    verdict = overall(record.scenarios, strict=record.strict)
+    return worst((verdict, Status.UNKNOWN)) if record.missing_shards else verdict
+
+
 def counts(result: ScenarioResult, *, strict: bool) -> bool:
     """Whether the result affects the run's verdict; with ``strict`` every result does.
 
@@ -160,18 +167,20 @@ def judge_run(
     topology_path = directory / TOPOLOGY_FILE
     topology = parse_topology(read_text(topology_path), str(topology_path))
     scenarios = {**scenarios, **{scenario.name: scenario for scenario in added(topology)}}
-    images = {row.component: row.resolved() for row in record.images}
-    known = {result.name: result for result in record.scenarios if result.name in scenarios}
-    judged = {}
-    for runtime, environment in dict.fromkeys((r.runtime, r.environment) for r in known.values()):
-        batch = [scenarios[r.name] for r in known.values() if (r.runtime, r.environment) == (runtime, environment)]
-        if (runtime or record.runtime) == KUBERNETES:
-            batch = [scenario.on_a_cluster() for scenario in batch]
+    judged = {result.name: result for result in record.scenarios if result.shard_missing}
+    known = {r.name: r for r in record.scenarios if r.name in scenarios and not r.shard_missing}
+    batches: dict[tuple[str, str, tuple[ImageRow, ...]], list[Scenario]] = {}
+    for name, result in known.items():
+        scenario, rows = scenarios[name], (record.shard_run_of(name) or record).images
+        batch = batches.setdefault((result.runtime, result.environment, rows), [])
+        batch.append(scenario.on_a_cluster() if (result.runtime or record.runtime) == KUBERNETES else scenario)
+    for (runtime, environment, rows), batch in batches.items():
+        images = {row.component: row.resolved() for row in rows}
         for one in judge_history(directory / HISTORY_FILE, batch, topology, environment or record.environment, images):
             judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
     results = tuple(judged.get(r.name) or _unjudgeable(r) for r in record.scenarios)
-    as_strict = record.strict if strict is None else strict
-    return replace(record, scenarios=results, strict=as_strict, verdict=overall(results, strict=as_strict))
+    again = replace(record, scenarios=results, strict=record.strict if strict is None else strict)
+    return replace(again, verdict=run_verdict(again))
 
 
 def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:

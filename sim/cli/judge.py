@@ -1,9 +1,10 @@
-"""``sim judge DIR``: evaluates a finished run again from its files alone, without changing them."""
+"""``sim judge DIR…``: evaluates a finished run again from its files alone, and merges the folders of its shards."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import zip_longest
 from pathlib import Path
 
@@ -11,67 +12,131 @@ import click
 from rich.console import Console
 
 from sim.checks.judging import exit_code, judge_run, same_result
+from sim.checks.merging import ShardFolder, check_mergeable, merge
 from sim.cli.known_scenarios import known_scenarios, scenarios_option
-from sim.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
+from sim.errors import BadInput
+from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, plain, read_record, read_text
+from sim.report.merged import write_merged
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE, find_run
+from sim.scenario import Scenario
 from sim.scenarios import scenarios_for
+from sim.topology.load import parse_topology
 
 _NAMED = 3
 _OF_A_VERIFICATION = "verify.json"
 
 
 @click.command()
-@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path))
+@click.argument("directories", metavar="DIR…", nargs=-1, required=True, type=click.Path(path_type=Path))
 @scenarios_option
 @click.option("--strict", is_flag=True, help="Count what these images cannot show, and known contradictions.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 @click.option("--all", "everything", is_flag=True, help="Print every finding of a verification in full.")
+@click.option(
+    "--report",
+    "reports",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="Where the merged report of shards goes.  [default: reports, if there are several]",
+)
 @click.pass_context
-def judge(context: click.Context, directory: Path, *, strict: bool, as_json: bool, everything: bool) -> None:
-    """Judge the run or the verification in DIR again from its files; no engine is needed and nothing is rewritten."""
-    run = find_run(directory)
-    if (run / _OF_A_VERIFICATION).is_file():
-        from sim.cli.judge_verification import judge_verification  # noqa: PLC0415 - slow to load
+def judge(
+    context: click.Context,
+    directories: tuple[Path, ...],
+    *,
+    strict: bool,
+    as_json: bool,
+    everything: bool,
+    reports: Path | None,
+) -> None:
+    """Judge the run or the verification in DIR again from its files; no engine is needed and nothing is rewritten.
 
-        context.exit(judge_verification(run, strict=strict, as_json=as_json, everything=everything))
-    recorded = read_record(run / RECORD_FILE)
-    again = judge_run(
-        run, known_scenarios(), strict=True if strict else None, added=lambda topology: scenarios_for(topology).values()
-    )
-    changes, reworded = differences(recorded, again), rewordings(recorded, again)
+    The folders of sim run --shard are merged into one report, in which a missing shard is UNKNOWN.
+    """
+    runs = [find_run(directory) for directory in directories]
+    if len(runs) > 1:
+        runs, reports = _without_unfinished(runs), reports or Path("reports")
+    for run in runs:
+        if (run / _OF_A_VERIFICATION).is_file():
+            if reports is not None:
+                raise BadInput(f"{run} is a verification, so it cannot be merged.", next_step=f"sim judge {run}")
+            from sim.cli.judge_verification import judge_verification  # noqa: PLC0415 - slow to load
+
+            context.exit(judge_verification(run, strict=strict, as_json=as_json, everything=everything))
+    recorded = [read_record(run / RECORD_FILE) for run in runs]
+    shards = []
+    if reports is not None or recorded[0].shard:
+        shards = [
+            ShardFolder(run, one, read_text(run / TOPOLOGY_FILE)) for run, one in zip(runs, recorded, strict=True)
+        ]
+        check_mergeable(shards)
+    known = known_scenarios()
+    judged = [
+        judge_run(run, known, strict=True if strict else None, added=lambda topology: scenarios_for(topology).values())
+        for run in runs
+    ]
+    changes = [change for pair in zip(recorded, judged, strict=True) for change in differences(*pair)]
+    reworded = [entry for pair in zip(recorded, judged, strict=True) for entry in rewordings(*pair)]
+    again, before = judged[0], recorded[0].verdict
+    page = runs[0] / PAGE_FILE if (runs[0] / PAGE_FILE).exists() else None
+    if shards:
+        before = merge(shards, known).verdict
+        again = _merged([replace(shard, record=one) for shard, one in zip(shards, judged, strict=True)], known, reports)
+        page = reports and reports / again.run_id / PAGE_FILE
     if as_json:
-        click.echo(
-            json.dumps(
-                {
-                    "run_id": again.run_id,
-                    "verdict": again.verdict,
-                    "recorded_verdict": recorded.verdict,
-                    "strict": again.strict,
-                    "scenarios": plain(again.scenarios),
-                    "differences": changes,
-                    "reworded": reworded,
-                },
-                sort_keys=True,
-                indent=2,
-                ensure_ascii=False,
-            )
-        )
+        document = {
+            "run_id": again.run_id,
+            "verdict": again.verdict,
+            "recorded_verdict": before,
+            "strict": again.strict,
+            "scenarios": plain(again.scenarios),
+            "differences": changes,
+            "reworded": reworded,
+        }
+        if again.shards:
+            document |= {"missing_shards": [one.number for one in again.missing_shards], "report": page and str(page)}
+        click.echo(json.dumps(document, sort_keys=True, indent=2, ensure_ascii=False))
     else:
-        console = Console()
-        page = run / PAGE_FILE
-        print_record(console, again, page if page.exists() else None)
-        for change in changes:
-            console.print(
-                f"{change['name']}: recorded {change['recorded']}, now {change['now']} ({change['reason']})",
-                markup=False,
-                highlight=False,
-            )
-        if changes:
-            console.print("The verdicts differ from the recorded ones: this sim judges differently, or files changed.")
-        if reworded:
-            console.print(_reworded_line([entry["name"] for entry in reworded]), markup=False, highlight=False)
+        _print(again, page, changes, reworded)
     context.exit(exit_code(again.verdict))
+
+
+def _without_unfinished(runs: Sequence[Path]) -> list[Path]:
+    """A shard that was killed leaves a history without a record. It is missing, and the others are still merged."""
+    unfinished = [run for run in runs if (run / HISTORY_FILE).exists() and not _has_results(run)]
+    if len(unfinished) == len(runs):
+        return list(runs)
+    for run in unfinished:
+        click.echo(f"{run} is left out: its run ended before it wrote {RECORD_FILE}.", err=True)
+    return [run for run in runs if run not in unfinished]
+
+
+def _has_results(run: Path) -> bool:
+    return (run / RECORD_FILE).exists() or (run / _OF_A_VERIFICATION).exists()
+
+
+def _merged(shards: Sequence[ShardFolder], known: Mapping[str, Scenario], reports: Path | None) -> Record:
+    topology = parse_topology(shards[0].topology, str(shards[0].path / TOPOLOGY_FILE))
+    record = merge(shards, {**scenarios_for(topology), **known})
+    return record if reports is None else write_merged(reports, record, shards, topology)
+
+
+def _print(
+    record: Record, page: Path | None, changes: Sequence[Mapping[str, str]], reworded: Sequence[Mapping[str, str]]
+) -> None:
+    console = Console()
+    print_record(console, record, page)
+    for change in changes:
+        console.print(
+            f"{change['name']}: recorded {change['recorded']}, now {change['now']} ({change['reason']})",
+            markup=False,
+            highlight=False,
+        )
+    if changes:
+        console.print("The verdicts differ from the recorded ones: this sim judges differently, or files changed.")
+    if reworded:
+        console.print(_reworded_line([entry["name"] for entry in reworded]), markup=False, highlight=False)
 
 
 def differences(recorded: Record, again: Record) -> list[dict[str, str]]:

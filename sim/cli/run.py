@@ -26,6 +26,7 @@ from sim.run.execution import Keep
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.policy_options import given_policies
 from sim.run.selection import lasting, select
+from sim.run.sharding import ShardChoice
 from sim.scenario import Scenario
 from sim.scenarios import coverage
 from sim.topology.model import EnvironmentName, Topology
@@ -88,6 +89,11 @@ _WORKER = "sim.cli.worker"
     help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves."
     " Default: one, and others beside it for long waits (alerts, certificates) as far as the memory allows.",
 )
+@click.option(
+    "--shard",
+    metavar="I/N",
+    help="Run only part I of N, split by the scenarios' durations, for N machines; sim judge merges their folders.",
+)
 @click.option("--serial", is_flag=True, help="One scenario at a time on a stack, also those that could run together.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
 @click.option(
@@ -134,6 +140,7 @@ def run(
     keep: str,
     minutes: float | None,
     jobs: int | None,
+    shard: str | None,
     serial: bool,
     seed: int | None,
     runtime: str,
@@ -180,6 +187,7 @@ def run(
         stack=stack if project is None else project,
         untested=_untested_alerts,
         to_repeat=tuple(_options_to_repeat(context)),
+        shard=None if shard is None else ShardChoice.parse(shard),
     )
     if context_name or print_role:
         backend = NamedContext(
@@ -194,7 +202,7 @@ def run(
     with run_output() as output:
         record = run_scenarios(request, output)
     print_record(Console(), record, reports / record.run_id / PAGE_FILE)
-    context.exit(exit_code(record.verdict))
+    context.exit(0 if record.is_empty_shard else exit_code(record.verdict))
 
 
 def _options_to_repeat(context: click.Context) -> Iterator[str]:

@@ -31,8 +31,7 @@ def print_role(backend: NamedContext, request: RunRequest) -> None:
 
 def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
     chosen = selection_for(request, backend.say)
-    (batch,) = chosen.batches
-    found = batch.place.running
+    found = chosen.main.running
     assert found is not None  # noqa: S101 - a context starts nothing
     reasons = Counter(each.reason for each in chosen.left_out)
     lines = [
@@ -42,7 +41,7 @@ def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
         *(f"  {server.namespace}/{server.name}" for server in found.plan.servers),
         "",
         "Runs these scenarios, in this order",
-        *(f"  {each.name}: {_does(each)}" for step in batch.steps for each in step),
+        *(f"  {each.name}: {_does(each)}" for batch in chosen.batches for each in batch.scenarios),
         *(["", f"Leaves out {len(chosen.left_out)} scenarios"] if reasons else ()),
         *(f"  {count}: {reason}" for reason, count in reasons.items()),
     ]

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.record import Record, ServerRow
+from sim.record import Host, Record, ServerRow, Shard
 from sim.report.charts import isolation_matrix, startup
-from sim.report.summary import fidelity_word, number_text
+from sim.report.summary import fidelity_word, number_text, shard_name
 
 _SERVERS_NAMED = 3
 
@@ -74,17 +75,33 @@ def _several(names: list[str]) -> str:
 
 def facts(record: Record) -> list[tuple[str, str]]:
     host = record.host
-    memory = f"{host.memory_bytes / 2**30:.1f} GiB"
-    took = [f"{name.removesuffix('_s')} {number_text(round(s, 1))} s" for name, s in record.durations.items()]
+    common = [("Environment", record.environment), ("Started", record.started_at), ("Run", record.run_id)]
+    if record.shards and not record.shard:
+        shards = [(f"Shard {shard_name(record, shard.number)}", _shard(shard)) for shard in record.shards]
+        return [*common, ("Runtime", record.runtime), *shards]
     facts = [
-        ("Environment", record.environment),
-        ("Started", record.started_at),
-        ("Run", record.run_id),
+        *common,
         ("Seed", str(record.seed)),
         ("Stacks", ", ".join(record.stacks)),
         ("Runtime", f"{record.runtime}, {host.engine}" if host.engine else record.runtime),
-        ("Machine", f"{host.cpus} cores, {memory}" if host.memory_bytes else f"{host.cpus} cores"),
+        ("Machine", _machine(host)),
         ("Kernel, Python", f"{host.kernel}, {host.python}"),
-        ("Took", ", ".join(took)),
+        ("Took", _took(record.durations)),
     ]
     return [(name, value) for name, value in facts if value]
+
+
+def _shard(shard: Shard) -> str:
+    run, size = shard.run, f"{len(shard.scenarios)} scenario{'s' * (len(shard.scenarios) != 1)}"
+    if run is None:
+        return f"missing; {size}"
+    parts = (size, f"run {run.run_id}", f"seed {run.seed}", _machine(run.host), run.host.engine, _took(run.durations))
+    return "; ".join(filter(None, parts))
+
+
+def _machine(host: Host) -> str:
+    return f"{host.cpus} cores, {host.memory_bytes / 2**30:.1f} GiB" if host.memory_bytes else f"{host.cpus} cores"
+
+
+def _took(durations: Mapping[str, float]) -> str:
+    return ", ".join(f"{name.removesuffix('_s')} {number_text(round(s, 1))} s" for name, s in durations.items())

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from sim.checks.judging import counts
 from sim.record import Record, ScenarioResult
 from sim.report.junit import Case, Ending, Suite, write_junit
-from sim.report.summary import by_group
+from sim.report.summary import by_group, shard_name
 from sim.verdict import Status
 
 
@@ -34,6 +34,12 @@ def render_junit(record: Record) -> str:
         for each in record.left_out
     ]:
         suites.append(Suite("left out", left_out, {"time": _time(())}, counts=False))
+    if idle := [
+        Case("shards", f"shard {shard_name(record, shard.number)}", Ending.ERROR, "it is missing", time=_time(()))
+        for shard in record.missing_shards
+        if not shard.scenarios  # the others have an error for each scenario
+    ]:
+        suites.append(Suite("shards", idle, {"time": _time(())}))
     return write_junit(record.platform or "sim", suites, time=_time(record.scenarios))
 
 
@@ -45,6 +51,7 @@ def _case(record: Record, result: ScenarioResult) -> Case:
         "fidelity": result.fidelity.value,
         **({"about": result.about.value} if result.about else {}),
         **({"stack": result.stack} if result.stack else {}),
+        **({"seed": str(run.seed)} if (run := record.shard_run_of(result.name)) else {}),
         **{f"number.{name}": repr(number) for name, number in sorted(result.numbers.items())},
     }
     if result.verdict is Status.PASS:

@@ -109,12 +109,29 @@ def effect_of_cause(results: Sequence[ScenarioResult]) -> str:
 
 def has_fidelity(result: ScenarioResult) -> bool:
     """False for a test of sim's own machinery that ran no server of the platform, such as of its packet filter."""
+    if result.shard_missing:
+        return False
     return result.about is not Subject.SIM_ITSELF or bool(result.needs) or result.fidelity is not Fidelity.DOCUMENTED
 
 
 def sentence(record: Record) -> str:
     """Why the run has its verdict."""
-    return f"Interrupted: {_sentence(record)}" if record.interrupted else _sentence(record)
+    if record.is_empty_shard:
+        return (
+            f"Shard {shard_name(record, record.shard)} has no scenario to run, so it says nothing about the platform."
+        )
+    said = f"Interrupted: {_sentence(record)}" if record.interrupted else _sentence(record)
+    if record.shard:
+        return f"Shard {shard_name(record, record.shard)}: {said}"
+    if missing := [shard_name(record, shard.number) for shard in record.missing_shards]:
+        which = f"Shard {missing[0]} is" if len(missing) == 1 else f"Shards {', '.join(missing)} are"
+        return f"{which} missing. {said}"
+    return said
+
+
+def shard_name(record: Record, number: int) -> str:
+    """As in ``--shard``."""
+    return f"{number}/{len(record.shards)}"
 
 
 def _sentence(record: Record) -> str:
@@ -128,7 +145,7 @@ def _sentence(record: Record) -> str:
         names = _names(r for r in not_passed(record) if r.verdict is Status.FAIL)
         verb = "does" if tally.failed == 1 else "do"
         return f"{tally.failed} of {tally.judged} {claims} {verb} not hold: {names}."
-    if record.verdict is Status.UNKNOWN:
+    if tally.unknown:
         names = _names(r for r in not_passed(record) if r.verdict is Status.UNKNOWN)
         verb = "is" if tally.unknown == 1 else "are"
         return f"{tally.unknown} of {tally.judged} {claims} {verb} undecided: {names}."
@@ -140,6 +157,8 @@ def _sentence(record: Record) -> str:
 
 def exit_meaning(record: Record) -> str:
     """What the run's exit code means."""
+    if record.is_empty_shard:
+        return "exit 0: the other shards have the scenarios"
     if in_memory(record) and record.verdict is Status.PASS:
         return "exit 0: every scenario passed in memory"
     return _EXIT_MEANINGS[record.verdict]
@@ -164,7 +183,7 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
     environment = result.environment or record.environment
     if starts_a_stack and environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {environment}")
-    parts.append(f"--seed {record.seed}")
+    parts.append(f"--seed {(record.shard_run_of(result.name) or record).seed}")
     if starts_a_stack and "--context" not in record.options:
         parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")
     return " ".join(parts)

@@ -1,12 +1,14 @@
 """Prints a run's results on the terminal: one line per scenario, then failures in full, then the verdict.
 
 Without a terminal or with ``NO_COLOR`` set, rich prints plain text. Verdicts are always words and symbols, not only
-colours. In a pipe or a CI log, a row is one whole line, with words in place of marks.
+colours. In a pipe or a CI log, a row is one whole line, with words in place of marks, and the many
+passes of one group share a row.
 """
 
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -56,6 +58,10 @@ _FEWEST_REASON_COLUMNS = 16
 _FEW = 3
 """Of at most this many scenarios, the reason for a pass is printed in full."""
 _EVIDENCE_LINES = 6
+_LONG = 40
+"""With more scenarios than this, a log summarises passes by group."""
+_MEASURING = frozenset({"alerts", "failover", "recovery", "limits", "throughput"})
+"""Groups whose passes are read for their numbers, such as the RTO."""
 
 
 def print_record(console: Console, record: Record, report: Path | None = None) -> None:
@@ -84,11 +90,17 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
 
 
 def _print_rows(console: Console, record: Record) -> None:
-    results = [each for members in by_group(record.scenarios).values() for each in members]
+    groups = by_group(record.scenarios)
     if _is_log(console):
-        for result in results:
-            _print_whole_row(console, record, result)
+        for members in groups.values():
+            summarised = _summarised(record, members)
+            if summarised:
+                _print_passes(console, record, summarised)
+            for result in members:
+                if result not in summarised:
+                    _print_whole_row(console, record, result)
         return
+    results = [each for members in groups.values() for each in members]
     name_columns = min(max((len(each.name) for each in results), default=0), _MAX_NAME_COLUMNS)
     for result in results:
         _print_row(console, record, result, name_columns)
@@ -112,14 +124,12 @@ def _verdict(console: Console, record: Record, report: Path | None) -> None:
     for cause, results in list(by_cause(record).items())[:_MOST_CAUSES]:
         said = f"Cause: {_fit(console, one_line(cause)).rstrip('.')}; {effect_of_cause(results)}."
         _wrapped(console, Text(said, style=_STATUS_STYLES[results[0].verdict]), indent=0)
-    verdict = Text(record.verdict.value, style=_STATUS_STYLES[record.verdict]).append(
-        f"  {_fit(console, sentence(record))}", "default"
-    )
-    _wrapped(console, verdict, indent=0)
+    verdict = Text() if record.is_empty_shard else Text(f"{record.verdict}  ", style=_STATUS_STYLES[record.verdict])
+    _wrapped(console, verdict.append(_fit(console, sentence(record)), "default"), indent=0)
     _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
     if subjects := by_subject(record):
         _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
-    if bad := not_passed(record):
+    if bad := [result for result in not_passed(record) if not result.shard_missing]:
         # Never wrap a command or a path: people copy them.
         console.print(Text(f"Run it again: {_fit(console, one_line(rerun_command(record, bad[0])))}"), soft_wrap=True)
     if report is not None:
@@ -150,10 +160,33 @@ def _is_log(console: Console) -> bool:
     return not console.is_terminal or bool(os.environ.get("CI"))
 
 
+def _summarised(record: Record, group: Sequence[ScenarioResult]) -> Sequence[ScenarioResult]:
+    """In a long run, the passes of a group that say nothing but that they passed."""
+    plain = [one for one in group if word(one) == "pass" and one.group not in _MEASURING]
+    return plain if len(record.scenarios) > _LONG and len(plain) > _FEW else ()
+
+
+def _print_passes(console: Console, record: Record, passes: Sequence[ScenarioResult]) -> None:
+    """Each is named, so that a search of the log finds it."""
+    notes = {
+        "servers": Counter(fidelity_word(record, r.fidelity) for r in passes if has_fidelity(r) or in_memory(record)),
+        "about": Counter(SUBJECT_WORDS[r.about] for r in passes if r.about),
+    }
+    counted = "; ".join(
+        f"{title}: {', '.join(f'{what} ({number})' for what, number in found.items())}"
+        for title, found in notes.items()
+        if found
+    )
+    said = f" {passes[0].group}: {len(passes)} passed" + f" [{counted}]" * bool(counted)
+    row = Text(f"{Status.PASS:<7}", style=_STYLES["pass"]).append(_fit(console, said), style="default")
+    _line(console, row)
+    _wrapped(console, Text(_fit(console, ", ".join(one.name for one in passes))), indent=8)
+
+
 def _print_whole_row(console: Console, record: Record, result: ScenarioResult) -> None:
     kind, number = word(result), key_number(result)
     notes = [_APART[kind]] if kind in _APART else []
-    if has_fidelity(result) or in_memory(record):
+    if has_fidelity(result) or (in_memory(record) and not result.shard_missing):
         notes.append(f"servers: {fidelity_word(record, result.fidelity)}")
     if result.about:
         notes.append(f"about: {SUBJECT_WORDS[result.about]}")

@@ -22,12 +22,19 @@ Say = Callable[[str], None]
 
 @dataclass(frozen=True, slots=True)
 class Division:
-    """The user's wishes. ``jobs``: stacks at a time, None for sim to decide."""
+    """The user's wishes. ``jobs``: stacks at a time, None for sim to decide. ``shard``: only these scenarios run."""
 
     jobs: int | None = 1
     keep: Keep = field(default_factory=Keep)
     serial: bool = False
     watched: bool = False
+    shard: frozenset[str] | None = None
+
+    def runs(self, name: str) -> bool:
+        return self.shard is None or name in self.shard
+
+    def share_of(self, scenarios: Sequence[Scenario]) -> list[Scenario]:
+        return [scenario for scenario in scenarios if self.runs(scenario.name)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,12 +67,14 @@ class Batch:
 def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batch, ...], tuple[LeftOut, ...]]:
     """The batches in their order, and the scenarios for which no stack can be had.
 
+    A shard's stacks have the servers of the whole selection, so that a scenario sees as much as without shards.
     Raises BadInput for names and options that cannot work, RigError when no image is to be had for any scenario.
     """
     (place, scenarios), *further = assigned
     if place.running is not None:
         stack = PlannedStack(place.options, place.running.plan)
-        return (Batch(place, _steps(place, scenarios, division), (stack,), main=True),), ()
+        steps = _steps(place, division.share_of(scenarios), division)
+        return (Batch(place, steps, (stack,), main=True),) if steps else (), ()
     single = division.keep.policy != "never" or bool(place.options.only)
     left_out: list[LeftOut] = []
     main, apart = _set_apart(place, scenarios, single=single)
@@ -73,25 +82,30 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
     if place.options.policies is not None:
         check_policies(place.options.policies, whole.plan, complete_plan(place.file, place.options.environment), say)
     kinds = {server.kind for server in whole.plan.servers} | needed_kinds(apart, watched=False)
-    if missing := place.backend.missing_images(place.file.topology, kinds, say):
+    if division.share_of(scenarios) and (missing := place.backend.missing_images(place.file.topology, kinds, say)):
         scenarios, lacking = _without_kinds(scenarios, missing, say)
         left_out += lacking
         main, apart = _set_apart(place, scenarios, single=single)
         whole = _whole_stack(place, main, division)
-    batches = [_main_batch(place, main, whole, replace(division, jobs=division.jobs or (1 if single else None)), say)]
-    for other, some in ((place, apart), *further) if apart else further:
+    wishes = replace(division, jobs=division.jobs or (1 if single else None))
+    first = [_main_batch(place, share, whole, wishes, say)] if (share := division.share_of(main)) else []
+    batches = []
+    for other, selected in ((place, division.share_of(apart)), *further):
+        if not (some := division.share_of(selected)):
+            continue
         # --keep and --only describe one stack. On Kubernetes, that is the cluster with the platform.
         if single and not place.backend.one_at_a_time:
             left_out += _left_out(some, "it needs another stack than the one that --keep or --only describes")
             continue
         try:
-            stack = _stack_for(_without_policies(other) if other.backend is place.backend else other, some, other.kinds)
+            there = _without_policies(other) if other.backend is place.backend else other
+            stack = _stack_for(there, selected, other.kinds)
         except BadInput as error:
             left_out += _left_out(some, error.what)
         else:
             batches.append(Batch(other, _steps(other, some, division), (stack,)))
     # A stack that is kept would take CPU time from the batches after it.
-    return (*batches[1:], batches[0]) if single else tuple(batches), tuple(left_out)
+    return (*batches, *first) if single else (*first, *batches), tuple(left_out)
 
 
 def _set_apart(

@@ -11,7 +11,9 @@ from pathlib import Path
 from typing import Protocol
 
 from sim import __version__
+from sim.backends.containers.host import describe_without_engine
 from sim.backends.containers.startup import Progress
+from sim.backends.images.server_versions import chosen_versions
 from sim.backends.preparing import TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
 from sim.checks.judging import judge_history, overall
@@ -28,6 +30,7 @@ from sim.record import (
     Record,
     ScenarioResult,
     ServerRow,
+    Shard,
     StartupSpan,
 )
 from sim.report.write import point_latest, write_run
@@ -134,7 +137,8 @@ class Run:
 
     ``directory`` is the run's own folder; ``clock`` is the platform's. ``left_out``: requested scenarios that do not
     apply to the topology. ``listen`` is called with each observation as it is made. ``resets``: the platform belongs to
-    this run, and is reset after scenarios that change it. ``options`` are those of the record.
+    this run, and is reset after scenarios that change it. ``options``, ``shard`` and ``shards`` are those of the
+    record.
     """
 
     document: TopologyFile
@@ -150,6 +154,8 @@ class Run:
     resets: bool = False
     left_out: tuple[LeftOut, ...] = ()
     options: tuple[str, ...] = ()
+    shard: int = 0
+    shards: tuple[Shard, ...] = ()
 
     @property
     def history(self) -> Path:
@@ -224,8 +230,9 @@ class Run:
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
         told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
-        largest = max(told, key=lambda account: (self._elsewhere(account) == ("", ""), len(account.plan.servers)))
-        images = {name: image for account in (*told, largest) for name, image in images_of(account.plan).items()}
+        largest = max(told, key=lambda one: (self._elsewhere(one) == ("", ""), len(one.plan.servers)), default=None)
+        leading = [largest] if largest else []
+        images = {name: image for account in (*told, *leading) for name, image in images_of(account.plan).items()}
         played = {
             result.name: replace(result, runtime=runtime, environment=environment)
             for account in told
@@ -236,21 +243,21 @@ class Run:
         if unplayed:
             played |= {result.name: result for result in self.judged(self.history, unplayed, images)}
         results = tuple(played[scenario.name] for scenario in self.scenarios)
-        departures = dict.fromkeys(one for account in (largest, *told) for one in account.plan.departures)
+        departures = dict.fromkeys(one for account in (*leading, *told) for one in account.plan.departures)
         record = Record(
             run_id=self.directory.name,
             started_at=started_at.isoformat(timespec="seconds"),
             environment=self.environment,
             seed=self.seed,
             runtime=self.runtime,
-            host=largest.host,
+            host=largest.host if largest else replace(describe_without_engine(), engine=""),
             images=tuple(ImageRow.of(image) for _, image in sorted(images.items())),
             scenarios=results,
             verdict=overall(results, strict=self.strict),
             strict=self.strict,
-            stack=largest.stack,
+            stack=largest.stack if largest else "",
             stacks=tuple(account.stack for account in told) if len(told) > 1 else (),
-            platform=largest.plan.platform,
+            platform=largest.plan.platform if largest else self.document.topology.name,
             version=__version__,
             servers=tuple(server for account in told for server in account.servers),
             timeline=tuple(span for account in told for span in account.timeline),
@@ -261,6 +268,9 @@ class Run:
             interrupted=interrupted,
             options=self.options,
             minutes={s.name: s.parameters["minutes"] for s in self.scenarios if "minutes" in s.parameters},
+            server_versions=chosen_versions(),
+            shard=self.shard,
+            shards=self.shards,
         )
         written = write_run(
             self.directory,

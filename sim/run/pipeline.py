@@ -5,19 +5,20 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.interface import Backend
 from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
 from sim.backends.table import BACKENDS
-from sim.record import LeftOut, Record
+from sim.record import LeftOut, Record, Shard
 from sim.report.write import PAGE_FILE, new_run_directory
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output, Run
-from sim.run.placement import assign, places_for
+from sim.run.placement import Place, assign, places_for
 from sim.run.scheduler import Scheduler
+from sim.run.sharding import ShardChoice, split
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 
@@ -29,7 +30,8 @@ class RunRequest:
     ``choose`` returns the requested scenarios for a topology, ``untested`` what the report lists beside them. They run
     on new stacks of the ``backend`` with these ``options``, ``jobs`` at a time (None: sim decides), whose processes run
     the module ``worker``; or with ``reuse`` on its ``stack`` that is up. ``serial``: one scenario at a time on each
-    stack. ``watched``: somebody follows the run. ``to_repeat``: the options that a repetition needs.
+    stack. ``watched``: somebody follows the run. ``to_repeat``: the options that a repetition needs. ``shard``: only
+    that part of the scenarios runs.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -47,16 +49,23 @@ class RunRequest:
     watched: bool = False
     untested: Callable[[Topology, Sequence[Scenario]], tuple[LeftOut, ...]] = lambda *_: ()
     to_repeat: tuple[str, ...] = ()
+    shard: ShardChoice | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """What a request comes to: the ``scenarios`` that run, in the order of the request, and what is left out."""
+    """What a request comes to: the ``scenarios`` that run, in the order of the request, and what is left out.
+
+    ``main`` is the run's place, and ``everywhere`` are its scenarios, for all ``shards`` together.
+    """
 
     file: TopologyFile
     scenarios: tuple[Scenario, ...]
     batches: Sequence[Batch]
     left_out: tuple[LeftOut, ...]
+    main: Place
+    everywhere: tuple[Scenario, ...]
+    shards: tuple[Shard, ...]
 
 
 def selection_for(request: RunRequest, say: Say) -> Selection:
@@ -67,11 +76,20 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     file = running.file if running else read_topology_file(topology_path, say)
 
     chosen = request.choose(file.topology)
-    assigned, left_out = assign(chosen, places_for(backend, file, request.options, running))
+    places = places_for(backend, file, request.options, running)
+    assigned, left_out = assign(chosen, places)
 
-    division = Division(request.jobs, request.keep, request.serial, request.watched)
+    division, shards = Division(request.jobs, request.keep, request.serial, request.watched), tuple[Shard, ...]()
+    if request.shard:
+        shards = split(chosen, request.shard.count, file.topology, places[0].options.environment)
+        own = shards[request.shard.number - 1].scenarios
+        say(f"shard {request.shard.number}/{request.shard.count}: {len(own)} of {len(chosen)} scenarios")
+        division = replace(division, shard=frozenset(own))
     batches, without_stack = divide(assigned, division, say)
-    return Selection(file, _in_order(chosen, batches), batches, (*left_out, *without_stack))
+    scenarios = _in_order(chosen, batches)
+    everywhere = tuple(scenario for _, some in assigned for scenario in some) if shards else scenarios
+    left_out = tuple(one for one in (*left_out, *without_stack) if division.runs(one.name))
+    return Selection(file, scenarios, batches, left_out, assigned[0][0], everywhere, shards)
 
 
 def run_scenarios(request: RunRequest, output: Output) -> Record:
@@ -96,9 +114,8 @@ def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Sce
 @contextmanager
 def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator[Run]:
     """The run with its seed, clock and folder. The folder is removed if nothing was written there."""
-    file, scenarios, batches = chosen.file, chosen.scenarios, chosen.batches
-    main = next(batch for batch in batches if batch.main).place
-    untested = request.untested(file.topology, scenarios)
+    file, scenarios, batches, main = chosen.file, chosen.scenarios, chosen.batches, chosen.main
+    untested = request.untested(file.topology, chosen.everywhere)
     seed = secrets.randbelow(2**32) if request.seed is None else request.seed
     output.say(f"seed {seed}")
     run = Run(
@@ -114,6 +131,8 @@ def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator
         listen=output.listen,
         left_out=(*chosen.left_out, *untested),
         options=request.to_repeat,
+        shard=request.shard.number if request.shard else 0,
+        shards=chosen.shards,
     )
     try:
         yield run

@@ -126,8 +126,8 @@ def _offered(scenario: Scenario, place: Place, asked: Place) -> bool:
     if place.backend is not asked.backend and not asked.incapable_of(scenario):
         return False
     environment = asked.options.environment
-    return place.options.environment == environment or not _promised(scenario, asked.file.topology, environment)
+    return place.options.environment == environment or not promised(scenario, asked.file.topology, environment)
 
 
-def _promised(scenario: Scenario, topology: Topology, environment: str) -> bool:
+def promised(scenario: Scenario, topology: Topology, environment: str) -> bool:
     return all(required.is_met_in(topology, environment) for required in scenario.requires)

@@ -42,6 +42,8 @@ class Scheduler:
 
     def execute(self, batches: Sequence[Batch]) -> None:
         """An interrupt or an error ends this, and is raised by :meth:`report`."""
+        if not batches:
+            return
         names = _stack_names(batches)
         for number, batch in enumerate(batches):
             before, announced = len(self._results), self._announced
@@ -68,6 +70,9 @@ class Scheduler:
         ended_by = self._ended_by
         if ended_by is not None and not self._results:
             raise ended_by
+        if not self._results:  # a shard without a part of the main batch
+            self.run.begin()
+            self.run.history.touch()
         for scenarios, message in self._not_run:
             self.run.record_rig_fault(scenarios, message, self._durations_s["scenarios_s"])
         durations = {phase: round(float(spent_s), 3) for phase, spent_s in self._durations_s.items()}

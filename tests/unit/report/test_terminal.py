@@ -91,6 +91,18 @@ def test_a_log_has_whole_lines_and_words_for_marks(
     assert "Servers: " not in text
 
 
+def test_a_long_log_summarises_passes_by_group_but_not_failures_or_measurements(record: Record) -> None:
+    one = replace(record.scenarios[0], verdict=Status.PASS, reason="as promised", beyond_fidelity=False)
+    passes = [replace(one, name=f"conformance/c{number}") for number in range(40)]
+    drills = [replace(one, name=f"failover/f{number}") for number in range(4)]
+    failure = replace(one, name="conformance/bad", verdict=Status.FAIL, reason="broken")
+    text = _printed(replace(record, scenarios=(*passes, failure, *drills)), terminal=False)
+    assert text.startswith("PASS    conformance: 40 passed [servers: ")
+    assert {each.name for each in passes} <= set(text.replace(",", "").split())
+    assert ("FAIL    conformance/bad: " in text, text.count("as promised")) == (True, len(drills))
+    assert _printed(replace(record, scenarios=tuple(passes)), terminal=False).count("as promised") == len(passes)
+
+
 def test_key_number_of_an_alert_is_when_it_fired(record: Record) -> None:
     alert = replace(record.scenarios[0], numbers={"fired_after_ms": 480.0, "rto_ms": 14_500.0, "lost": 0.0})
     line = _printed(replace(record, scenarios=(alert,) * 4)).splitlines()[0]

@@ -115,9 +115,10 @@ def test_cluster_that_is_kept_comes_last() -> None:
 @pytest.mark.parametrize(
     ("patterns", "jobs", "groups"),
     [
-        (("edge", "secrets"), None, ["edge", "edge"]),
+        (("edge", "secrets/sync"), None, ["edge", "edge"]),
         (("edge/certificate-expired", "edge/certificate-revoked"), None, ["edge"]),
-        (("edge/certificate-expired", "secrets"), None, []),
+        (("edge/certificate-expired", "secrets/sync"), None, []),
+            (("edge/certificate-expired", "secrets"), None, ["edge"]),
         (("edge/ban-*",), None, []),
         (("throughput/knee",), None, []),
         (("failover",), None, []),

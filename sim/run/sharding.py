@@ -1,0 +1,142 @@
+"""Splits the scenarios of a run into shards of about the same duration, one for each machine.
+
+Every machine computes the split by itself, so it follows only from the topology and from what the scenarios declare:
+never from earlier runs, the cores, or what a machine can do.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, Self
+
+from sim.errors import BadInput
+from sim.record import Shard
+from sim.run.placement import promised
+from sim.run.sizing import expected_s
+from sim.scenario import Scenario
+from sim.topology.model import Topology
+
+MOST_SHARDS = 256
+"""The largest matrix of GitHub Actions."""
+
+_START_S = {"": 80, "bare": 30, "platform": 160}
+"""About what the start of a stack takes on two cores, by the cluster that its scenarios need."""
+_RESET_S = 5
+_IN_A_LANE_S = 1
+"""What a short scenario adds to a run while those of other lanes run beside it."""
+
+
+@dataclass(frozen=True, slots=True)
+class ShardChoice:
+    """``--shard number/count``."""
+
+    number: int
+    count: int
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Raises BadInput."""
+        found = re.fullmatch(r"([0-9]{1,9})/([0-9]{1,9})", text)
+        if not found:
+            raise BadInput(f"--shard {text!r} is not I/N.", next_step="--shard 2/4 runs the second of four shards")
+        number, count = int(found[1]), int(found[2])
+        if not 1 <= count <= MOST_SHARDS:
+            raise BadInput(f"--shard {text}: N is out of range.", next_step=f"use 1 to {MOST_SHARDS} shards")
+        if not 1 <= number <= count:
+            raise BadInput(f"--shard {text}: there is no such shard.", next_step=f"1/{count} to {count}/{count}")
+        return cls(number, count)
+
+
+class _Batch(NamedTuple):
+    """Scenarios that agree in this run on the same stack."""
+
+    cluster: str
+    other_environment: bool
+    own_stack: bool
+
+
+class _Work(NamedTuple):
+    name: str
+    batch: _Batch
+    duration_s: int
+
+
+def split(scenarios: Sequence[Scenario], count: int, topology: Topology, environment: str) -> tuple[Shard, ...]:
+    """Each scenario is in exactly one shard. A shard is empty only if there are fewer scenarios than shards.
+
+    A shard pays for the start of each batch that it has a scenario of. So the batches are laid end to end and cut,
+    which shares few of them, and single scenarios then move only where that shortens the longest shard.
+    """
+    work = [
+        _Work(one.name, _Batch(one.cluster, not promised(one, topology, environment), one.own_stack), _weight_s(one))
+        for one in scenarios
+    ]
+    in_line = sorted(work, key=lambda one: one.batch)
+    limit_s = bisect_left(range(_duration_s(in_line)), True, key=lambda s: _fits(in_line, s, count))  # noqa: FBT003
+    parts = _cut(in_line, limit_s)
+    parts += [[] for _ in range(count - len(parts))]
+    while _fill_an_empty_part(parts) or _relieve_the_longest(parts):
+        pass
+    return tuple(
+        Shard(number, tuple(one.name for one in work if one in members))
+        for number, members in enumerate(map(set, parts), start=1)
+    )
+
+
+def _weight_s(scenario: Scenario) -> int:
+    if scenario.lane and not scenario.expected_duration_s:
+        return _IN_A_LANE_S
+    return round(expected_s(scenario)) + _RESET_S * scenario.needs_reset_after
+
+
+def _duration_s(part: Sequence[_Work]) -> int:
+    return sum(one.duration_s for one in part) + sum(_START_S[batch.cluster] for batch in {one.batch for one in part})
+
+
+def _fits(work: Sequence[_Work], limit_s: int, count: int) -> bool:
+    parts = _cut(work, limit_s)
+    return len(parts) <= count and all(_duration_s(part) <= limit_s for part in parts)
+
+
+def _cut(work: Sequence[_Work], limit_s: int) -> list[list[_Work]]:
+    parts: list[list[_Work]] = [[]]
+    for one in work:
+        if parts[-1] and _duration_s([*parts[-1], one]) > limit_s:
+            parts.append([])
+        parts[-1].append(one)
+    return parts
+
+
+def _fill_an_empty_part(parts: Sequence[list[_Work]]) -> bool:
+    """Its machine would stand idle."""
+    giving = max((part for part in parts if len(part) > 1), key=_duration_s, default=None)
+    empty = next((part for part in parts if not part), None)
+    if giving is None or empty is None:
+        return False
+    half_s = sum(one.duration_s for one in giving) / 2
+    while not empty or (len(giving) > 1 and sum(one.duration_s for one in (*empty, giving[-1])) <= half_s):
+        empty.append(giving.pop())
+    return True
+
+
+def _relieve_the_longest(parts: Sequence[list[_Work]]) -> bool:
+    """Makes the move after which the two shards end first, if that is sooner than now."""
+    longest = max(parts, key=_duration_s)
+    ends_s, position, target = min(_moves(longest, parts), default=(_duration_s(longest), 0, 0))
+    if ends_s >= _duration_s(longest):
+        return False
+    parts[target].append(longest.pop(position))
+    return True
+
+
+def _moves(giving: list[_Work], parts: Sequence[list[_Work]]) -> Iterator[tuple[int, int, int]]:
+    """When the later of the two shards would end, the scenario's position, and the shard that takes it."""
+    # Of scenarios that weigh the same, the last stands for all.
+    for position in {(one.batch, one.duration_s): position for position, one in enumerate(giving)}.values():
+        rest_s = _duration_s([*giving[:position], *giving[position + 1 :]])
+        for target, part in enumerate(parts):
+            if part is not giving:
+                yield max(rest_s, _duration_s([*part, giving[position]])), position, target
