@@ -123,6 +123,7 @@ class Result:
     reason is a stand-in, or something that was left out on purpose. ``extent`` says how far each part of a failure is
     from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
     users have accepted a failure. ``units``: where a folder has several, those that it is about.
+    ``carried_from``: with ``--since``, the earlier run that has measured it.
     """
 
     rule: Rule
@@ -143,6 +144,7 @@ class Result:
     extent: Mapping[str, float] = field(default_factory=dict)
     accepted: str = ""
     units: tuple[str, ...] = ()
+    carried_from: str = ""
 
     @property
     def key(self) -> tuple[str, str, str]:

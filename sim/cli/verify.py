@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -16,7 +16,7 @@ from sim.checks.verify import acceptance
 from sim.cli import options
 from sim.cli.output_file import write_output
 from sim.cli.spinner import say, spinner
-from sim.cli.verify_baseline import baseline_of
+from sim.cli.verify_baseline import baseline_of, earlier_report
 from sim.cli.verify_images import image_options
 from sim.cli.verify_options import (
     COPIES,
@@ -50,6 +50,9 @@ from sim.support.decoding import UndecodableError, decode_text
 from sim.support.project import find_project
 from sim.verdict import Status
 
+if TYPE_CHECKING:
+    from sim.run.verify.incremental.tracking import Tracking
+
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
 
@@ -75,7 +78,7 @@ def verify_manifests(**given: Any) -> int:
     _add_the_projects_settings(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     refuse_contradictions(given, steps)
-    acceptances = _acceptances(given["accepted"])
+    acceptances, earlier = _acceptances(given["accepted"]), earlier_report(given["since"], given["against"])
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
     live = LiveOptions(
         seed,
@@ -128,7 +131,8 @@ def verify_manifests(**given: Any) -> int:
                 why_no_topology=compared.why_not,
                 command=command,
             )
-            report = verify(context, heading, acceptances, baseline, telling_news())
+            tracking = None if elsewhere else _tracking(context, sources, earlier)
+            report = verify(context, heading, acceptances, baseline, telling_news(), tracking=tracking)
             report = _with_fixes(report, context, sources) if given["fix"] else report
             files = write.write_report(report, folder)
     point_latest(given["reports"], folder)
@@ -184,6 +188,15 @@ def _notes_on(live: LiveOptions) -> Iterator[str]:
         yield f"step 5 ran only these drills: {', '.join(live.drills)}"
     if live.workloads:
         yield f"step 5 drilled only these workloads: {', '.join(sorted(each.name for each in live.workloads))}"
+
+
+def _tracking(context: Verification, sources: Sources, earlier: Path | None) -> Tracking | None:
+    if context.steps[-1].number <= Step.DOCUMENTED.number:
+        context.notes += ["--since changes nothing for steps 1 and 2: they always run whole"] * bool(earlier)
+        return None
+    from sim.run.verify.incremental.tracking import Tracking  # noqa: PLC0415 - slow to load
+
+    return Tracking(context, sources, earlier)
 
 
 def _with_fixes(report: Report, context: Verification, sources: Sources) -> Report:

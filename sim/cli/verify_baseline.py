@@ -1,4 +1,4 @@
-"""``sim verify --against``: a Git revision, an earlier report or other paths to compare with."""
+"""What ``sim verify`` compares with: a revision, a report or paths for ``--against``, a report for ``--since``."""
 
 from __future__ import annotations
 
@@ -29,6 +29,23 @@ def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> I
         yield Baseline(name, stored_steps(stored))
     else:
         yield Baseline(name, replace(sources, paths=paths))
+
+
+def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:
+    """The folder that ``--since`` names, without links: this run will move ``latest``. Raises BadInput."""
+    if since is None:
+        return None
+    if (stored := _stored_report(since)) is None:
+        raise BadInput(
+            f"--since {since}: {'it is no report of sim verify' if since.exists() else 'it does not exist'}.",
+            next_step="name a report's folder, such as reports/verify/latest, or leave --since out for the first run",
+        )
+    if against and not (len(against) == 1 and _stored_report(Path(against[0]))):
+        raise BadInput(
+            "With --since, --against takes an earlier report: a revision or a path would be deployed whole.",
+            next_step=f"--against {since}",
+        )
+    return stored.resolve().parent
 
 
 def _stored_report(path: Path) -> Path | None:

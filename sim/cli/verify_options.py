@@ -74,6 +74,12 @@ _OPTIONS = (
         help="Report only what got worse or better than a Git revision, an earlier report or other paths (repeatable).",
     ),
     click.option(
+        "--since",
+        type=click.Path(path_type=Path),
+        metavar="REPORT",
+        help="Steps 3 to 6 try only what changed since that report, and its clients. Other results are carried over.",
+    ),
+    click.option(
         "--accepted",
         type=_EXISTING_FILE,
         metavar="FILE",
@@ -219,6 +225,7 @@ def refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
     if given["no_topology"] and (options.names_topology() or given["environment"]):
         raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
     _refuse_misuse_of_deploy(given, steps)
+    _refuse_misuse_of_since(given)
     context_options.refuse_misuse(given["context_name"], ("keep", "reuse"))
     if given["context_name"] and not given["deploy"] and set(options.named_images(given["images"])) - {LOCUST_IMAGE}:
         raise BadInput(
@@ -252,3 +259,12 @@ def _refuse_misuse_of_deploy(given: dict[str, Any], steps: Sequence[Step]) -> No
     ):
         if given[name]:
             raise BadInput(f"--{name} does not work with --deploy: {why}.", next_step=f"leave out --{name}")
+
+
+def _refuse_misuse_of_since(given: dict[str, Any]) -> None:
+    for name, option, why in (
+        ("workloads", "--workload", "each chooses the workloads to drill"),
+        ("reuse", "--reuse", "a kept cluster has the data and Secrets of earlier runs"),
+    ):
+        if given["since"] and given[name]:
+            raise BadInput(f"--since does not work with {option}: {why}.", next_step="leave one of them out")

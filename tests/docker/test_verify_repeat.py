@@ -21,7 +21,7 @@ from tests.docker.client_manifests import READY, REDIS, redis, web, write_manife
 from tests.docker.kept import SIM
 from tests.docker.shared_cluster import skip_without_cluster
 
-_IMAGE = f"sim-test/web:{secrets.token_hex(4)}"
+IMAGE = f"sim-test/web:{secrets.token_hex(4)}"
 
 
 @pytest.fixture
@@ -33,7 +33,7 @@ def build() -> Iterator[Callable[[str], None]]:
 
     def with_defects(defects: str) -> None:
         text = f'FROM {base}\nENV DEFECTS="{defects}"\n'
-        built.append(client.images.build(fileobj=io.BytesIO(text.encode()), tag=_IMAGE, rm=True)[0].id)
+        built.append(client.images.build(fileobj=io.BytesIO(text.encode()), tag=IMAGE, rm=True)[0].id)
 
     yield with_defects
     for each in built:
@@ -57,7 +57,7 @@ def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_ag
     container["env"] = [each for each in container["env"] if each["name"] != "DEFECTS"]
     write_manifests(tmp_path, [*redis(), *program, *web("other", "", READY)])
     build("connects-once")
-    first = run(f"sim verify all.yaml --no-topology --only 5 --drills outage --image web={_IMAGE} --keep --seed 7")
+    first = run(f"sim verify all.yaml --no-topology --only 5 --drills outage --image web={IMAGE} --keep --seed 7")
     (cluster,) = re.findall(r"The cluster (\S+) is kept", first.stderr)
     try:
         server = f"sim cluster kubectl --stack {cluster} -- get pod cache-0 -o jsonpath={{.status.containerStatuses}}"

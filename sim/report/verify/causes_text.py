@@ -8,7 +8,7 @@ from sim.report.findings_text import FindingsText, styled
 from sim.report.printable import printable
 from sim.report.verify.causes import Cause, causes_of, own_fixes, summary_of, was_measured
 from sim.report.verify.fixes import Fix, FixState
-from sim.report.verify.groups import Alike, whose
+from sim.report.verify.groups import Alike, carried_from, whose
 from sim.report.verify.model import Report
 from sim.report.verify.words import LABELS, fix_details
 from sim.result import Severity
@@ -30,6 +30,7 @@ class CausesText(FindingsText):
         """Its worst consequence."""
         worst = cause.consequences[0]
         summary = summary_of(worst, with_subject=len(cause.subjects) > 1)
+        summary += f" ({carried})" if (carried := carried_from(*worst.results)) else ""
         self.add(summary, "  " + "Measured: " * was_measured(worst.first), "    ")
         is_referred_to = "fix what" in cause.fix.lower()  # "Fix what its log names" needs that log
         for line in worst.first.evidence[: _EVIDENCE_LINES * (with_evidence or is_referred_to)]:

@@ -42,7 +42,8 @@ def _case(results: Sequence[Result], report: Report, fix_of: Callable[[Result], 
     for ending, own in ((Ending.FAILURE, failed), (Ending.ERROR, unknown), (Ending.SKIPPED, skipped)):
         if own:
             return case(ending, f"{rule.title}: {_sentence(own[0])}", "\n".join(map(in_full, own)))
-    return case(text="\n".join(in_full(each) for each in results if each.status is not Status.PASS or each.numbers))
+    told = (each for each in results if each.status is not Status.PASS or each.numbers or each.carried_from)
+    return case(text="\n".join(map(in_full, told)))
 
 
 def _sentence(result: Result) -> str:
@@ -71,6 +72,7 @@ def _sarif_result(result: Result, report: Report, fix: str) -> dict[str, Any]:
     return {
         **sarif_result(result, text, otherwise_in=report.paths[0]),
         "partialFingerprints": {"simFinding/v1": hashlib.sha256(identity.encode(errors="replace")).hexdigest()},
-        "properties": {"severity": result.severity, "step": result.rule.step, "about": whose(result)},
+        "properties": {"severity": result.severity, "step": result.rule.step, "about": whose(result)}
+        | ({"carriedFrom": result.carried_from} if result.carried_from else {}),
         **({"suppressions": [{"kind": "external", "justification": result.accepted}]} if result.accepted else {}),
     }

@@ -54,6 +54,7 @@ def render_json(report: Report, folder: Path) -> str:
             "undecided": [_result(each) for each in changes.undecided],
             "unchanged": changes.unchanged,
         },
+        "since": report.since and asdict(report.since),
         "causes": [_cause(each) for each in causes_of(report)],
         "fixes": [asdict(each) for each in report.fixes],
         "results": [

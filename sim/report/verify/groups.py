@@ -88,7 +88,15 @@ def whose(*results: Result) -> str:
     about = " and ".join(dict.fromkeys(each.origin.value for each in results))
     fidelities = {each.fidelity for each in results if each.origin is not Origin.STAND_IN}
     used = " and ".join(text for fidelity, text in _MEASURED_ON.items() if fidelity in fidelities)
-    return f"{about}, {'partly ' * (Fidelity.DOCUMENTED in fidelities)}on {used}" if used else about
+    about += f", {'partly ' * (Fidelity.DOCUMENTED in fidelities)}on {used}" * bool(used)
+    return ", ".join(filter(None, (about, carried_from(*results))))
+
+
+def carried_from(*results: Result) -> str:
+    """Empty if this run has measured them all."""
+    runs = sorted({each.carried_from for each in results} - {""})
+    partly = "partly " * (not all(each.carried_from for each in results))
+    return f"{partly}carried over from run {' and '.join(runs)}" * bool(runs)
 
 
 def word_of(result: Result) -> str:

@@ -32,6 +32,7 @@ def render_markdown(report: Report) -> str:
 def _blocks(report: Report) -> Iterator[str]:
     yield f"## {SYMBOLS[report.status.lower()]} sim verify: {report.status}"
     yield f"{_text(report.sentence)}  \n{', '.join(map(_code, report.paths))}: {_text(report.scope)}"
+    yield from [_text(report.on_carried)] * bool(report.since)
     yield from _causes_and_fixes(report)
     steps = [(f"{each.step.number} {each.step.question}", LABELS[each.word], each.text) for each in report.step_lines]
     yield "### Steps"

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from sim.checks.verify.against import Changes
 from sim.checks.verify.live.operations import UPGRADE
 from sim.checks.verify.live.repeats import Repeat
+from sim.checks.verify.live.subjects import listed
 from sim.checks.verify.outcome import Coverage, is_measurement, overall_status, step_status
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
@@ -49,6 +50,26 @@ class UnitRow:
 class Against:
     name: str
     changes: Changes
+
+
+@dataclass(frozen=True, slots=True)
+class Since:
+    """What ``--since`` made of the earlier ``run``. ``why_all``: why everything ran again; else, the workloads."""
+
+    run: str
+    why_all: str = ""
+    changed: tuple[str, ...] = ()
+    drilled: tuple[str, ...] = ()
+    started: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        if self.why_all:
+            return f"Nothing is carried over from run {self.run}: {self.why_all}."
+        if not self.started:
+            return f"No workload has changed since run {self.run}."
+        names = listed(each.rpartition(" ")[2].rpartition("/")[2] for each in self.drilled) or "no workload"
+        others = len(self.started) - len(self.drilled)
+        return f"Since run {self.run}: {names} tried again{f', {others} more only started' * bool(others)}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +133,13 @@ class Report:
     """The folder that the patch's names begin in; empty if sim ran there."""
     command: Command = Command()
     repeats: tuple[Repeat, ...] = ()
+    since: Since | None = None
+
+    @property
+    def on_carried(self) -> str:
+        """Empty without ``--since``."""
+        count = sum(bool(each.carried_from) for each in self.results)
+        return str(self.since or "") + f" {counted(count, 'result')} carried over." * bool(count)
 
     def repeat_commands(self) -> dict[tuple[str, str, str], str]:
         """By a measured finding's key. A report of an earlier version has none."""
@@ -201,6 +229,7 @@ class Report:
             counts = {word: sum(each.rule.step is run.step for each in own) for word, own in sides.items()}
             text = ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "no change"
             status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["undecided"] else Status.PASS
+        text += f"; {carried} carried over" if (carried := sum(bool(e.carried_from) for e in run.results)) else ""
         warned = status is Status.PASS and any(each.rule.step is run.step for each in self.failures)
         return StepLine(run.step, "warning" if warned else status.lower() if status else "beyond", text, run.duration_s)
 

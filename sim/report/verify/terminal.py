@@ -14,7 +14,7 @@ from sim.report.printable import printable
 from sim.report.verify.causes import Cause, causes_of
 from sim.report.verify.causes_text import CausesText
 from sim.report.verify.fixes import PATCH_FILE
-from sim.report.verify.groups import Alike, Group, alike, grouped, short_name
+from sim.report.verify.groups import Alike, Group, alike, carried_from, grouped, short_name
 from sim.report.verify.model import Report, counted
 from sim.report.verify.words import LABELS, replacement_rows, single_points, some, with_place
 from sim.result import Severity, Step
@@ -179,7 +179,11 @@ class _Part(CausesText):
 
     def measurements(self, report: Report) -> None:
         fast = (each for each in report.results if each.rule.step is Step.FAST and each.status is Status.PASS)
-        self.listing("Measured", [f"{short_name(each.subject)}: {each.message}" for each in fast])
+        lines = (
+            f"{short_name(each.subject)}: {each.message}" + f" ({carried_from(each)})" * bool(each.carried_from)
+            for each in fast
+        )
+        self.listing("Measured", list(lines))
 
     def steps(self, report: Report, *, table: bool) -> None:
         if not table:
@@ -204,6 +208,8 @@ class _Part(CausesText):
             self.add(report.scope, indent, dim=True)
         if report.on_units:
             self.add(report.on_units, indent, dim=True)
+        if report.since:
+            self.add(report.on_carried, indent, dim=True)
 
     def outcome_of_fixes(self, report: Report, causes: Sequence[Cause]) -> None:
         """The fixes themselves have scrolled away, and the next line invites the user to apply them."""

@@ -14,6 +14,7 @@ from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step
 from sim.run.verify.images import ImageOptions
+from sim.run.verify.incremental.scope import Scope
 from sim.support.objectives import Objective
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.object_id import ObjectId
@@ -95,6 +96,10 @@ class Verification:
     """Is told all that a step has found so far. It may leave the results unread."""
     kept_cluster: str = ""
     """The id of the cluster that stays."""
+    scope: Scope | None = None
+    """With ``--since``, what the live steps are narrowed to; None for everything."""
+    supplied: Callable[[Mapping[str, str]], None] = lambda _chosen: None
+    """Is told when the images are there, and which run in place of others."""
     _opened: dict[object, object] = field(default_factory=dict)
 
     @property

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import date
 from functools import cache
@@ -14,10 +15,11 @@ import msgspec
 
 from sim.checks.verify.acceptance import Acceptance, with_acceptances
 from sim.checks.verify.against import compare_results
-from sim.checks.verify.live.coverage import coverage_of
+from sim.checks.verify.live.coverage import Covered, coverage_of, covered_in, summed
 from sim.checks.verify.live.judging import LIVE_STEPS, Evidence, judge_step
-from sim.checks.verify.live.repeats import repeats_in
+from sim.checks.verify.live.repeats import Repeat, repeats_in
 from sim.checks.verify.live.stored_inventory import Places, from_document, to_document
+from sim.checks.verify.outcome import Coverage
 from sim.checks.verify.predicted.settling import settled
 from sim.errors import BadInput
 from sim.history import read_history
@@ -26,6 +28,8 @@ from sim.report.verify.causes import cause_keys
 from sim.report.verify.model import Against, Report
 from sim.report.verify.pictures.measured import measured_in
 from sim.result import Result, StepRun
+from sim.run.verify.incremental.carrying import Carried
+from sim.run.verify.incremental.inputs import Inputs
 from sim.topology.load import parse_topology
 
 EVIDENCE_FILE = "evidence.json"
@@ -51,6 +55,7 @@ class Saved:
     """``heading`` has no steps. ``steps`` have the results that do not follow from the history.
 
     Those are all of steps 1 and 2, which read the manifests themselves, and why a later step did not finish.
+    ``inputs`` let a later run build on this one, and ``carried`` is what this one has taken from an earlier one.
     """
 
     heading: Report
@@ -58,10 +63,30 @@ class Saved:
     acceptances: tuple[Acceptance, ...]
     today: date
     old: OldSide | None
+    inputs: Inputs | None = None
+    why_no_inputs: str = ""
+    carried: Carried | None = None
+
+    def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
+        """With the results that are carried over."""
+        return self.carried.joined(runs, self._coverage(evidence)) if self.carried else runs
+
+    def covered(self, evidence: Evidence | None) -> dict[str, Covered]:
+        own = covered_in(evidence.observations, evidence.inventory) if evidence else {}
+        return own | dict(self.carried.covered if self.carried else {})
+
+    def repeats(self, evidence: Evidence | None, results: Sequence[Result]) -> tuple[Repeat, ...]:
+        own = repeats_in(evidence, [each for each in results if not each.carried_from]) if evidence else ()
+        return (*(self.carried.repeats if self.carried else ()), *own)
+
+    def _coverage(self, evidence: Evidence | None) -> Coverage | None:
+        if self.carried:
+            return summed(self.covered(evidence))
+        return coverage_of(evidence.observations, evidence.inventory) if evidence else None
 
     def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
         """With accepted findings, the comparison, the coverage and what the pictures show."""
-        runs = settled(runs)
+        runs = settled(self.joined(runs, evidence))
         cause_of = cause_keys(replace(self.heading, steps=tuple(runs)))
         runs = [
             replace(run, results=with_acceptances(run.results, self.acceptances, self.today, cause_of)) for run in runs
@@ -69,9 +94,9 @@ class Saved:
         against, results = None, [each for run in runs for each in run.results]
         if old := self.old:
             against = Against(old.name, compare_results(old.results, results, new_is_whole=old.new_is_whole))
-        coverage = coverage_of(evidence.observations, evidence.inventory) if evidence else None
-        measured = measured_in(evidence.observations, evidence.inventory, results) if evidence else None
-        repeats = repeats_in(evidence, results) if evidence else ()
+        own = [each for each in results if not each.carried_from]
+        measured = measured_in(evidence.observations, evidence.inventory, own) if evidence else None
+        coverage, repeats = self._coverage(evidence), self.repeats(evidence, results)
         return replace(
             self.heading, steps=tuple(runs), against=against, measured=measured, coverage=coverage, repeats=repeats
         )
@@ -112,6 +137,14 @@ def _redacted(value: Any, redact: Callable[[str], str]) -> Any:
 
 def judge_folder(folder: Path, *, strict: bool = False) -> Report:
     """Changes nothing there. Raises BadInput."""
+    saved, runs, evidence = read_folder(folder)
+    with _unless_damaged(folder):
+        saved = replace(saved, heading=replace(saved.heading, strict=strict or saved.heading.strict))
+        return saved.report(runs, evidence)
+
+
+def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
+    """With the steps' own results, judged again. Raises BadInput."""
     file = folder / EVIDENCE_FILE
     if not file.is_file():
         raise BadInput(
@@ -119,14 +152,19 @@ def judge_folder(folder: Path, *, strict: bool = False) -> Report:
             evidence="sim 0.3 and earlier did not store what they had read of the manifests",
             next_step=f"run sim verify again; its index.html and sim verify PATH --against {folder} still work",
         )
-    try:
+    with _unless_damaged(folder):
         document = json.loads(file.read_bytes())
         if document["schema"] != _SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="judge it with that version")
         saved = msgspec.convert(document["saved"], Saved)
-        saved = replace(saved, heading=replace(saved.heading, strict=strict or saved.heading.strict))
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
-        return saved.report([_judged(run, saved, evidence) for run in saved.steps], evidence)
+        return saved, [_judged(run, saved, evidence) for run in saved.steps], evidence
+
+
+@contextmanager
+def _unless_damaged(folder: Path) -> Iterator[None]:
+    try:
+        yield
     except (OSError, ValueError, LookupError, TypeError, AttributeError, StopIteration, RuntimeError) as error:
         raise BadInput(
             f"{folder} cannot be judged: one of its files is damaged or missing.",

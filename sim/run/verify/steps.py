@@ -8,7 +8,7 @@ import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 
-from sim.checks.verify.live.judging import judge_step
+from sim.checks.verify.live.judging import LIVE_STEPS, judge_step
 from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.run.verify.accepted import accepted
@@ -46,6 +46,10 @@ def run_steps(context: Verification, last: Callable[[], None] = lambda: None) ->
 
     A step that is interrupted gives the results that it has.
     """
+    steps = context.steps
+    if context.scope and not context.scope.needs_cluster:  # step 1 asks an API server alone
+        context.steps = tuple(each for each in steps if each not in LIVE_STEPS)
+        context.server = context.server is not False
     try:
         for step in context.steps:
             context.say(f"{step.number} {step.question}")
@@ -59,8 +63,10 @@ def run_steps(context: Verification, last: Callable[[], None] = lambda: None) ->
                 results[:0] = results_of(step, context, partial(_judged, step, finished=not results))
                 yield StepRun(step, tuple(results), time.monotonic() - began_s)
             context.found(step, results)
+        yield from (StepRun(step, ()) for step in steps[len(context.steps) :])
         last()
     finally:
+        context.steps = steps
         try:
             context.resources.close()
         except SimError as error:

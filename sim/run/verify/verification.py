@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
+from typing import TYPE_CHECKING
 
 from sim.checks.verify.acceptance import Acceptance, notes_on
 from sim.checks.verify.live import operations as ops
@@ -21,6 +22,9 @@ from sim.run.verify.saved import OldSide, Saved, save
 from sim.run.verify.sources import Sources
 from sim.run.verify.steps import run_steps
 from sim.run.verify.upgrade.sides import Upgrade
+
+if TYPE_CHECKING:
+    from sim.run.verify.incremental.tracking import Tracking
 
 _OLD_FOLDER = "old"
 
@@ -39,14 +43,20 @@ def verify(
     acceptances: Sequence[Acceptance],
     baseline: Baseline | None,
     tell: Callable[[Report], None] | None = None,
+    *,
+    tracking: Tracking | None = None,
 ) -> Report:
     """``heading`` with what the steps found, free of secrets. After Ctrl-C it has what was found until then.
 
     ``tell`` gets the report so far whenever there may be more in it. Not against an old side: that is verified last.
     """
     heading = replace(heading, units=unit_rows(context.units), servers=server_rows(context.inventory))
+    narrowed = tracking.narrow() if tracking else None
+    heading = replace(heading, since=narrowed.since if narrowed else None)
+    saved = Saved(heading, (), tuple(acceptances), _today(), None, carried=narrowed.carried if narrowed else None)
+    context.replacements += narrowed.replacements if narrowed else ()
     if tell and not baseline:
-        context.found = _telling(context, Saved(heading, (), tuple(acceptances), _today(), None), tell)
+        context.found = _telling(context, saved, tell)
     sources = baseline.given if baseline and isinstance(baseline.given, Sources) else None
     old = _old_context(context, sources) if sources else None
     upgrade = Upgrade(context, old, sources) if baseline else None
@@ -74,8 +84,10 @@ def verify(
     today, old_side = _today(), None
     notes = [*(note for each in context.units for note in each.manifests.notes), *context.notes]
     all_steps = len(context.steps) == len(Step) and not interrupted and not context.options.drills
-    cause_of = cause_keys(replace(heading, steps=tuple(settled(runs))))
-    notes += notes_on(acceptances, _results(runs), today, all_steps=all_steps, cause_of=cause_of)
+    evidence = context.evidence() if context.evidence else None
+    joined = saved.joined(runs, evidence)
+    cause_of = cause_keys(replace(heading, steps=tuple(settled(joined))))
+    notes += notes_on(acceptances, _results(joined), today, all_steps=all_steps, cause_of=cause_of)
     if baseline and not interrupted:
         old_side = OldSide(
             baseline.name,
@@ -96,14 +108,15 @@ def verify(
         replacements=tuple(replace(each, reason=redactor.text(each.reason)) for each in context.replacements),
         notes=tuple(map(redactor.text, dict.fromkeys(notes))),
         interrupted=interrupted,
+        since=heading.since and replace(heading.since, why_all=redactor.text(heading.since.why_all)),
         command=replace(
             heading.command, text=redactor.text(heading.command.text), url=redactor.text(heading.command.url)
         ),
     )
-    evidence = context.evidence() if context.evidence else None
-    saved = Saved(
-        heading, tuple(map(_not_from_history, runs) if evidence else runs), tuple(acceptances), today, old_side
-    )
+    stored = tuple(map(_not_from_history, runs) if evidence else runs)
+    inputs, why_not = tracking.inputs() if tracking and not interrupted else (None, "that run had no live step")
+    saved = replace(saved, heading=heading, steps=stored, today=today, old=old_side)
+    saved = replace(saved, inputs=inputs, why_no_inputs=redactor.text(why_not))
     try:
         save(context.folder, saved, evidence, context.topology_text, redactor.text)
     except OSError as error:

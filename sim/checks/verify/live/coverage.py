@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
@@ -15,10 +16,36 @@ from sim.result import Origin, Result, Step
 _AFTER_IT_RAN = frozenset({"CrashLoopBackOff", "OOMKilled", "Unhealthy", "NotListening", "BackoffLimitExceeded"})
 
 
+@dataclass(frozen=True, slots=True)
+class Covered:
+    """One workload's part of a ``Coverage``."""
+
+    is_workload: bool
+    own_program: bool
+    disrupted: bool
+    is_stateful: bool
+    drilled: bool
+    options: tuple[str, ...] = ()
+
+
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
-    """None unless a live step had a cluster. A server counts as drilled once its ledger was read after a drill."""
-    if not only(observations, ops.CLUSTER):
-        return None
+    """None unless a live step had a cluster."""
+    return summed(covered_in(observations, inventory)) if only(observations, ops.CLUSTER) else None
+
+
+def summed(covered: Mapping[str, Covered]) -> Coverage:
+    return Coverage(
+        workloads=sum(each.is_workload for each in covered.values()),
+        own_programs=sum(each.own_program for each in covered.values()),
+        disrupted=sum(each.disrupted for each in covered.values()),
+        stateful_servers=sum(each.is_stateful for each in covered.values()),
+        drilled_servers=sum(each.drilled for each in covered.values()),
+        options=tuple(sorted({option for each in covered.values() for option in each.options})),
+    )
+
+
+def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dict[str, Covered]:
+    """A server counts as drilled once its ledger was read after a drill."""
     own = {
         each.target
         for each in only(observations, ops.START)
@@ -31,16 +58,18 @@ def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Co
     upgraded = {each.target for each in only(observations, ops.UPGRADED) if each.detail.get("replaced")}
     read = {each.target for each in only(observations, ops.DATA_READ) if each.outcome is Outcome.OK}
     stores = {str(each.workload.id) for each in inventory.stateful if each.workload.replicas}
-    return Coverage(
-        workloads=len(inventory.workloads),
-        own_programs=len(own),
-        disrupted=sum(bool(done.get(subject)) or subject in upgraded for subject in own),
-        stateful_servers=len(stores),
-        drilled_servers=sum(name in read or any(each.was_read for each in done.get(name, ())) for name in stores),
-        options=tuple(
-            sorted({each.detail["option"] for each in only(observations, ops.IMAGE) if each.target not in own} - {""})
-        ),
-    )
+    workloads, images = {str(each.id) for each in inventory.workloads}, only(observations, ops.IMAGE)
+    return {
+        name: Covered(
+            is_workload=name in workloads,
+            own_program=name in own,
+            disrupted=name in own and (bool(done.get(name)) or name in upgraded),
+            is_stateful=name in stores,
+            drilled=name in stores and (name in read or any(each.was_read for each in done.get(name, ()))),
+            options=tuple(sorted({e.detail["option"] for e in images if e.target == name and name not in own} - {""})),
+        )
+        for name in sorted(workloads | stores | own | {each.target for each in images})
+    }
 
 
 def without_evidence(step: Step, why: str) -> Result:

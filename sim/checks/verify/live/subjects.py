@@ -17,6 +17,7 @@ from sim.verdict import Fidelity
 
 _MOST_NAMES = 4
 
+BUSY = "of this machine's cores busy"
 FOR_A_STAND_IN = "Run its own program: --pull, --build, or --image NAME=REFERENCE."
 
 
@@ -72,7 +73,7 @@ def container_named(workload: Workload, name: str) -> Container | None:
 def busy_note(detail: Mapping[str, Any]) -> str:
     """Why the machine may be to blame for a time-out; empty if it may not."""
     share = detail.get("outside_share")
-    return f"other processes kept {share:.0%} of this machine's cores busy" if is_busy(share) else ""
+    return f"other processes kept {share:.0%} {BUSY}" if is_busy(share) else ""
 
 
 def doubt_of(cause: Mapping[str, Any]) -> str:

@@ -11,6 +11,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.drills.drill import Drill, Target
 from sim.run.verify.drills.sparing import reason_to_spare
 from sim.run.verify.drills.survey import Survey
+from sim.run.verify.incremental.scope import Scope
 from sim.topology.object_id import ObjectId
 
 
@@ -28,13 +29,18 @@ def allowed_drills(drills: Sequence[Drill], consent: Consent | None, *, own_node
 
 
 def plan(
-    drills: Sequence[Drill], survey: Survey, workloads: Sequence[Workload], named: Collection[ObjectId] = ()
+    drills: Sequence[Drill],
+    survey: Survey,
+    workloads: Sequence[Workload],
+    named: Collection[ObjectId] = (),
+    scope: Scope | None = None,
 ) -> list[Planned]:
     """If some workloads are ``named``, only those are drilled."""
     workloads = [each for each in workloads if not named or each.id in named]
     planned, replaced = [], set[ObjectId]()
     for drill in drills:
-        reasons = [(each, reason_to_spare(drill, survey, each)) for each in workloads if drill.suits(survey, each)]
+        within = [each for each in workloads if not scope or scope.hits(drill.option, each.id)]
+        reasons = [(each, reason_to_spare(drill, survey, each)) for each in within if drill.suits(survey, each)]
         targets = drill.aim(survey, [each for each, reason in reasons if reason is None], replaced)
         planned.append(Planned(drill, targets, [(each, reason) for each, reason in reasons if reason]))
         if drill.facts.replaces_pod:

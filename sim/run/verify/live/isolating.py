@@ -46,11 +46,13 @@ def isolated(context: Verification) -> None:
         recorder.leave_out("connections from other namespaces", "sim's pods are in one of the platform's")
 
     platform.say("probing between the pods")
-    recorder.record(ops.PARTS, "", Outcome.OK, parts=_parts(context))
+    recorder.record(ops.PARTS, "", Outcome.OK, parts=parts_of(context))
     stranger, canary = canary_pods(platform)
     # A pod that is not ready has its address and its policies too, and may be unready because of them.
     pods = {str(each.id): pod for each in platform.workloads if (pod := probed_pod(platform.view, each))}
     sources = dict(pods)
+    if context.scope and not context.scope.probes_connections:
+        sources = {name: pods[name] for name in map(str, sorted(context.scope.resolving)) if name in pods}
     for workload in (each for each in platform.workloads if cluster.shared and str(each.id) in pods):
         if why := why_not_probed_from(platform.view, workload):
             recorder.leave_out(f"the connections from {workload.id}", why, owed=True)
@@ -62,7 +64,10 @@ def isolated(context: Verification) -> None:
         closed_as = try_canary(platform, recorder, prober, stranger, canary)
         from_outside = {} if cluster.shared else {ops.STRANGER: stranger}
         ends = _Ends(sources | from_outside, pods)
-        _probe_all(platform, recorder, prober, ends, rejects=closed_as in REJECTED)
+        if context.scope and not context.scope.probes_connections:
+            recorder.record(ops.NOTHING_TO_PROBE, "", Outcome.OK)  # the earlier run's probes still hold
+        else:
+            _probe_all(platform, recorder, prober, ends, rejects=closed_as in REJECTED)
         try_host_names(platform, recorder, prober, sources, platform.inventory.hosts)
 
 
@@ -80,7 +85,8 @@ class _Ends:
     targets: Mapping[str, Object]
 
 
-def _parts(context: Verification) -> dict[str, str]:
+def parts_of(context: Verification) -> dict[str, str]:
+    """A workload → the name of the topology's workload whose part it plays."""
     if (documented := context.documented(context.units[0])) is None:
         return {}
     pairs = pair_workloads(discover(documented.objects), context.inventory).pairs

@@ -42,12 +42,13 @@ def fast_enough(context: Verification) -> None:
     platform = context.once(deployed)
     recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
     measured: dict[tuple[str, Objective | None], str] = {}
-    objectives = _objectives(context)
+    objectives, scope = _objectives(context), context.scope
     if not platform.cluster.own_nodes:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
-    for server in platform.real_servers() if platform.cluster.own_nodes else ():
+    servers = (each for each in platform.real_servers() if not scope or each.workload.id in scope.rated)
+    for server in servers if platform.cluster.own_nodes else ():
         objective = objective_of(objectives, server.workload.name, server.workload.namespace)
-        subject, settings = str(server.workload.id), (_settings(server), objective)
+        subject, settings = str(server.workload.id), (rate_settings(server), objective)
         if server.workload.id not in running:
             recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
         elif obstacle := why_not_written(platform, server):
@@ -58,7 +59,7 @@ def fast_enough(context: Verification) -> None:
             measured[settings] = subject
     if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
         recorder.leave_out("the HTTP load", why, on_purpose=False)
-    elif context.options.url:
+    elif context.options.url and (not scope or scope.loads_url):
         service = target_of(context.options.url, platform.inventory).service.id
         load_service(platform, recorder, context.options, objective_of(objectives, service.name, service.created_in))
 
@@ -75,7 +76,7 @@ def _objectives(context: Verification) -> Mapping[str, Objective]:
     return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **own}
 
 
-def _settings(server: Server) -> str:
+def rate_settings(server: Server) -> str:
     """What decides a server's speed. Eleven databases from one template are measured once."""
     container = server.container
     files = {path: file.text for path, file in container.files.items()}

@@ -75,7 +75,9 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 
 
 def _deploy(context: Verification, platform: Deployed) -> None:
-    adapted = adapt(context.inventory, supply_for(context, platform.cluster, context.inventory, platform.recorder))
+    supply = supply_for(context, platform.cluster, context.inventory, platform.recorder)
+    context.supplied(supply.chosen)
+    adapted = adapt(context.inventory, supply)
     start, cluster = _Start(context, platform, adapted.objects), platform.cluster
     platform.provided, platform.applied = adapted.provided, adapted.objects
     confinement = fencing.start_listener(cluster) if isinstance(cluster, EphemeralCluster) else None
@@ -92,6 +94,8 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         start.earlier = Earlier.read(platform, cluster.folder / _APPLIED_FILE)
         context.resources.callback(start.earlier.save)
         start.earlier.prune(adapted.objects)
+    if context.scope:
+        start.unstarted = {k: adapted.provided.pop(k) for k in adapted.provided.keys() - context.scope.started}
     start.run()
 
 
@@ -150,7 +154,10 @@ class _Start:
     built_in: set[str] = field(default_factory=set)
     applied_s: dict[ObjectId, float] = field(default_factory=dict)
     ready_s: dict[ObjectId, float] = field(default_factory=dict)
+    admitted: set[str] = field(default_factory=set)
     earlier: Earlier | None = None
+    unstarted: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
+    """With ``--since``, the workloads that nothing seems to need, and what would run in them."""
 
     def block_egress(self, confinement: Confinement) -> None:
         platform = self.platform
@@ -169,14 +176,14 @@ class _Start:
         platform = self.platform
         servers = {each.workload.id: each.workload for each in platform.real_servers()}
         later = {each.id for each in platform.workloads if each.id not in servers and any(self._images(each))}
-        self.context.say(f"applying {len(self.objects)} objects")
+        self.context.say(f"applying {len(self.objects) - len(self.unstarted)} objects")
         self.built_in = {each["name"] for each in platform.cluster.api.request("GET", "/apis").json()["groups"]}
         create_namespaces(platform.cluster.api, self.objects)
-        self._apply(self.objects.keys() - later - self.applied_s.keys())
+        self._apply(self.objects.keys() - later - self.applied_s.keys() - self.unstarted.keys())
         self._admit_relay()
         if later:
             platform.wait_for(self._accepted(servers.values()), self._is_up, "starting the servers")
-            self._apply(later)
+            self._apply(later - self.applied_s.keys())
         self._settle()
 
     def see(self) -> None:
@@ -185,14 +192,21 @@ class _Start:
         self._settle()
 
     def _admit_relay(self) -> None:
-        for namespace in sorted({each.namespace for each in self.platform.workloads}):
+        for namespace in sorted({each.namespace for each in self.platform.workloads} - self.admitted):
             admit_clients(self.platform.cluster, namespace)
+            self.admitted.add(namespace)
 
     def _settle(self) -> None:
         platform = self.platform
         detail: Object = {"shared": platform.cluster.shared, "command": self.context.local_command}
         platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
+        if self.unstarted and any(each.id in causes for each in platform.programs()):
+            # Its image may name a host that the manifests do not.
+            platform.note("a program did not start, so all other workloads were started too: it may need one of them")
+            platform.provided, self.unstarted = {**platform.provided, **self.unstarted}, {}
+            self.run()
+            return
         for known, cause in causes.items():
             self._require_admission(known, cause.message)
         self._read_secrets()

@@ -73,6 +73,14 @@ def supply_for(
     return Supply(images, {**built, **options.images}, labels, why_not)
 
 
+def obtain_images(context: Verification) -> dict[str, str]:
+    """Before there is a cluster. Returns what ``Supply.chosen`` will be."""
+    options = context.options
+    obtaining = _Obtaining(Registries(connect(), context.say), options.obtaining, context.say)
+    obtained = obtaining.all(images_of(context.inventory, options.images))
+    return {image: each.built for image, each in obtained.items() if each.built} | dict(options.images)
+
+
 def _may_be_built_first(reference: str, options: ImageOptions) -> bool:
     """Skaffold and Tilt put a real name in the place of a bare one."""
     return reference in options.buildable or not re.search("[/:@]", reference)

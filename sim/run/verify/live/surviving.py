@@ -67,7 +67,7 @@ def survives(context: Verification) -> None:
     survey = replace(
         _survey(platform, consent, running if drills else ()), needs=needs_of(platform), own_nodes=own_nodes
     )
-    planned = plan(drills, survey, running, context.options.workloads)
+    planned = plan(drills, survey, running, context.options.workloads, context.scope)
     _record_plan(platform, planned)
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
     with keeping_ledgers(platform, consent, servers, reused=context.options.reuse) as ledgers:

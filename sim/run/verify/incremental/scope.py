@@ -1,0 +1,32 @@
+"""What the live steps do in an incremental run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from sim.topology.object_id import ObjectId
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """``drilled`` are among ``started``, as are all the other workloads here."""
+
+    needs_cluster: bool = False
+    changed: frozenset[ObjectId] = frozenset()
+    """With those whose results were undecided."""
+    drilled: frozenset[ObjectId] = frozenset()
+    started: frozenset[ObjectId] = frozenset()
+    dependencies: frozenset[ObjectId] = frozenset()
+    """Unchanged, but ``dependency_drills`` hit them to see what their clients do."""
+    dependency_drills: frozenset[str] = frozenset()
+    resolving: frozenset[ObjectId] = frozenset()
+    """Step 4 tries their host names: all that these lead to is started."""
+    probes_connections: bool = False
+    """Between all pods: a finding about a NetworkPolicy names every pod that it lets through."""
+    rated: frozenset[ObjectId] = frozenset()
+    """The servers whose rates step 6 measures."""
+    loads_url: bool = False
+
+    def hits(self, drill: str, workload: ObjectId) -> bool:
+        """``drill`` as ``--drills`` names it."""
+        return workload in self.drilled or (workload in self.dependencies and drill in self.dependency_drills)
