@@ -41,6 +41,7 @@ def render_page(report: Report) -> str:
         summary_of=summary_of,
         fixes_of=fixes_of,
         figures=figures,
+        is_partial=any(each.carried_from for each in report.results),
         ran={each.step.value for each in report.steps},
         differences=differences,
         undecided=grouped(report.undecided),

@@ -86,7 +86,7 @@ class Earlier:
 
         moving = _Moving(self.anchors, relations.inventory)
         results = tuple(
-            replace(moving.moved(each), carried_from=each.carried_from or self.inputs.run)
+            replace(moving.moved(storable(each)), carried_from=each.carried_from or self.inputs.run)
             for each in filter(holds, self.results)
         )
         keys = {each.key for each in results}
@@ -103,6 +103,12 @@ class Earlier:
             },
             tuple(each for each in self.repeats if each.key in keys),
         )
+
+
+def storable(result: Result) -> Result:
+    """Checks may give kinds of strings that JSON does not have, and numbers that were not measured."""
+    numbers = {name: each for name, each in result.numbers.items() if isinstance(each, int | float)}
+    return replace(result, message=str(result.message), evidence=tuple(map(str, result.evidence)), numbers=numbers)
 
 
 def _require_the_same(was: Inputs, now: Inputs) -> None:

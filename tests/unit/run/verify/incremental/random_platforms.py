@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import random
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from tests.unit.samples.verify_live_sample import Object, made
 
@@ -22,6 +22,8 @@ class Platform:
     namespace: dict[str, str] = field(default_factory=dict)
     calls: dict[str, set[str]] = field(default_factory=dict)
     images: dict[str, str] = field(default_factory=dict)
+    editable: frozenset[tuple[str, str]] = frozenset()
+    """Removing what another edit has just added would be no edit."""
 
     @classmethod
     def random(cls, seed: int) -> Platform:
@@ -39,7 +41,7 @@ class Platform:
         return platform
 
     def copy(self) -> Platform:
-        return copy.deepcopy(self)
+        return replace(copy.deepcopy(self), editable=frozenset(self.objects))
 
     def pick(self) -> str:
         return self.chance.choice(sorted(self.calls))
@@ -146,7 +148,7 @@ def _policy(platform: Platform) -> set[str]:
 
 
 def _one_of(platform: Platform, kind: str) -> tuple[str, str] | None:
-    keys = [each for each in platform.objects if each[0] == kind]
+    keys = [each for each in platform.objects if each[0] == kind and each in platform.editable]
     return platform.chance.choice(keys) if keys else None
 
 
