@@ -118,7 +118,7 @@ def test_cluster_that_is_kept_comes_last() -> None:
         (("edge", "secrets/sync"), None, ["edge", "edge"]),
         (("edge/certificate-expired", "edge/certificate-revoked"), None, ["edge"]),
         (("edge/certificate-expired", "secrets/sync"), None, []),
-            (("edge/certificate-expired", "secrets"), None, ["edge"]),
+        (("edge/certificate-expired", "secrets"), None, ["edge"]),
         (("edge/ban-*",), None, []),
         (("throughput/knee",), None, []),
         (("failover",), None, []),

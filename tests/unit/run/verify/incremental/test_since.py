@@ -104,7 +104,7 @@ def test_the_results_of_a_removed_workload_go_and_acceptances_are_todays() -> No
     assert not [
         each
         for each in report["results"]
-        if each["subject"] == subject(WEB) or not each["subject"] and each["step"] != "accepted"
+        if each["subject"] == subject(WEB) or (not each["subject"] and each["step"] != "accepted")
     ]
 
 
