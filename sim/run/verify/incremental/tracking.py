@@ -84,8 +84,8 @@ class Tracking:
             return None, self._why_untracked or "that run deployed nothing"
         try:
             return self._inputs, ""
-        except SimError:
-            return None, "that run could not read its manifests or its topology again"
+        except Exception as error:  # noqa: BLE001 - a defect here must not cost the report
+            return None, f"that run could not record its inputs ({type(error).__name__})"
 
     @cached_property
     def _inputs(self) -> Inputs:
