@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shlex
 from pathlib import Path
 
 from sim.backends.containers.engine import connect
@@ -70,11 +71,17 @@ def main() -> None:
     alone.add_argument(
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
+    parser.add_argument("--work", choices=release.WORKS, default="main-job", help="what --against compares")
+    parser.add_argument("--tree", nargs=3, metavar=("FOLDER", "ARGUMENTS", "PATCH"), help="for --work verify")
     options = parser.parse_args()
+    if bool(options.tree) != (options.work == "verify"):
+        parser.error("--work verify and --tree go together")
     if options.against:
         if not release.is_commit(options.against):
             parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
-        release.measure(options.against, options.pairs, options.reports)
+        folder, arguments, patch = options.tree or ("", "", "")
+        tree = release.Tree(Path(folder), shlex.split(arguments), Path(patch)) if options.tree else None
+        release.measure(options.against, options.work, tree, options.pairs, options.reports)
         return
     for name, compare_alone in _WITHOUT_ENGINE.items():
         if options.only in {None, name}:

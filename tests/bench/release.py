@@ -1,19 +1,42 @@
-"""The start and the main job, against those of an earlier commit. Each side runs the servers that it chooses."""
+"""Whole commands, against those of an earlier commit. Each side runs the servers that it chooses."""
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
-from functools import partial
+import time
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from tests.bench.measuring import STACK, Figure, keep, timed
+from tests.bench.measuring import Figure, keep
 
-RELEASED = "261b5646"
+RELEASED = "4b90dcd5"
+WORKS = ("main-job", "full", "verify")
 _REPOSITORY = Path(__file__).parents[2]
-_TARGETS = {"up": 0.5, "run --essential": 0.45}
+_OLD_DRILLS = ("--drills", "kill,drain,delete,rollout")
+_PASSED, _JUDGED = (0,), (0, 1)
+
+
+@dataclass(frozen=True, slots=True)
+class Tree:
+    """Somebody's manifests, the arguments that verify them in their folder, and a patch that edits one workload."""
+
+    folder: Path
+    arguments: Sequence[str]
+    patch: Path
+
+
+@dataclass(frozen=True, slots=True)
+class _Cost:
+    wall_s: float
+    peak_bytes: int
+
+
+_Costs = Mapping[str, _Cost]
 
 
 def is_commit(name: str) -> bool:
@@ -21,26 +44,39 @@ def is_commit(name: str) -> bool:
     return subprocess.run(command, cwd=_REPOSITORY, check=False, capture_output=True).returncode == 0
 
 
-def measure(commit: str, pairs: int, reports: Path) -> None:
+def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="sim-bench-") as name:
         folder = Path(name)
-        sides = {"now": Path(sys.executable), commit: _install(commit, folder)}
+        sides = {"now": Path(sys.executable), commit: install(commit, folder)}
         for python in sides.values():
-            _sim(python, folder, ("images", "ensure"))
-        measured: dict[str, list[dict[str, float]]] = {side: [] for side in sides}
+            _sim(python, folder, ("images", "ensure"), _PASSED)
+        measured: dict[str, list[_Costs]] = {side: [] for side in sides}
         for number in range(pairs):
             for side in reversed(sides) if number % 2 else sides:
-                measured[side].append(_durations_s(sides[side], folder))
-                print(side, measured[side][-1], flush=True)
-    both = list(zip(measured["now"], measured[commit], strict=True))
-    figures = [
-        Figure(f"sim {command} ÷ that of {commit}", "≤", target, [now[command] / then[command] for now, then in both])
-        for command, target in _TARGETS.items()
+                own = reports.resolve() / f"bench-{work}-{side}"
+                if tree:
+                    costs = _verify(sides[side], folder / f"{side}-{number}", tree, own, is_now=side == "now")
+                else:
+                    chosen = () if work == "full" else ("--essential",)
+                    costs = {work: _sim(sides[side], folder, ("run", *chosen, "--report", str(own)), _PASSED)}
+                measured[side].append(costs)
+                print(side, costs, flush=True)
+    raw = {side: [{key: asdict(cost) for key, cost in each.items()} for each in own] for side, own in measured.items()}
+    keep(f"Release {work}", _figures(commit, work, measured["now"], measured[commit]), raw, reports)
+
+
+def _figures(commit: str, work: str, now: Sequence[_Costs], then: Sequence[_Costs]) -> list[Figure]:
+    targets = {"main-job": 0.9, "full": 0.75, "verify": 1.0, "verify, four drills": 0.55, "verify --since": 0.2}
+    both = [(ours, theirs[work]) for ours, theirs in zip(now, then, strict=True)]
+    times = [
+        Figure(f"{key} ÷ {work} of {commit}", "≤", targets[key], [ours[key].wall_s / old.wall_s for ours, old in both])
+        for key in now[0]
     ]
-    keep("Release", figures, measured, reports)
+    peaks = [ours[work].peak_bytes / old.peak_bytes for ours, old in both]
+    return [*times, Figure(f"peak memory of {work} ÷ that of {commit}", "≤", 1.0, peaks)]
 
 
-def _install(commit: str, folder: Path) -> Path:
+def install(commit: str, folder: Path) -> Path:
     """The Python of a new environment that has sim as it was at that commit."""
     source, python = folder / "source", folder / "venv/bin/python"
     subprocess.run(["git", "clone", "--quiet", "--no-checkout", _REPOSITORY, source], check=True)
@@ -50,16 +86,31 @@ def _install(commit: str, folder: Path) -> Path:
     return python
 
 
-def _durations_s(python: Path, folder: Path) -> dict[str, float]:
-    sim = partial(_sim, python, folder)
-    up = timed(lambda: sim(("up", "--stack", STACK)))
-    sim(("down", "--stack", STACK))
-    run = timed(lambda: sim(("run", "--essential")))
-    return {"up": round(up.wall_s, 1), "run --essential": round(run.wall_s, 1)}
+def _verify(python: Path, copy: Path, tree: Tree, reports: Path, *, is_now: bool) -> _Costs:
+    """The earlier commit has only the four drills, and no ``--since``."""
+    shutil.copytree(tree.folder, copy, symlinks=True)
+
+    def verify(*options: str) -> _Cost:
+        return _sim(python, copy, ("verify", *tree.arguments, "--report", str(reports), *options), _JUDGED)
+
+    costs = {"verify, four drills": verify(*_OLD_DRILLS)} if is_now else {}
+    costs["verify"] = verify()
+    if is_now:
+        subprocess.run(["git", "apply", tree.patch.resolve()], cwd=copy, check=True)
+        costs["verify --since"] = verify("--since", str(reports / "latest"))
+    return costs
 
 
-def _sim(python: Path, folder: Path, words: Sequence[str]) -> None:
+def _sim(python: Path, folder: Path, words: Sequence[str], good: Collection[int]) -> _Cost:
     """Outside the repository, where ``-m sim`` would find the present code for both sides."""
-    done = subprocess.run([python, "-m", "sim", *words], cwd=folder, check=False, stdout=subprocess.PIPE, text=True)
-    if done.returncode != 0:
-        sys.exit(f"{done.stdout}\n{python} -m sim {' '.join(words)} exited with {done.returncode}; its time is void.")
+    began_s = time.monotonic()
+    with subprocess.Popen(
+        [python, "-P", "-m", "sim", *words], cwd=folder, stdout=subprocess.PIPE, text=True
+    ) as process:
+        assert process.stdout
+        said = process.stdout.read()
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode not in good:
+        sys.exit(f"{said}\n{python} -m sim {' '.join(words)} exited with {process.returncode}; its time is void.")
+    return _Cost(round(time.monotonic() - began_s, 1), usage.ru_maxrss * 1024)
