@@ -124,6 +124,7 @@ class Result:
     from right, where that is exact: it got worse if one of these numbers grew. ``accepted`` is the reason for which
     users have accepted a failure. ``units``: where a folder has several, those that it is about.
     ``carried_from``: with ``--since``, the earlier run that has measured it.
+    ``same_as``: the workload of the same shape that was drilled in its subject's place.
     """
 
     rule: Rule
@@ -145,6 +146,7 @@ class Result:
     accepted: str = ""
     units: tuple[str, ...] = ()
     carried_from: str = ""
+    same_as: str = ""
 
     @property
     def key(self) -> tuple[str, str, str]:

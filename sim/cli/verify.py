@@ -90,6 +90,9 @@ def verify_manifests(**given: Any) -> int:
         objectives=find_project().objectives,
         drills=chosen_drills(given, steps),
         urls=find_project().urls if Step.SURVIVES in steps else (),
+        complete=given["complete"] or bool(given["workloads"]),
+        # A cluster that stays, or that is upgraded, has the manifests' own probes.
+        shortens_delays=not any(given[each] for each in ("complete", "keep", "reuse", "against", "context_name")),
     )
     sources = Sources(given["paths"], given["values"], given["release"], given["namespace"])
     sources = replace(sources, units=given["units"], settings=given["settings"], pull=bool(given["pull"]))

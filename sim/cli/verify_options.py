@@ -68,6 +68,9 @@ _OPTIONS = (
         "--workload", "workloads", multiple=True, metavar="NAMES", help="Step 5 drills only these: web,shop/db."
     ),
     click.option(
+        "--complete", is_flag=True, help="Drill each workload, not one of each shape, and shorten no readiness delay."
+    ),
+    click.option(
         "--against",
         multiple=True,
         metavar="OLD",

@@ -175,6 +175,8 @@ class Store:
     often_a_cache: bool = False
     """Lost writes are then a warning."""
     starts_slowly: bool = False
+    first_probe_s: int = 5
+    """From its start until a probe can do it no harm."""
     is_database: bool = False
     """Its pods share nothing unless replication is set up, and none may use another's data directory."""
     clustering: Clustering = field(default_factory=Clustering)

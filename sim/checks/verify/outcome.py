@@ -13,7 +13,7 @@ from sim.verdict import Status, worst
 class Coverage:
     """Of the ``workloads``, those that ran their ``own_programs`` and no stand-in, and those of them ``disrupted``.
 
-    ``options`` would replace the stand-ins.
+    ``options`` would replace the stand-ins. ``same_servers`` were not drilled, but have the shape of one that was.
     """
 
     workloads: int
@@ -22,11 +22,13 @@ class Coverage:
     stateful_servers: int
     drilled_servers: int
     options: tuple[str, ...] = ()
+    same_servers: int = 0
 
     def __str__(self) -> str:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
         were = "server was" if self.stateful_servers == 1 else "servers were"
         drilled = f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
+        drilled += f", and stood for {self.same_servers} more" * bool(self.same_servers)
         own = f"{self.own_programs} of {self.workloads} {ran} own program"
         own += f" ({' or '.join(self.options)} would run more)" * bool(self.options)
         return own + drilled * bool(self.stateful_servers)

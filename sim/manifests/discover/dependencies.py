@@ -63,6 +63,24 @@ def dependencies(inventory: Inventory) -> dict[ObjectId, set[ObjectId]]:
     return {known: named - {known} for known, named in found.items()}
 
 
+def awaited_servers(inventory: Inventory, servers: Collection[ObjectId]) -> dict[ObjectId, set[ObjectId]]:
+    """The servers that each workload may need: all, if it names none.
+
+    Else those that it or the workloads it names do name, those in all their namespaces, and those that nobody names.
+    """
+    named = dependencies(inventory)
+    ids, edges = {str(known): known for known in named}, {str(k): list(map(str, v)) for k, v in named.items()}
+    unnamed = set(servers).difference(*named.values())
+
+    def awaited(known: ObjectId) -> set[ObjectId]:
+        reached = {ids[each] for each in reachable(str(known), edges) if each in ids}
+        namespaces = {each.created_in for each in (known, *reached)}
+        near = {each for each in servers if each.created_in in namespaces}
+        return near | unnamed if reached.intersection(servers) else set(servers)
+
+    return {known: awaited(known) for known in named}
+
+
 def reachable(start: str, edges: Mapping[str, Collection[str]]) -> set[str]:
     """With ``start`` itself only if it is on a cycle."""
     found, waiting = set[str](), [start]

@@ -54,6 +54,10 @@ class LiveOptions:
     reuse: bool = False
     purpose: str = ""
     """Tells a cluster that was kept for these manifests from others."""
+    complete: bool = False
+    """No workload stands for another of its shape."""
+    shortens_delays: bool = False
+    """Those of servers' readiness probes."""
 
     def for_another_side(self) -> LiveOptions:
         """For the old side, or a patched copy."""

@@ -109,6 +109,7 @@ STORE = Store(
     kept_log=capacity.kept_log,
     keeps_accounts=True,
     starts_slowly=True,
+    first_probe_s=20,  # an earlier rabbitmq-diagnostics may create the Erlang cookie, as root
     clustering=CLUSTERING,
     corrections=CORRECTIONS,
     ledger=Ledger(__package__, "messages", "confirms", f"queues {SCRATCH}_*"),

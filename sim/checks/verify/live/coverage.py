@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drills import by_workload, drills_in
+from sim.checks.verify.live.same_shape import stood_for
 from sim.checks.verify.live.survives import of_drills
 from sim.checks.verify.outcome import Coverage, no_evidence
 from sim.history import Observation, Outcome, only
@@ -26,6 +27,7 @@ class Covered:
     is_stateful: bool
     drilled: bool
     options: tuple[str, ...] = ()
+    stood_for: bool = False
 
 
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
@@ -41,6 +43,7 @@ def summed(covered: Mapping[str, Covered]) -> Coverage:
         stateful_servers=sum(each.is_stateful for each in covered.values()),
         drilled_servers=sum(each.drilled for each in covered.values()),
         options=tuple(sorted({option for each in covered.values() for option in each.options})),
+        same_servers=sum(each.stood_for for each in covered.values()),
     )
 
 
@@ -58,6 +61,8 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     upgraded = {each.target for each in only(observations, ops.UPGRADED) if each.detail.get("replaced")}
     read = {each.target for each in only(observations, ops.DATA_READ) if each.outcome is Outcome.OK}
     stores = {str(each.workload.id) for each in inventory.stateful if each.workload.replicas}
+    drilled = {name for name in stores if name in read or any(each.was_read for each in done.get(name, ()))}
+    same = {each.target for each in stood_for(observations) if each.detail["same_as"] in drilled}
     workloads, images = {str(each.id) for each in inventory.workloads}, only(observations, ops.IMAGE)
     return {
         name: Covered(
@@ -65,7 +70,8 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
             own_program=name in own,
             disrupted=name in own and (bool(done.get(name)) or name in upgraded),
             is_stateful=name in stores,
-            drilled=name in stores and (name in read or any(each.was_read for each in done.get(name, ()))),
+            drilled=name in drilled,
+            stood_for=name in same - drilled,
             options=tuple(sorted({e.detail["option"] for e in images if e.target == name and name not in own} - {""})),
         )
         for name in sorted(workloads | stores | own | {each.target for each in images})

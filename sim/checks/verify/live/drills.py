@@ -45,12 +45,19 @@ class Drill:
         return min((each.detail["left"] for each in only(self.seen, ops.SAMPLE)), default=0)
 
     @property
+    def shortened_delay_s(self) -> int:
+        """The initial delay of its readiness probe, if its new pod or container had a shorter one."""
+        return int(self.healed.detail.get("delay_s", 0))
+
+    @property
     def outage_s(self) -> float | None:
         """By the ledger's writes, else by the samples. Infinite if it never ended; None without a baseline."""
         asked = only(self.seen, ledger_ops.WRITE) or only(self.seen, ops.SAMPLE)
         measured = recovery(asked, self.injected.t_s, self.healed.t_s)
         if measured is None or asked[-1].t_s < self.injected.t_s:
             return None
+        if self.shortened_delay_s and asked[-1].outcome is Outcome.OK:
+            return max(measured.rto_s, float(self.healed.detail["unready_s"]))
         if measured.rto_s < GOOD_WITHIN_S and all(each.outcome is Outcome.OK for each in asked):
             return 0.0  # only slower than before, as every answer is while pods start
         return measured.rto_s if asked[-1].outcome is Outcome.OK or self.healed.outcome is Outcome.OK else math.inf
@@ -66,6 +73,8 @@ class Drill:
         # That the server did not come back is a result of its own, and no loss.
         findings.inconclusive[:0] = (each for each in findings.failures if not isinstance(each, DataFault))
         findings.failures = [each for each in findings.failures if isinstance(each, DataFault)]
+        if self.shortened_delay_s and "rto_ms" in findings.numbers:
+            findings.numbers["rto_ms"] = max(findings.numbers["rto_ms"], self.healed.detail["unready_s"] * 1000)
         return findings
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.buckets import judge_buckets
@@ -23,6 +24,7 @@ from sim.checks.verify.live.power_loss import judge_power_loss
 from sim.checks.verify.live.queues import judge_queues
 from sim.checks.verify.live.reconnects import judge_reconnects
 from sim.checks.verify.live.replica_writes import judge_replica_writes
+from sim.checks.verify.live.same_shape import with_same_shapes
 from sim.checks.verify.live.starts import judge_starts
 from sim.checks.verify.live.stopping import judge_stopping
 from sim.checks.verify.live.subjects import is_shared
@@ -99,10 +101,14 @@ def _judged(step: Step, evidence: Evidence) -> Iterator[Result]:
         drilled = [*before, *of_drills(evidence.observations)]
         upgraded = [each for each in evidence.observations if each.scenario == ops.UPGRADE]
         if len(drilled) > len(before) or not upgraded:  # otherwise that was the only drill
-            yield from (result for check in DRILL_CHECKS for result in check(drilled, inventory))
+            yield from with_same_shapes(partial(_of_all_drills, drilled), drilled, inventory)
         yield from judge_upgrade(upgraded, inventory)
     elif only(seen, ops.HTTP_LOAD) or not (is_shared(seen) or only(seen, ops.LEFT_OUT)):
         yield from judge_fast(seen, inventory)
+
+
+def _of_all_drills(drilled: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    return (result for check in DRILL_CHECKS for result in check(drilled, inventory))
 
 
 def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, results: Sequence[Result]) -> str:

@@ -83,28 +83,33 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
         yield predicted_loss(server, subjects) or not_drilled(server, "an operator makes its pods", subjects)
     for subject, seen in by_workload(observations).items():
         before = next(iter(only(seen, ops.SUBJECT)), None)
-        drills = list(drills_in(seen))
         yield from _never_evicted(seen, subjects)
         for cause in only(seen, ops.DROPPED_OUT):
             details: Details = {"aspect": "others disrupted", "place": subjects.place(subject)}
             yield not_back(cause, "It is not Ready again after others were disrupted", details, subjects)
-        if before is None:
-            continue
-        yield from _bound_to_node(before, drills, subjects, shared=shared)
-        if before.outcome is not Outcome.OK or not drills:
-            yield _not_disrupted(before, seen, subjects)
-            continue
-        if subject in subjects.servers:
-            of_ledger = judge_ledger(before, seen, drills, subjects)
-            yield from (
-                each for each in of_ledger if each.aspect or each.rule is not WRITES_LOST or subject not in predicted
-            )
-        yield from _recoveries(before, drills, subjects)
-        done = [each for each in drills if each.took_place and not each.facts.stops_all_pods]
-        if before.detail["wanted"] > 1:
-            yield from (_with_several_pods(before, each, subjects) for each in done)
-        elif done:
-            yield _single_point(before, done, subjects)
+        if before is not None:
+            yield from _of_subject(before, seen, subjects, is_predicted=subject in predicted, shared=shared)
+
+
+def _of_subject(
+    before: Observation, seen: Sequence[Observation], subjects: Subjects, *, is_predicted: bool, shared: bool
+) -> Iterator[Result]:
+    drills = list(drills_in(seen))
+    yield from _bound_to_node(before, drills, subjects, shared=shared)
+    if before.detail.get("same_as") and not before.detail["own_drills"]:
+        return
+    if before.outcome is not Outcome.OK or not drills:
+        yield _not_disrupted(before, seen, subjects)
+        return
+    if before.target in subjects.servers:
+        of_ledger = judge_ledger(before, seen, drills, subjects)
+        yield from (each for each in of_ledger if each.aspect or each.rule is not WRITES_LOST or not is_predicted)
+    yield from _recoveries(before, drills, subjects)
+    done = [each for each in drills if each.took_place and not each.facts.stops_all_pods]
+    if before.detail["wanted"] > 1:
+        yield from (_with_several_pods(before, each, subjects) for each in done)
+    elif done:
+        yield _single_point(before, done, subjects)
 
 
 def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory) -> set[str]:
@@ -217,6 +222,8 @@ def _single_point(before: Observation, drills: Sequence[Drill], subjects: Subjec
     longest_s = max((gap for gap in gaps.values() if gap is not None and math.isfinite(gap)), default=0.0)
     message = "It has one pod" + (f": up to {lasted(longest_s * 1000)} of downtime." if longest_s else ".")
     evidence = ["; ".join(f"{name}: {_gap(gap)}" for name, gap in gaps.items()), _measured_by(before, drills[0])]
+    if delay_s := next((each.shortened_delay_s for each in drills if each.shortened_delay_s), 0):
+        evidence.append(f"it includes the readiness probe's initial delay of {delay_s} s, which sim did not wait for")
     details: Details = {
         "place": subjects.place(subject, "spec", "replicas"),
         "fidelity": Fidelity(before.detail["fidelity"]),

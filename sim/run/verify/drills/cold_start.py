@@ -108,5 +108,6 @@ DRILL = Drill(
     aim=_aim,
     inject=_start_cold,
     restore=_finish_jobs,
+    tests_clients=True,
     writes_per_s=0.0,  # a Job that rebuilds a schema or flushes a cache would take the ledger with it
 )

@@ -189,6 +189,7 @@ _DRAIN = Drill(
     suits=lambda _survey, workload: workload.id.kind != "DaemonSet",
     aim=_on_busiest_node,
     inject=_drain,
+    tests_clients=True,
 )
 _EVICTION = replace(
     _DRAIN,

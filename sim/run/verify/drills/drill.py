@@ -116,11 +116,19 @@ class Drill:
     inject: Callable[[Attempt], Hits]
     restore: Callable[[Attempt, Collection[ObjectId]], None] = lambda _attempt, _recovered: None
     in_two_turns: bool = False
+    tests_clients: bool = False
+    """It also shows how the programs cope, so no other workload stands for one that they use."""
+    restores_delays: bool = False
+    """Its new pods have the readiness delay of the manifests."""
     writes_per_s: float = 5.0
     """With 0 it has no ledger."""
     needs_own_nodes: bool = False
     without_own_nodes: Drill | None = None
     """Runs in its place with ``--deploy``."""
+
+    @property
+    def is_rescheduling(self) -> bool:
+        return self.facts.replaces_pod and self.facts.is_routine
 
 
 def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:

@@ -66,5 +66,6 @@ DRILL = Drill(
     suits=_has_clients,
     aim=in_turns,
     inject=_freeze,
+    tests_clients=True,
     needs_own_nodes=True,
 )

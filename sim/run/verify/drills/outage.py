@@ -71,6 +71,7 @@ _REFUSAL = Drill(
     suits=_is_needed,
     aim=in_turns,
     inject=_take_away,
+    tests_clients=True,
 )
 _STOP = replace(
     _REFUSAL,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from sim.backends.effects import Effect
@@ -16,6 +17,7 @@ from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, hit_each
 from sim.run.verify.drills.survey import READ_PDBS, Survey
 from sim.run.verify.live.deployed import Deployed
+from sim.run.verify.live.placement import keep_new_pods_from
 from sim.run.verify.live.view import CONTROLLERS, controller_of, has_ended, is_ready
 from sim.topology.object_id import ObjectId
 
@@ -44,6 +46,8 @@ def _aim(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[Ob
 
 def _restart(attempt: Attempt) -> Hits:
     platform = attempt.platform
+    if platform.cluster.own_nodes:
+        keep_new_pods_from(platform.cluster, _nodes_that_hold_a_volume(platform, attempt.workloads))
 
     def hit(workload: Workload, pod: Object) -> Hit:
         live, began_s = platform.view.controller(workload), platform.recorder.clock.now_s()
@@ -51,14 +55,25 @@ def _restart(attempt: Attempt) -> Hits:
         resource, now = CONTROLLERS[live["kind"]], f"{datetime.now(UTC):%FT%TZ}"
         what = f"{live['kind']} {name_of(live)} gets its earlier template back"
         undo = undo_of(resource, live, what, _FIELD, (_restarted_at(live["spec"]["template"]), now))
+        change: Object = {"metadata": {"annotations": {RESTARTED: now}}}
+        if delay := platform.delays.pop(workload.id, None):
+            change["spec"] = {"containers": delay.restored_in(live["spec"]["template"]["spec"]["containers"])}
+            undo = replace(undo, patch=[*undo.patch, delay.shortening])
         platform.cluster.remember(undo)
         attempt.undos[workload.id] = undo
-        change = {"spec": {"template": {"metadata": {"annotations": {RESTARTED: now}}}}}
-        platform.cluster.api.patch(resource, workload.namespace, name_of(live), change)
+        platform.cluster.api.patch(resource, workload.namespace, name_of(live), {"spec": {"template": change}})
         evidence = f"{name_of(pod)} and the other pods were to be replaced"
         return Hit(began_s, evidence, are_gone(platform, workload, old))
 
     return hit_each(attempt, hit)
+
+
+def _nodes_that_hold_a_volume(platform: Deployed, workloads: Sequence[Workload]) -> set[str]:
+    """Of pods that stay until their successor is Ready. On their node it would get a ReadWriteOnce volume by luck."""
+    strategies = ((each, platform.view.controller(each).get("spec", {}).get("strategy") or {}) for each in workloads)
+    rolling = (each for each, strategy in strategies if strategy.get("type") == "RollingUpdate")
+    with_pvc = (each for each in rolling if any(mount.claim for one in each.containers for mount in one.mounts))
+    return {pod["spec"]["nodeName"] for each in with_pvc for pod in platform.view.ready_pods(each)}
 
 
 def _restarted_at(pod_or_template: Object) -> str | None:
@@ -68,6 +83,8 @@ def _restarted_at(pod_or_template: Object) -> str | None:
 def _roll_back(attempt: Attempt, recovered: Collection[ObjectId]) -> None:
     """On sim's own cluster a finished rollout stays. An undo that fails remains in the Lease, and is tried again."""
     platform, cluster, undone = attempt.platform, attempt.platform.cluster, dict[ObjectId, Undo]()
+    if cluster.own_nodes:
+        keep_new_pods_from(cluster, ())
     for known, undo in attempt.undos.items():
         try:
             if (cluster.shared or known not in recovered) and apply_undo(cluster.api, undo):
@@ -129,4 +146,5 @@ DRILL = Drill(
     inject=_restart,
     restore=_roll_back,
     in_two_turns=True,
+    restores_delays=True,
 )

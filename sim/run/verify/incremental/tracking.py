@@ -142,6 +142,7 @@ def _settings(context: Verification) -> dict[str, object]:
         "its topology": (context.topology_text, context.environment),
         "--drills": set(options.drills),
         "--workload": options.workloads,
+        "--complete": options.complete,
         "its URLs": (options.url, options.urls),
         "its load": (locustfile.hex(), options.workers),
         "its objectives": options.objectives,
@@ -150,7 +151,7 @@ def _settings(context: Verification) -> dict[str, object]:
     }
     # The seed chooses nothing that a result depends on, and the images are compared by their ids.
     blank = type(options)()
-    elsewhere = ("drills", "workloads", "url", "urls", "locustfile", "workers", "objectives", "obtaining")
-    harmless = ("seed", "keep", "purpose", "images", "shared", "deploy", "reuse")
+    elsewhere = ("drills", "workloads", "url", "urls", "locustfile", "workers", "objectives", "obtaining", "complete")
+    harmless = ("seed", "keep", "purpose", "images", "shared", "deploy", "reuse", "shortens_delays")
     others = replace(options, **{name: getattr(blank, name) for name in (*elsewhere, *harmless)})
     return named | {"its options": repr(others)}

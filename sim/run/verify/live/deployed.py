@@ -8,6 +8,7 @@ import re
 import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 from sim.actions.machine_load import SAMPLE_S, OutsideShare, measure_load_outside
@@ -22,6 +23,7 @@ from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.live.causes import UNSCHEDULABLE, Cause, cause_of
+from sim.run.verify.live.delays import Delay
 from sim.run.verify.live.finding import has_unread_secrets
 from sim.run.verify.live.mesh import mesh_of
 from sim.run.verify.live.recording import Recorder
@@ -63,6 +65,8 @@ class Deployed:
     read_secrets: Collection[tuple[str, str]] = ()
     applied: Mapping[ObjectId, Object] = field(default_factory=dict)
     """What sim has applied to a cluster of its own."""
+    delays: dict[ObjectId, Delay] = field(default_factory=dict)
+    """Those that its pods have in a shortened form."""
     replication: Replication = field(init=False)
 
     def __post_init__(self) -> None:
@@ -98,6 +102,15 @@ class Deployed:
         """A stand-in for a sidecar does not count against it."""
         is_server = any(each.workload.id == workload.id for each in self.real_servers())
         return is_server or self._runs_first(workload)
+
+    def end_of_delay_s(self, workload: Workload) -> float | None:
+        """When its readiness probe would have begun in its server's present run, had sim not shortened the delay."""
+        delay, pods = self.delays.get(workload.id), self.view.ready_pods(workload)
+        states = [each["state"] for pod in pods for each in pod["status"].get("containerStatuses", ())]
+        if delay is None or not states or "running" not in states[0]:
+            return None
+        age_s = time.time() - datetime.fromisoformat(states[0]["running"]["startedAt"]).timestamp()
+        return self.recorder.clock.now_s() - age_s + delay.real_s
 
     def mesh(self, workload: Workload) -> str:
         """The service mesh that its pods are in. sim's own cluster has none."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import random
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -16,10 +17,12 @@ from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.verify.live import operations as ops
+from sim.checks.verify.live.subjects import counted, listed
 from sim.errors import Refused, SimError
 from sim.history import History, Outcome, only
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.model import Server, Workload
 from sim.run.verify.context import Verification
+from sim.run.verify.drills.shapes import program_of
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.http_load import load_service, steady_figures, target_of
 from sim.run.verify.live.ledgers import first_write, open_ledger, why_not_written
@@ -35,28 +38,18 @@ _STEADY_PER_S = 25.0
 """For an objective that names no rate."""
 _STEADY_WRITERS = 16
 _LEDGER = "rate"
-_OF_ACCOUNTS = ("_USER", "_PASS", "_PASSWORD", "_DATABASE")
+_STEADY_AT_ONCE = 6
 
 
 def fast_enough(context: Verification) -> None:
     platform = context.once(deployed)
-    recorder, running = platform.recorder.of(ops.FAST), {each.id for each in platform.running()}
-    measured: dict[tuple[str, Objective | None], str] = {}
-    objectives, scope = _objectives(context), context.scope
+    scope = context.scope
+    recorder, objectives = platform.recorder.of(ops.FAST), _objectives(context)
     if not platform.cluster.own_nodes:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
-    servers = (each for each in platform.real_servers() if not scope or each.workload.id in scope.rated)
-    for server in servers if platform.cluster.own_nodes else ():
-        objective = objective_of(objectives, server.workload.name, server.workload.namespace)
-        subject, settings = str(server.workload.id), (rate_settings(server), objective)
-        if server.workload.id not in running:
-            recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
-        elif obstacle := why_not_written(platform, server):
-            recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
-        elif settings in measured:
-            recorder.record(ops.RATE, subject, Outcome.OK, same_as=measured[settings])
-        elif _measure(platform, recorder, server, objective):
-            measured[settings] = subject
+    else:
+        servers = [each for each in platform.real_servers() if not scope or each.workload.id in scope.rated]
+        _measure_servers(platform, recorder, servers, objectives)
     if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
         recorder.leave_out("the HTTP load", why, on_purpose=False)
     elif context.options.url and (not scope or scope.loads_url):
@@ -76,55 +69,103 @@ def _objectives(context: Verification) -> Mapping[str, Objective]:
     return {ANY: Objective(documented.p99_s * 1000, error_share=documented.error_share), **own}
 
 
+@dataclass(frozen=True, slots=True)
+class _Measured:
+    """``burst``: its figures, which are recorded once the steady rate is known, too."""
+
+    server: Server
+    objective: Objective | None
+    restarts: int
+    burst: dict[str, Any]
+
+
+def _measure_servers(
+    platform: Deployed, recorder: Recorder, servers: Sequence[Server], objectives: Mapping[str, Objective]
+) -> None:
+    """At sim's own low rate several servers are written to at once. A rate that the user names gets the machine."""
+    running, first, light = {each.id for each in platform.running()}, dict[object, str](), list[_Measured]()
+    for server in servers:
+        objective = objective_of(objectives, server.workload.name, server.workload.namespace)
+        subject, settings = str(server.workload.id), (rate_settings(server), objective)
+        if server.workload.id not in running:
+            recorder.record(ops.RATE, subject, Outcome.FAILED, message="it does not run")
+        elif obstacle := why_not_written(platform, server):
+            recorder.record(ops.RATE, subject, Outcome.INDETERMINATE, message=obstacle)
+        elif settings in first:
+            recorder.record(ops.RATE, subject, Outcome.OK, same_as=first[settings])
+        elif measured := _burst(platform, recorder, server, objective):
+            first[settings] = subject
+            if objective and not objective.rate_per_s:
+                light.append(measured)
+            else:
+                _finish(platform, recorder, [measured])
+    for start in range(0, len(light), _STEADY_AT_ONCE):
+        _finish(platform, recorder, light[start : start + _STEADY_AT_ONCE])
+
+
 def rate_settings(server: Server) -> str:
     """What decides a server's speed. Eleven databases from one template are measured once."""
-    container = server.container
-    files = {path: file.text for path, file in container.files.items()}
-    others = {name: value.text for name, value in container.variables.items() if not name.endswith(_OF_ACCOUNTS)}
-    words, volume = [word.text for word in container.words], server.data.kind if server.data else ""
-    parts = (container.image, container.spec.get("resources"), server.workload.replicas, words, files, others, volume)
+    container, volume = server.container, server.data.kind if server.data else ""
+    parts = (program_of(container, is_server=True), container.spec.get("resources"), server.workload.replicas, volume)
     return json.dumps(parts, sort_keys=True, default=str)
 
 
-def _measure(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> bool:
+def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Objective | None) -> _Measured | None:
     subject, clock = str(server.workload.id), recorder.clock
     platform.say(f"writing to {server.workload.name}")
     with closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
         if refusal := first_write(platform, store):
             recorder.record(ops.RATE, subject, Outcome.FAILED, message=refusal)
-            return False
-        aside, restarts = replace(recorder, history=History()), _restarts(platform, server)
-        entries = Entries(ledger_ops.WRITE, subject, _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
-        outside_share = platform.measure_outside_load([server.workload])
-        with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
-            clock.sleep_s(_WARM_UP_S + _MEASURED_S)
-        from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
-        # With those that were under way at the end: the slowest would otherwise be left out.
-        writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
-        good = [each for each in writes if each.outcome is Outcome.OK]
-        burst_share, steady = outside_share(), objective and _steady(platform, server, objective)
+            return None
+    aside, restarts = replace(recorder, history=History()), _restarts(platform, server)
+    entries = Entries(ledger_ops.WRITE, subject, _LEDGER, _UNBOUNDED_PER_S, _WRITERS)
+    outside_share = platform.measure_outside_load([server.workload])
+    with writing(aside, entries, lambda: open_ledger(platform, server, _LEDGER, direct=True)) as progress:
+        clock.sleep_s(_WARM_UP_S + _MEASURED_S)
+    from_s = progress.began_s - recorder.origin_s + _WARM_UP_S
+    # With those that were under way at the end: the slowest would otherwise be left out.
+    writes = [each for each in only(aside.history, ledger_ops.WRITE) if each.t_s >= from_s]
+    good = [each for each in writes if each.outcome is Outcome.OK]
+    burst = {
+        "connections": _WRITERS,
+        "duration_s": round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
+        "acknowledged": len(good),
+        "failed": len(writes) - len(good),
+        "p99_s": Latencies(each.detail["latency_s"] for each in good).quantile_s(0.99),
+        "message": next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
+        "outside_share": outside_share(),
+    }
+    return _Measured(server, objective, restarts, burst)
+
+
+def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
+    """The steady rate of those with an objective; then the ledgers are emptied."""
+    workloads = [each.server.workload for each in together]
+
+    def finish(measured: _Measured) -> None:
+        server = measured.server
+        steady = measured.objective and _steady(platform, server, measured.objective, workloads)
         recorder.record(
             ops.RATE,
-            subject,
+            str(server.workload.id),
             Outcome.OK,
             kind=server.kind,
-            connections=_WRITERS,
-            duration_s=round(max([from_s + _MEASURED_S, *(each.t_s for each in writes)]) - from_s, 3),
-            acknowledged=len(good),
-            failed=len(writes) - len(good),
-            p99_s=Latencies(each.detail["latency_s"] for each in good).quantile_s(0.99),
-            restarts=_restarts(platform, server) - restarts,
-            message=next((each.detail["message"] for each in writes if "message" in each.detail), progress.failure),
+            restarts=_restarts(platform, server) - measured.restarts,
             fidelity=platform.fidelity(server.workload).value,
-            outside_share=burst_share,
             steady=steady,
+            **measured.burst,
         )
-        with suppress(SimError):
+
+    if any(each.objective for each in together):
+        platform.say(f"writing at a steady rate to {listed(each.name for each in workloads)}")
+    with ThreadPoolExecutor(len(together), thread_name_prefix="steady") as pool:
+        list(pool.map(finish, together))
+    for each in together:
+        with suppress(SimError), closing(open_ledger(platform, each.server, _LEDGER, direct=True)) as store:
             store.clear()
-    return True
 
 
-def _steady(platform: Deployed, server: Server, objective: Objective) -> dict[str, Any]:
+def _steady(platform: Deployed, server: Server, objective: Objective, loaded: Sequence[Workload]) -> dict[str, Any]:
     """Open loop: a write's time counts from when it was due, so a server that falls behind shows it."""
     rate_per_s = objective.rate_per_s or _STEADY_PER_S
     with ExitStack() as closed:
@@ -138,6 +179,7 @@ def _steady(platform: Deployed, server: Server, objective: Objective) -> dict[st
         outside_share = platform.measure_outside_load([server.workload])
         figures = steady_figures(load, rate_per_s)
     how = f"{rate_per_s:g} a second for {figures['duration_s']:.0f} s, on {_STEADY_WRITERS} connections"
+    how += f", beside {counted(len(loaded) - 1, 'other server')} under the same load" * (len(loaded) > 1)
     return figures | {"how": how, "objective": asdict(objective), "outside_share": outside_share()}
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -11,18 +11,19 @@ from functools import partial
 from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
 from sim.backends.kubernetes.applying import Applier, in_order
 from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.drilled import Activity, DrilledCluster, Provided
+from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.ephemeral.cluster import EphemeralCluster
 from sim.backends.kubernetes.own_cluster import OwnCluster
 from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, NODES, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, name_of, namespace_of
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import Evidence
 from sim.checks.verify.live.stored_inventory import Places, reduced
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History, Outcome
-from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.manifests.discover.dependencies import awaited_servers
+from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.record import HISTORY_FILE
 from sim.run.verify.cluster import drilled_cluster
@@ -31,19 +32,19 @@ from sim.run.verify.live import fencing
 from sim.run.verify.live.adapting import adapt
 from sim.run.verify.live.causes import ENDED_BY_PROBE, Cause
 from sim.run.verify.live.confining import Confinement, confine, why_not_applied
+from sim.run.verify.live.delays import shorten_delays
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.finding import find_workloads, secrets_of
-from sim.run.verify.live.mesh import accepts_everything
 from sim.run.verify.live.operators import made_by_operators
+from sim.run.verify.live.placement import crowd_one_node
 from sim.run.verify.live.reapplying import Earlier, mark_inputs
 from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.service_ports import try_services
 from sim.run.verify.live.supplying import supply_for
 from sim.run.verify.live.view import View
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
-_AVOIDED = {"key": "sim.local/avoided", "effect": "PreferNoSchedule"}
-_STAND_IN_LISTENS_S, _PROGRAM_LISTENS_S = 3.0, 45.0
 _ESTABLISHED_S = 10.0
 _APPLIED_FILE = "applied.json"
 
@@ -70,7 +71,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         places = Places(context.inventory.locator)
         context.evidence = lambda: Evidence(tuple(history), reduced(platform.inventory, places), context.topology)
         (_find if cluster.shared else _deploy)(context, platform)
-        _try_services(platform)
+        try_services(platform)
         yield platform
 
 
@@ -83,12 +84,14 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     confinement = fencing.start_listener(cluster) if isinstance(cluster, EphemeralCluster) else None
     if confinement:
         confine(adapted, context.inventory, confinement)
+    if context.options.shortens_delays:
+        platform.delays = shorten_delays(adapted, context.inventory)
     context.replacements += adapted.replacements
     context.notes += adapted.notes()
     if confinement:
         start.block_egress(confinement)
     else:
-        _crowd_one_node(cluster)
+        crowd_one_node(cluster)
     if isinstance(cluster, OwnCluster) and cluster.stays:
         mark_inputs(adapted, list(context.inventory.workloads))
         start.earlier = Earlier.read(platform, cluster.folder / _APPLIED_FILE)
@@ -113,12 +116,6 @@ def _find(context: Verification, platform: Deployed) -> None:
         if each.id in found.present
     }
     _Start(context, platform, {}).see()
-
-
-def _crowd_one_node(cluster: DrilledCluster) -> None:
-    """Pods share a node unless their manifests keep them apart, so one drain tries them all, and at their worst."""
-    for node in (each for each in cluster.api.items(NODES)[1:] if _AVOIDED not in each["spec"].get("taints", ())):
-        cluster.api.patch(NODES, "", name_of(node), {"spec": {"taints": [*node["spec"].get("taints", ()), _AVOIDED]}})
 
 
 def create_namespaces(api: KubernetesApi, objects: Collection[ObjectId]) -> None:
@@ -182,9 +179,20 @@ class _Start:
         self._apply(self.objects.keys() - later - self.applied_s.keys() - self.unstarted.keys())
         self._admit_relay()
         if later:
-            platform.wait_for(self._accepted(servers.values()), self._is_up, "starting the servers")
-            self._apply(later - self.applied_s.keys())
+            self._apply_after(self._accepted(servers.values()), later)
         self._settle()
+
+    def _apply_after(self, servers: Sequence[Workload], later: Collection[ObjectId]) -> None:
+        """Each as soon as the servers that it may need are there; the rest when waiting for those is of no use."""
+        awaited = awaited_servers(self.platform.inventory, {each.id for each in servers})
+
+        def apply_due() -> None:
+            waiting = (known for known in later if known not in self.applied_s)
+            if due := [known for known in waiting if awaited[known] <= self.ready_s.keys()]:
+                self._apply(due)
+
+        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due)
+        self._apply(known for known in later if known not in self.applied_s)
 
     def see(self) -> None:
         """What somebody else has applied."""
@@ -281,6 +289,7 @@ class _Start:
             cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
         states = [each for pod in pods for each in pod["status"].get("containerStatuses", ())]
         ready_s = self.ready_s.get(workload.id, platform.recorder.clock.now_s())
+        ready_s = max(ready_s, platform.end_of_delay_s(workload) or ready_s)
         applied_s = self.applied_s.get(workload.id)
         if cause is not None:
             detail = platform.described(workload, cause)
@@ -316,51 +325,3 @@ class _Start:
                     log = self.platform.log(workload, name_of(pod), state["name"], previous=True)
                     return {"exit_code": code, "ended_at": ended.get("finishedAt", ""), "log": log}
         return {}
-
-
-def _try_services(platform: Deployed) -> None:
-    """A program without a readiness probe may listen a little after its pod is Ready."""
-    running = {each.id for each in platform.running()}
-    asked = [
-        (service, port)
-        for service in platform.inventory.services
-        if not service.headless and any(each.id in running for each in service.workloads)
-        if not _is_behind_a_proxy(platform, service)
-        for port in service.ports
-        if port.protocol == "TCP"
-    ]
-    stand_ins = [any(platform.has_stand_in(w) for w in service.workloads if w.id in running) for service, _ in asked]
-    refusals = dict.fromkeys(range(len(asked)), "not tried")
-
-    def still_refusing() -> list[int]:
-        refusals.update({n: _refusal(platform, *asked[n]) for n, refusal in refusals.items() if refusal})
-        return [n for n, refusal in refusals.items() if refusal]
-
-    platform.say("connecting to each Service")
-    wait = partial(poll, still_refusing, platform.recorder.clock, poll_s=0.5)
-    wait(deadline_s=_STAND_IN_LISTENS_S, satisfied=lambda left: not left)
-    wait(deadline_s=_PROGRAM_LISTENS_S, satisfied=lambda left: all(stand_ins[n] for n in left))
-    platform.cluster.require_leave()
-    for (service, port), refusal, stand_in in zip(asked, refusals.values(), stand_ins, strict=True):
-        outcome = outcome_of(not refusal)
-        platform.recorder.record(
-            ops.SERVICE_PORT, str(service.id), outcome, port=port.number, message=refusal, stand_in=stand_in
-        )
-
-
-def _is_behind_a_proxy(platform: Deployed, service: Service) -> bool:
-    """Then its ports are not tried, here or during the drills."""
-    mesh = next(filter(None, map(platform.mesh, service.workloads)), "")
-    if mesh:
-        platform.recorder.leave_out(f"the ports of {service.id}", accepts_everything(mesh))
-    return bool(mesh)
-
-
-def _refusal(platform: Deployed, service: Service, port: ServicePort) -> str:
-    backends = platform.view.backends(service, port)
-    refusals = (
-        f"port {each.port} of its pod: {refusal}"
-        for each in backends
-        if (refusal := platform.relay.refusal(each.address, each.port))
-    )
-    return next(refusals, "") if backends else "it has no endpoint for that port"

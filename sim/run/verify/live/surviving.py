@@ -4,29 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, field, replace
-from functools import partial
+from dataclasses import asdict, dataclass, replace
 
 from sim.actions.load.pacing import Progress
 from sim.actions.load.writing import Entries, writing
-from sim.actions.machine_load import OutsideShare
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.drilled import Activity, Work
 from sim.backends.kubernetes.resources import Object
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.checks import operations as ledger_ops
-from sim.checks.outages import HEAL, INJECT
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.drill_facts import Reason
-from sim.checks.verify.live.subjects import counted
+from sim.checks.verify.live.subjects import counted, listed
 from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.result import Step
 from sim.run.verify.context import Verification
-from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target
-from sim.run.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
+from sim.run.verify.drills.drill import Attempt, Drill, Target
+from sim.run.verify.drills.plan import Planned, allowed_drills, once_per_shape, plan, servers_hit, turns_of
+from sim.run.verify.drills.shapes import representatives
 from sim.run.verify.drills.sparing import effect_on, reason_to_spare
 from sim.run.verify.drills.survey import Survey, read_pdbs
 from sim.run.verify.drills.table import chosen_drills, permissions_of
@@ -38,14 +36,15 @@ from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.ledger_keeping import Ledgers, keeping_ledgers
 from sim.run.verify.live.ledgers import open_ledger
 from sim.run.verify.live.recording import Recorder, outcome_of
+from sim.run.verify.live.recovery import Recovery, stays_gone, stop_all
 from sim.run.verify.live.sampling import answering_port, sampling
 from sim.run.verify.live.starting import deployed
 from sim.run.verify.steps import tell_so_far
 from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
-_BEFORE, _AFTER = 15, 3
-"""How many answers each workload gives before a disruption, and after it has recovered."""
+_BEFORE = 15
+"""How many answers each workload gives before a disruption."""
 _BASELINE_S, _ANSWERED_S = 60.0, 15.0
 _PDB_FOLLOWS_S = 15.0
 """A PDB's status follows its pods with a delay."""
@@ -67,8 +66,8 @@ def survives(context: Verification) -> None:
     survey = replace(
         _survey(platform, consent, running if drills else ()), needs=needs_of(platform), own_nodes=own_nodes
     )
-    planned = plan(drills, survey, running, context.options.workloads, context.scope)
-    _record_plan(platform, planned)
+    planned, alike = _plan(context, platform, survey, drills, running)
+    _record_plan(platform, planned, alike)
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
     with keeping_ledgers(platform, consent, servers, reused=context.options.reuse) as ledgers:
         platform.say("trying the ledgers")
@@ -79,6 +78,22 @@ def survives(context: Verification) -> None:
                 _Run(platform, survey, ledgers, clients, running, most_percent).follow(
                     planned, lambda: tell_so_far(Step.SURVIVES, context)
                 )
+
+
+def _plan(
+    context: Verification, platform: Deployed, survey: Survey, drills: Sequence[Drill], running: Sequence[Workload]
+) -> tuple[list[Planned], dict[ObjectId, ObjectId]]:
+    """With the workloads that another stands for. In the user's cluster two of one shape differ in their data."""
+    options, scope = context.options, context.scope
+    planned = plan(drills, survey, running, options.workloads, scope)
+    if options.shared or options.complete:
+        return planned, {}
+    in_full = [each for each in _hit(planned) if not scope or each.id in scope.drilled]
+    return once_per_shape(planned, survey, representatives(survey, in_full, platform.provided))
+
+
+def _hit(planned: Sequence[Planned]) -> list[Workload]:
+    return list({target.workload.id: target.workload for each in planned for target in each.targets}.values())
 
 
 def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Workload]) -> Survey:
@@ -94,7 +109,7 @@ def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Wor
     return poll(read, platform.recorder.clock, deadline_s=_PDB_FOLLOWS_S, satisfied=has_settled, poll_s=1.0)
 
 
-def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
+def _record_plan(platform: Deployed, planned: Sequence[Planned], alike: Mapping[ObjectId, ObjectId]) -> None:
     """A workload that every drill spares is no subject."""
     recorder, running = platform.recorder.of(ops.SURVIVES), {each.id for each in platform.running()}
     left_alone = set()
@@ -102,10 +117,15 @@ def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
         for workload, reason in each.spared:
             _record_spared(platform, each.drill, workload, reason)
             left_alone.add(workload.id)
-    aimed_at = {target.workload.id for each in planned for target in each.targets}
+    aimed_at = {each.id for each in _hit(planned)} | alike.keys()
     left_alone -= aimed_at
+    for drilled in dict.fromkeys(alike.values()):
+        others = listed(known.name for known, same in alike.items() if same == drilled)
+        platform.note(f"{drilled.name} was drilled for {others}, of the same shape; --complete drills each")
     for workload in (each for each in platform.workloads if not each.runs_to_completion and each.id not in left_alone):
         port = answering_port(platform, workload)
+        own = [each.drill.name for each in planned if any(one.workload.id == workload.id for one in each.targets)]
+        stood_for: Object = {"same_as": str(alike[workload.id]), "own_drills": own} if workload.id in alike else {}
         recorder.record(
             ops.SUBJECT,
             str(workload.id),
@@ -117,6 +137,7 @@ def _record_plan(platform: Deployed, planned: Sequence[Planned]) -> None:
             real_server=any(each.workload.id == workload.id for each in platform.real_servers()),
             mesh=platform.mesh(workload),
             node_bound=node_bound_volume(platform.inventory, workload),
+            **stood_for,
         )
 
 
@@ -140,16 +161,12 @@ class _Run:
         platform = self.platform
         programs = (each for each in self.running if not (self.survey.server_of(each) or platform.has_stand_in(each)))
         apart = {each.id for each in programs if each.replicas > 1}
-        aimed = [each for each in planned if each.targets]
-        for number, each in enumerate(aimed, 1):
-            platform.say(f"drill {number} of {len(aimed)}")
-            turns: dict[int, list[Target]] = {}
-            for target in each.targets:
-                goes_first = each.drill.in_two_turns and target.workload.id in apart
-                turns.setdefault(-1 if goes_first else target.turn, []).append(target)
-            for turn in sorted(turns):
-                self._drill(each.drill, self._still_wanted(each.drill, turns[turn]))
-            after_drill()
+        turns = turns_of(planned, apart, set(platform.delays))
+        for number, (drill, targets) in enumerate(turns, 1):
+            if targets := self._still_wanted(drill, targets):
+                platform.say(f"drill {number} of {len(turns)}")
+                self._drill(drill, targets)
+                after_drill()
         self._settle()
 
     def _still_wanted(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
@@ -216,7 +233,7 @@ class _Run:
             for workload in workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
             recovered = {each.id for each in workloads if each.id not in causes}
-            self.running = [each for each in self.running if each.id not in causes and not _stays_gone(platform, each)]
+            self.running = [each for each in self.running if each.id not in causes and not stays_gone(platform, each)]
             with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
                 self.ledgers.take_inventories(
                     recorder, [each.id for each in workloads if drill.writes_per_s and platform.view.ready_pods(each)]
@@ -226,11 +243,11 @@ class _Run:
                 drill.restore(attempt, recovered)
         return recovered
 
-    def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[_Recovery, dict[ObjectId, Cause]]:
+    def _disturb(self, drill: Drill, attempt: Attempt, watch: Watch) -> tuple[Recovery, dict[ObjectId, Cause]]:
         platform, recorder, workloads = self.platform, attempt.recorder, attempt.workloads
         with ExitStack() as load:
             answers = {each.id: self._load(load, drill, recorder, each) for each in workloads}
-            load.callback(_stop_all, answers)
+            load.callback(stop_all, answers)
 
             def has_baseline() -> bool:
                 platform.cluster.require_leave()
@@ -244,7 +261,7 @@ class _Run:
                 platform.cluster.permit(effect_on(drill, self.survey, workload), workload.namespace)
             if watch.fault_s is None:
                 watch.fault_begins()
-            recovery = _Recovery(platform, drill.inject(attempt), answers, others)
+            recovery = Recovery(platform, drill.inject(attempt), answers, others)
             watch.hit = [known for known, hit in recovery.hits.items() if not hit.refusal]
             causes = {known: hit.gave_up for known, hit in recovery.hits.items() if hit.gave_up}
             awaited = [each for each in workloads if each.id not in causes]
@@ -264,66 +281,3 @@ class _Run:
             entries = Entries(ledger_ops.WRITE, str(workload.id), name, drill.writes_per_s)
             running.append(load.enter_context(writing(recorder, entries, lambda: open_ledger(platform, server, name))))
         return running
-
-
-@dataclass(slots=True)
-class _Recovery:
-    """``whole_s``: when a workload had all its pods again; ``outside_share``: how busy the machine was until then."""
-
-    platform: Deployed
-    hits: Hits
-    answers: Mapping[ObjectId, Sequence[Progress]]
-    measuring: Mapping[ObjectId, OutsideShare]
-    outside_share: dict[ObjectId, float | None] = field(default_factory=dict)
-    whole_s: dict[ObjectId, float] = field(default_factory=dict)
-
-    def is_done(self, workload: Workload) -> bool:
-        if not self.hits[workload.id].is_over():
-            return False
-        if not self.platform.view.is_complete(workload):
-            return _stays_gone(self.platform, workload)
-        if workload.id in self.measuring and workload.id not in self.outside_share:
-            self.outside_share[workload.id] = self.measuring[workload.id]()
-        since_s = self.whole_s.setdefault(workload.id, self.platform.recorder.clock.now_s())
-        if not all(each.confirmed_since(since_s) >= _AFTER for each in self.answers[workload.id]):
-            return False
-        _stop_all({workload.id: self.answers[workload.id]})  # the others need the cores
-        return True
-
-    def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: Cause | None) -> None:
-        """In the form of every fault's history: its injection, and its healing."""
-        hit: Hit = self.hits[workload.id]
-        record = partial(recorder.record_at, op=ledger_ops.FAULT, target=str(workload.id), actor="fault")
-        record(
-            hit.began_s,
-            outcome=outcome_of(not hit.refusal),
-            name=recorder.part,
-            phase=INJECT,
-            evidence=hit.refusal or hit.evidence,
-            by_budget=hit.by_budget,
-            stranded=hit.stranded,
-            left_out=hit.left_out,
-            facts=asdict(drill.facts),
-        )
-        if _stays_gone(self.platform, workload):
-            cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
-        elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
-            cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
-        if cause is None:
-            share = self.outside_share.get(workload.id)
-            record(self.whole_s[workload.id], outcome=Outcome.OK, name=recorder.part, phase=HEAL, outside_share=share)
-        else:
-            detail = self.platform.described(workload, cause)
-            detail["evidence"] = detail["message"]
-            record(recorder.clock.now_s(), outcome=Outcome.FAILED, name=recorder.part, phase=HEAL, **detail)
-
-
-def _stays_gone(platform: Deployed, workload: Workload) -> bool:
-    return workload.id.kind == "Pod" and not platform.view.pods(workload)
-
-
-def _stop_all(answers: Mapping[ObjectId, Sequence[Progress]]) -> None:
-    """Each may be in a write that has to time out, so all are told before the first is waited for."""
-    for each in answers.values():
-        for progress in each:
-            progress.stop.set()

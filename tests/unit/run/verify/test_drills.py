@@ -21,7 +21,7 @@ from sim.run.verify.live import buckets, ledger_keeping
 from sim.run.verify.live.deployed import WITHHELD, Deployed
 from sim.run.verify.live.isolating import why_not_probed_from
 from sim.run.verify.live.needs import names_to_try
-from sim.run.verify.live.starting import _try_services
+from sim.run.verify.live.service_ports import try_services
 from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.protocol import ObjectAnswer
 from tests.unit.samples.verify_cluster_sample import NODE, Sample, consent, pod_of, unschedulable
@@ -255,7 +255,7 @@ def test_a_handshake_with_a_meshs_proxy_is_no_evidence(sidecar: str) -> None:
     pod = copy.deepcopy(sample.pod("web-0"))
     pod["spec"]["initContainers"] = [{"name": sidecar, "restartPolicy": "Always"}]
     sample.put(PODS, pod)
-    _try_services(platform)
+    try_services(platform)
     in_mesh = sidecar.endswith("proxy")
     assert [each.op for each in platform.recorder.history] == [ops.LEFT_OUT if in_mesh else ops.SERVICE_PORT]
     assert bool(why_not_probed_from(platform.view, platform.workloads[0])) is in_mesh
