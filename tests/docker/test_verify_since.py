@@ -49,7 +49,7 @@ def test_only_a_rebuilt_client_is_drilled_and_then_no_cluster_starts(
     broken, other = result(second, "does-not-reconnect", _WEB), result(second, "does-not-recover", _OTHER)
     assert (second["verdict"], broken["status"], broken["carried_from"]) == ("FAIL", "FAIL", "")
     assert other["carried_from"] == first_run
-    assert (tmp_path / "all.yaml").read_text().splitlines()[other["line"] - 1] == "apiVersion: apps/v1"
+    assert (tmp_path / "all.yaml").read_text().splitlines()[other["line"] - 1] == "kind: Deployment"
     assert other["line"] < result(first, "does-not-recover", _OTHER)["line"]
     assert _OTHER not in (tmp_path / _LATEST / "history.jsonl").read_text()
     assert second["coverage"] == first["coverage"]
