@@ -121,6 +121,11 @@ class History:
         with self._lock:
             return iter(tuple(self._observations))
 
+    def forget(self) -> None:
+        """Free the observations in memory. The file keeps them."""
+        with self._lock:
+            self._observations = []
+
     def flush(self) -> None:
         with self._lock:
             if self._file:

@@ -166,6 +166,7 @@ class Scenario:
     ``lane``: it may run at the same time as its neighbours in the table that have another lane. Scenarios that could
     see each other's traces, such as a test account, share a lane; without one it has the stack to itself. ``disrupts``
     are the kinds of servers that it stops, or must have to itself: no scenario that uses one of them runs meanwhile.
+    A lane such as ``crash/redis`` runs only beside other lanes of ``crash/``.
 
     ``long_form``: further kinds of servers that it uses in a long run, where the platform has them.
 

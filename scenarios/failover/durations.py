@@ -32,6 +32,10 @@ _FROM_RUNS_S = {
     "broker-cpu-squeeze": 15,
     "broker-disk-full": 30,
     "broker-dead-letters": 35,
+    "mysql-commits": 15,
+    "cache-entries": 10,
+    "object-store-puts": 15,
+    "shop-broker-node": 45,
 }
 """Rounded from runs on real servers."""
 
@@ -51,14 +55,10 @@ _ESTIMATED_S = {
     "consumer-dies-mixed": 10,
     "consumer-crash-loop": 3,
     "consumer-nack-loop": 3,
-    "mysql-commits": 15,
     "mysql-power-loss": 30,
     "broker-power-loss": 80,
-    "cache-entries": 10,
-    "object-store-puts": 10,
     "shop-orders-database": 20,
     "shop-catalogue-database": 20,
-    "shop-broker-node": 30,
     "shop-cache": 15,
     "shop-orders-service": 15,
     "shop-gateway": 15,

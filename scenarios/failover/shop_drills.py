@@ -33,6 +33,8 @@ More would be a significant load.
 """
 _SPARING_PER_S = 2.0
 """Where 20 s of downtime are allowed, more would only take the cores from the RabbitMQ node that starts again."""
+_SPARING_PAUSE_S = 2.0
+"""Between a shopper's orders while that node starts. They order without a pause before, in the outage, and after."""
 _ASKERS = 4
 _FIRST_SALE_S = 30.0
 _STEADY_S = 3.0
@@ -49,7 +51,7 @@ Victim = Callable[[ScenarioContext], tuple[str, Callable[[], bool]]]
 """Selects the server to kill, with a check whether it works again."""
 
 
-def _run(context: ScenarioContext, victim: Victim, watched_per_s: float) -> None:
+def _run(context: ScenarioContext, victim: Victim, watched_per_s: float, pause_s: float) -> None:
     sale = Sale.of(context, _STOCK)
     target, ready = victim(context)
     kinds = _watched(context, target)
@@ -60,13 +62,15 @@ def _run(context: ScenarioContext, victim: Victim, watched_per_s: float) -> None
     watched = dict(zip(kinds, watching, strict=True))
     with (
         probing(context, _questions(probed_services(context.topology), watched, prober, watched_per_s)) as progress,
-        buying(sale, list(zip(shoppers, addresses, strict=True))),
+        buying(sale, list(zip(shoppers, addresses, strict=True))) as crowd,
     ):
         _wait_for_first_sale(sale)
         _let_pass(context, _STEADY_S)
         with Kill(target, ready=ready).inject(context) as killed:
             if killed:
                 _let_pass(context, _OUTAGE_S)
+            crowd.pause_s = pause_s
+        crowd.pause_s = 0.0
         healed_s = context.clock.now_s()
         wait(context, lambda: _all_good_since(progress, healed_s), RECOVERY_DEADLINE_S + 2.0)
         _let_pass(context, _STEADY_S / 2)
@@ -157,6 +161,7 @@ def _scenario(
     source: str,
     essential: bool = False,
     watched_per_s: float = _WATCHED_PER_S,
+    pause_s: float = 0.0,
 ) -> Scenario:
     return Scenario(
         name=f"failover/shop-{name}",
@@ -164,7 +169,7 @@ def _scenario(
         section=section,
         needs=_EVERYTHING,
         needs_reset_after=True,
-        run=lambda context: _run(context, victim, watched_per_s),
+        run=lambda context: _run(context, victim, watched_per_s, pause_s),
         judge=judge_blast_radius(reach),
         essential=essential,
         source=source,
@@ -209,6 +214,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         source="pika/pika#1339 on reconnecting to another host; RabbitMQ documentation, Clustering, Client Connections",
         essential=True,
         watched_per_s=_SPARING_PER_S,
+        pause_s=_SPARING_PAUSE_S,
     ),
     _scenario(
         "cache",

@@ -29,14 +29,19 @@ from . import (
 from .durations import DURATIONS_S
 from .restoring import with_restore
 
+
+def _beside_other_crashes(drill: Scenario) -> Scenario:
+    """These servers do not depend on each other. Other lanes may look at every server, so they stay apart."""
+    return replace(drill, lane=f"crash/{drill.needs[0]}", disrupts=drill.needs)
+
+
 _DRILLS = (
     *broker_leader.SCENARIOS,
     *broker_nodes.SCENARIOS,
     *consumers.SCENARIOS,
     *poison.SCENARIOS,
     *unroutable.SCENARIOS,
-    *mysql_crash.SCENARIOS,
-    *cache_and_store_crash.SCENARIOS,
+    *map(_beside_other_crashes, (*mysql_crash.SCENARIOS, *cache_and_store_crash.SCENARIOS)),
     *shop_drills.SCENARIOS,
     *partitions.SCENARIOS,
     *slow_nodes.SCENARIOS,

@@ -197,6 +197,7 @@ class Run:
             session.close()
         resets_s = sum(float(o.detail.get("took_s", 0.0)) for o in history.of(RESET))
         spent = {"scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
+        history.forget()  # the judges read the file, and two copies would set the peak of memory
         results = self.judged(self.history, [scenario for step in steps for scenario in step], images_of(stack.plan))
         return result_of(stack, self.runtime, results), spent, interrupt
 

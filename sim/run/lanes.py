@@ -26,12 +26,17 @@ _SIGNALS_POLL_S = 0.2
 
 
 def steps_of(scenarios: Sequence[Scenario]) -> tuple[Step, ...]:
-    """Neighbours that have a lane form one step; any other scenario is a step by itself."""
+    """Neighbours that have lanes of one family form one step; any other scenario is a step by itself."""
     steps: list[Step] = []
-    for shares, neighbours in groupby(scenarios, key=lambda scenario: bool(scenario.lane) and not scenario.exclusive):
+    for family, neighbours in groupby(scenarios, key=_lane_family):
         together = tuple(neighbours)
-        steps += [together] if shares and len({s.lane for s in together}) > 1 else [(s,) for s in together]
+        steps += [together] if family is not None and len({s.lane for s in together}) > 1 else [(s,) for s in together]
     return tuple(steps)
+
+
+def _lane_family(scenario: Scenario) -> str | None:
+    """What stands before the slash in its lane, if anything; None if it runs beside no other."""
+    return scenario.lane.rpartition("/")[0] if scenario.lane and not scenario.exclusive else None
 
 
 def used_kinds(scenario: Scenario, plan: Plan) -> frozenset[ServerKind]:

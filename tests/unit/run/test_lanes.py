@@ -56,6 +56,13 @@ def test_scenario_without_a_lane_or_that_measures_the_machine_has_the_stack_to_i
     ]
 
 
+def test_the_crashes_of_independent_servers_run_together_but_beside_nothing_else() -> None:
+    crashes = ["failover/mysql-commits", "failover/cache-entries", "failover/object-store-puts"]
+    names = ["conformance/servers-running", *crashes, "recovery/redis-replica-down"]
+    first, step, last = steps_of([SCENARIOS[name] for name in names])
+    assert (len(first), _begun(Lanes(list(step), plan())), len(last)) == (1, crashes, 1)
+
+
 def test_each_lane_runs_one_scenario_at_a_time_in_order() -> None:
     lanes = Lanes([*map(_scenario, ("a/1", "a/2", "b/1", "a/3"))], plan())
     assert _begun(lanes) == ["a/1", "b/1"]
