@@ -248,11 +248,6 @@ class Record:
     def missing_shards(self) -> tuple[Shard, ...]:
         return () if self.shard else tuple(shard for shard in self.shards if shard.run is None)
 
-    @property
-    def is_empty_shard(self) -> bool:
-        """It had nothing to run, which is neither a verdict nor an error."""
-        return bool(self.shard) and not self.scenarios
-
     def shard_run_of(self, scenario: str) -> ShardRun | None:
         """In a merged report, the run in which the scenario ran."""
         return next((shard.run for shard in self.shards if scenario in shard.scenarios), None)

@@ -20,6 +20,7 @@ from sim.cli.run_view import run_output
 from sim.cli.spinner import say
 from sim.errors import BadInput
 from sim.record import LeftOut
+from sim.report.summary import leaves_verdict_to_others
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
 from sim.run.execution import Keep
@@ -202,7 +203,7 @@ def run(
     with run_output() as output:
         record = run_scenarios(request, output)
     print_record(Console(), record, reports / record.run_id / PAGE_FILE)
-    context.exit(0 if record.is_empty_shard else exit_code(record.verdict))
+    context.exit(0 if leaves_verdict_to_others(record) else exit_code(record.verdict))
 
 
 def _options_to_repeat(context: click.Context) -> Iterator[str]:

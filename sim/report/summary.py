@@ -116,7 +116,7 @@ def has_fidelity(result: ScenarioResult) -> bool:
 
 def sentence(record: Record) -> str:
     """Why the run has its verdict."""
-    if record.is_empty_shard:
+    if record.shard and not record.scenarios:
         return (
             f"Shard {shard_name(record, record.shard)} has no scenario to run, so it says nothing about the platform."
         )
@@ -127,6 +127,11 @@ def sentence(record: Record) -> str:
         which = f"Shard {missing[0]} is" if len(missing) == 1 else f"Shards {', '.join(missing)} are"
         return f"{which} missing. {said}"
     return said
+
+
+def leaves_verdict_to_others(record: Record) -> bool:
+    """A shard without a result that counts. Its CI job must not fail for how the scenarios happened to be split."""
+    return bool(record.shard) and len(record.shards) > 1 and not count(record).judged
 
 
 def shard_name(record: Record, number: int) -> str:
@@ -157,8 +162,8 @@ def _sentence(record: Record) -> str:
 
 def exit_meaning(record: Record) -> str:
     """What the run's exit code means."""
-    if record.is_empty_shard:
-        return "exit 0: the other shards have the scenarios"
+    if leaves_verdict_to_others(record):
+        return "exit 0: the verdict is up to the other shards"
     if in_memory(record) and record.verdict is Status.PASS:
         return "exit 0: every scenario passed in memory"
     return _EXIT_MEANINGS[record.verdict]

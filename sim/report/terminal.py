@@ -30,6 +30,7 @@ from sim.report.summary import (
     has_fidelity,
     in_memory,
     known_contradictions,
+    leaves_verdict_to_others,
     left_out,
     not_passed,
     not_provable,
@@ -124,7 +125,7 @@ def _verdict(console: Console, record: Record, report: Path | None) -> None:
     for cause, results in list(by_cause(record).items())[:_MOST_CAUSES]:
         said = f"Cause: {_fit(console, one_line(cause)).rstrip('.')}; {effect_of_cause(results)}."
         _wrapped(console, Text(said, style=_STATUS_STYLES[results[0].verdict]), indent=0)
-    verdict = Text() if record.is_empty_shard else Text(f"{record.verdict}  ", style=_STATUS_STYLES[record.verdict])
+    verdict = Text(f"{record.verdict}  " * (not leaves_verdict_to_others(record)), style=_STATUS_STYLES[record.verdict])
     _wrapped(console, verdict.append(_fit(console, sentence(record)), "default"), indent=0)
     _wrapped(console, Text(str(count(record)), style="dim"), indent=0)
     if subjects := by_subject(record):

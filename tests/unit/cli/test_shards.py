@@ -16,6 +16,7 @@ from sim.cli.judge import judge
 from sim.cli.run import run
 from sim.errors import BadInput
 from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, Shard, read_record
+from sim.report.summary import leaves_verdict_to_others
 from sim.verdict import Fidelity, Status
 
 _NAMES = ("conformance/cache-version", "conformance/cache-port")
@@ -61,6 +62,14 @@ def test_an_empty_shard_exits_with_0_and_claims_nothing(ran: list[tuple[Path, Re
     assert [(result.exit_code, "PASS" in result.output) for _, result in ran] == [(0, True), (0, True), (0, False)]
     assert "Shard 3/3 has no scenario to run" in ran[2][1].output
     assert read_record(ran[2][0] / RECORD_FILE).verdict is Status.UNKNOWN
+
+
+def test_a_shard_whose_results_do_not_count_leaves_the_verdict_to_the_others(ran: list[tuple[Path, Result]]) -> None:
+    record = read_record(ran[0][0] / RECORD_FILE)
+    undecided = replace(record, scenarios=(replace(record.scenarios[0], verdict=Status.UNKNOWN),))
+    beyond = replace(record, scenarios=(replace(undecided.scenarios[0], beyond_fidelity=True),))
+    others = (undecided, replace(beyond, strict=True), replace(beyond, shards=beyond.shards[:1]))
+    assert [leaves_verdict_to_others(one) for one in (beyond, *others)] == [True, False, False, False]
 
 
 def test_all_shards_give_one_report_that_is_judged_the_same_again(folders: list[Path]) -> None:

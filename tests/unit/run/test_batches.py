@@ -26,6 +26,7 @@ from sim.run.execution import Keep, Output
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
+from sim.run.sharding import ShardChoice
 from sim.run.sizing import WHOLE, side_groups
 from sim.scenario import Evidence, Scenario
 from sim.topology.plan.model import Plan
@@ -237,6 +238,16 @@ def test_further_stack_that_does_not_start_makes_only_its_scenarios_unknown(
     record, _ = _run(tmp_path, "pings/0", "pings/production")
     assert [result.verdict for result in record.scenarios] == [Status.PASS, Status.UNKNOWN]
     assert "No memory is left." in record.scenarios[-1].reason
+    assert judge_run(tmp_path / record.run_id, _KNOWN) == record
+
+
+def test_shard_whose_only_stack_is_a_further_one_that_does_not_start_is_unknown(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(BACKENDS, "fake", _FailingInProduction(RigError("No memory is left.")))  # type: ignore[arg-type]
+    record, _ = _run(tmp_path, "pings/0", "pings/production", shard=ShardChoice(2, 2))
+    assert [(result.name, result.verdict) for result in record.scenarios] == [("pings/production", Status.UNKNOWN)]
+    assert (record.environment, "No memory is left." in record.scenarios[0].reason) == ("development", True)
     assert judge_run(tmp_path / record.run_id, _KNOWN) == record
 
 
