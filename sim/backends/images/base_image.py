@@ -10,7 +10,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 from docker.errors import DockerException, ImageNotFound
@@ -30,6 +30,7 @@ _KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 _BUNDLE = Path("/etc/ssl/certs/ca-certificates.crt")
 _BOOTSTRAP_DEADLINE_S = 600.0
 _POLL_S = 0.2
+_MAKING = threading.Lock()
 # Containers need none of these files.
 _LEFT_OUT = (
     "usr/share/doc",
@@ -49,11 +50,10 @@ class BaseImage:
     builder: Builder
     registries: Registries
     _made: str = ""
-    _guard: threading.Lock = field(default_factory=threading.Lock)
 
     def image(self) -> str:
         """The base image's name. Raises ImageUnavailableError."""
-        with self._guard:
+        with _MAKING:
             if not self._made:
                 self._made = self._present(base_name(self.lock)) or self._prepared(self._debian_image())
             return self._made

@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from threading import Event
 from typing import IO, TYPE_CHECKING
+from weakref import WeakSet
 
 from docker.errors import DockerException
 from requests.exceptions import RequestException
@@ -20,6 +21,7 @@ from sim.backends.containers.ulimits import ulimits
 from sim.backends.images.events import error_in
 from sim.backends.images.leftovers import task_labels
 from sim.backends.images.resolution import ImageUnavailableError
+from sim.backends.images.tools import stop_tools
 
 if TYPE_CHECKING:
     import docker
@@ -31,6 +33,20 @@ _STEP = re.compile(r"^Step (\d+/\d+) : (.*)")
 _VERSION = re.compile(r"(?:RELEASE|DEVELOPMENT)\.[0-9][0-9TZ-]+|\d+\.\d+(?:\.\d+)*")
 # A proxy on localhost works too, because the build runs in the host's network.
 _PROXIES = ("http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")
+_STOPS: WeakSet[Event] = WeakSet()
+
+
+def stop_builds() -> None:
+    """Ends the builds and pulls that other threads have under way: Ctrl-C interrupts only the main one."""
+    for stop in tuple(_STOPS):
+        stop.set()
+    stop_tools()
+
+
+def new_stop() -> Event:
+    """An event that ``stop_builds`` sets."""
+    _STOPS.add(stop := Event())
+    return stop
 
 
 @dataclass(slots=True)
@@ -39,7 +55,7 @@ class Builder:
 
     client: docker.DockerClient
     say: Callable[[str], None]
-    stop: Event = field(default_factory=Event)
+    stop: Event = field(default_factory=new_stop)
 
     def build(
         self,

@@ -65,6 +65,9 @@ def candidates(
     )
     if newer:
         return (*_newer_pulls(component, entry, own), *newer) if versions == "newer" else newer
+    builds += [
+        replace(way, name=name, superseded=True) for way in builds if way.build for name in way.build.released_as
+    ]
     return (*_pulls(component, own), *sorted(builds, key=lambda way: way.superseded))
 
 

@@ -1,9 +1,8 @@
-"""Takes programs from conda-forge: whole packages that are locked by file, or single programs with micromamba."""
+"""Takes programs from conda-forge: whole packages that are locked by file, or programs that are locked singly."""
 
 from __future__ import annotations
 
 import asyncio
-import os
 import tarfile
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -11,12 +10,11 @@ from pathlib import Path
 
 from sim.backends.images.processor import machine
 from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.images.tools import run_tool
 from sim.errors import RigError
-from sim.support.conda_forge import CHANNEL, DEADLINE_S, download, sha256_of
-from sim.support.programs import program_path
+from sim.support.conda_forge import CHANNEL, download, download_unpacked, sha256_of
 
 _DOWNLOADS_AT_ONCE = 4
+_PLATFORMS = {"x86_64": "linux-64", "aarch64": "linux-aarch64"}
 
 
 def conda_prefix(packages: Mapping[str, str], folder: Path, target: str) -> Path:
@@ -71,24 +69,24 @@ def conda_binary(package: str, name: str, folder: Path, *, sha256: str | None) -
 
 
 def conda_programs(package: str, locked: Mapping[str, str | None], folder: Path) -> dict[str, Path]:
-    """Install ``package`` (``name=version=build``) below the folder and return its programs by name.
+    """Unpack ``package`` (``name=version=build``) below the folder and return its programs by name.
 
     They must be statically linked, because no dependency is installed. ``locked`` has each program's hash for this
     processor. Raises ImageUnavailableError, also when a hash differs or none is locked.
     """
     if None in locked.values():
         raise ImageUnavailableError(f"no checksum of {package} is locked for {machine()}")
-    try:
-        micromamba = str(program_path("micromamba"))
-    except RigError as error:
-        raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
-    prefix = folder / "environment"
-    # The download does not stay in the user's package cache.
-    environment = {**os.environ, "CONDA_PKGS_DIRS": str(folder / "packages")}
-    source = ["--override-channels", "--channel", CHANNEL, "--no-deps"]
-    command = [micromamba, "create", "--yes", "--quiet", "--prefix", str(prefix), *source, package]
-    run_tool(command, DEADLINE_S, f"micromamba could not install {package}", environment)
-    return {name: _verified(prefix / "bin" / name, package, sha256) for name, sha256 in locked.items()}
+    stem, failures = f"{_PLATFORMS[machine()]}/{package.replace('=', '-')}", []
+    # The name of its file is known but for the format, and the channel's index is larger than any package.
+    for suffix in (".conda", ".tar.bz2"):
+        prefix = folder / f"unpacked{suffix}"
+        try:
+            download_unpacked(stem + suffix, None, prefix)
+        except RigError as error:
+            failures.append(error.evidence)
+        else:
+            return {name: _verified(prefix / "bin" / name, package, sha256) for name, sha256 in locked.items()}
+    raise ImageUnavailableError(f"{package} could not be downloaded from {CHANNEL}", "\n".join(failures))
 
 
 def _verified(program: Path, package: str, sha256: str | None) -> Path:

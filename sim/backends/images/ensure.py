@@ -23,7 +23,7 @@ from sim.backends.images.candidate import Candidate, base_pulls, candidates
 from sim.backends.images.fetching import fetch
 from sim.backends.images.lock import Lock, load_lock
 from sim.backends.images.offline import is_offline
-from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files
+from sim.backends.images.recipe import context_tar, large_temporary_folder, recipe_files, steps_before_files
 from sim.backends.images.registry import Registries
 from sim.backends.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
@@ -230,6 +230,8 @@ class _Supply:
         entry = candidate.build
         if entry is None:
             raise ImageUnavailableError("there is no recipe")
+        if self.builder.stop.is_set():
+            raise ImageUnavailableError("interrupted", told=True)
         component, say = candidate.component, self.builder.say
         say(f"{component}: building {entry.software} from {entry.made_from}")
         started_s = time.monotonic()
@@ -239,8 +241,8 @@ class _Supply:
             tempfile.TemporaryDirectory(prefix="sim-build-", dir=large_temporary_folder()) as folder,
             ThreadPoolExecutor(1) as beside,
         ):
-            base = beside.submit(self.base_image.image)
-            with context_tar({**recipe_files(entry), **fetch(entry, Path(folder), say)}) as context:
+            base = beside.submit(self._base_with, steps_before_files(entry))
+            with context_tar({**recipe_files(entry), **fetch(entry, Path(folder), say, self.builder.stop)}) as context:
                 plain = self.builder.build(context, "", {"BASE": base.result()})
         version = self.builder.measure(plain, candidate.version)
         labels = {LABEL_COMPONENT: component, LABEL_VERSION: version}
@@ -248,6 +250,14 @@ class _Supply:
             digest = self.builder.build(context, candidate.name, {}, labels)
         say(f"{component}: {entry.software} {version} built in {elapsed_text(started_s)}")
         return Found(candidate.name, digest, version)
+
+    def _base_with(self, first_steps: str) -> str:
+        """The base image. The steps are run on it while files are fetched; the build finds them in the cache."""
+        base = self.base_image.image()
+        if first_steps:
+            with context_tar({}, {"Dockerfile": first_steps}) as context:
+                self.builder.build(context, "", {"BASE": base})
+        return base
 
     def _tag(self, digest: str, name: str) -> None:
         repository, _, tag = name.rpartition(":")

@@ -5,7 +5,9 @@ from __future__ import annotations
 import shutil
 import zipfile
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from threading import Event
 
 from sim.backends.images.conda import conda_binary, conda_prefix, conda_programs, packed
 from sim.backends.images.go import module_program, recipe_programs
@@ -17,7 +19,7 @@ from sim.backends.images.wheels import download_wheel, locked_wheels
 _CHUNK_BYTES = 1 << 20
 
 
-def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None]) -> dict[str, Path]:
+def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None], stop: Event) -> dict[str, Path]:
     """Name in the build context → file; empty when the recipe needs none. Raises ImageUnavailableError."""
     files: dict[str, Path] = {}
     if entry.requirements is not None and entry.python is not None:
@@ -28,11 +30,13 @@ def fetch(entry: BuildEntry, folder: Path, say: Callable[[str], None]) -> dict[s
         files["prefix.tar"] = packed(prefix, entry.conda_files, folder / "prefix.tar")
     if entry.put is not None:
         files[entry.put] = _binary(entry, entry.put, folder, say)
-    if entry.go_programs:
-        files |= recipe_programs(entry, say)
-    for package, programs in entry.conda_programs.items():
-        locked = {name: hashes.get(machine()) for name, hashes in programs.items()}
-        files |= conda_programs(package, locked, folder / package.partition("=")[0])
+    with ThreadPoolExecutor() as pool:
+        under_way = [pool.submit(recipe_programs, entry, say, stop)] if entry.go_programs else []
+        for package, programs in entry.conda_programs.items():
+            locked = {name: hashes.get(machine()) for name, hashes in programs.items()}
+            under_way.append(pool.submit(conda_programs, package, locked, folder / package.partition("=")[0]))
+        for each in under_way:
+            files |= each.result()
     return files
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import tempfile
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -25,6 +26,8 @@ _TOOLCHAINS = {
         "79ca91d63d14f0eb151a6e3e199b880e277e8485083f7001321b6c3178f877da",
     )
 }
+_FETCHING = threading.Lock()
+_UNOPTIMISED = "-gcflags=all=-dwarf=false -N -l"
 # Without debugging data, and with a lazier garbage collector, the compiler needs less time.
 _SETTINGS = {
     "CGO_ENABLED": "0",
@@ -49,22 +52,24 @@ def module_program(module: str, ldflags: str, name: str, say: Say) -> Path:
     return kept / name
 
 
-def recipe_programs(entry: BuildEntry, say: Say) -> dict[str, Path]:
+def recipe_programs(entry: BuildEntry, say: Say, stop: threading.Event) -> dict[str, Path]:
     """The entry's ``go_programs`` and ``go_files``, by name. Raises ImageUnavailableError."""
     own = RECIPES / entry.recipe / "go"
     inputs = [conda_forge.sha256_of(path) for path in sorted(own.rglob("*")) if path.is_file()]
     key = short_key([*inputs, str(entry.go_source), *entry.go_programs.values(), *entry.go_files])
     kept = conda_forge.cache_folder() / "go" / f"{entry.recipe}-{key}"
     if not kept.is_dir():
-        go = _fetched_go()
-        say(f"{entry.recipe}: compiling {' and '.join(entry.go_programs)}; minutes, once")
+        go, flags = _fetched_go(), ["-ldflags=-s -w", *[_UNOPTIMISED] * (not entry.go_optimised)]
+        if stop.is_set():
+            raise ImageUnavailableError("interrupted")
+        say(f"{entry.recipe}: compiling {' and '.join(entry.go_programs)}; a minute or more, once")
         with _becoming(kept) as folder, tempfile.TemporaryDirectory(dir=folder) as place:
             source = Path(place)
             if entry.go_source:
                 _copy(_downloaded(go, entry.go_source, source), source)
             _copy(own, source)
             for name, package in entry.go_programs.items():
-                _run(go, source, "build", "-ldflags=-s -w", "-o", str(folder / name), package)
+                _run(go, source, "build", *flags, "-o", str(folder / name), package)
             for file in entry.go_files:
                 shutil.copy(source / file, folder)
     return {path.name: path for path in kept.iterdir()}
@@ -116,10 +121,11 @@ def _fetched_go() -> Path:
         raise ImageUnavailableError("there is no Go toolchain on this machine (install Go, then ask for it again)")
     file, sha256 = _TOOLCHAINS[conda_forge.this_platform()]
     kept = conda_forge.cache_folder() / "programs" / Path(file).stem
-    if not kept.is_dir():
-        try:
-            with _becoming(kept) as folder:
-                conda_forge.unpack(conda_forge.download(file, sha256, folder.parent), folder)
-        except RigError as error:
-            raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
+    with _FETCHING:
+        if not kept.is_dir():
+            try:
+                with _becoming(kept) as folder:
+                    conda_forge.download_unpacked(file, sha256, folder)
+            except RigError as error:
+                raise ImageUnavailableError(error.what.rstrip("."), error.evidence) from error
     return kept / "go" / "bin" / "go"

@@ -55,8 +55,9 @@ class BuildEntry(_Strict):
     ``conda_files`` matches of them is added as ``prefix.tar``, to be unpacked in ``/opt/<software>``, unless ``put``
     names one program. ``series`` is the start of the version that the build gives, and ``newer`` marks the build of
     ``--server-versions newer``. ``go_programs`` (name → package) are built in the recipe's folder ``go``, which is laid
-    over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too. On the
-    processors in ``superseded_on``, the build is made only to open saved data.
+    over a copy of the module ``go_source`` if there is one; ``go_files`` of that module are added, too; without
+    ``go_optimised`` they compile sooner and run slower. On the processors in ``superseded_on``, the build is made only
+    to open saved data. ``released_as`` are images of earlier releases that do the same job.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
@@ -83,10 +84,12 @@ class BuildEntry(_Strict):
     series: tuple[int, ...] = ()
     newer: bool = False
     superseded_on: tuple[str, ...] = ()
+    released_as: tuple[Reference, ...] = ()
     go_module: GoModule | None = None
     go_source: GoModule | None = None
     go_programs: Mapping[Name, Annotated[str, StringConstraints(pattern=r"^[a-z.][A-Za-z0-9./_-]*$")]] = {}
     go_files: tuple[InnerPath, ...] = ()
+    go_optimised: bool = True
     go_ldflags: Annotated[str, StringConstraints(pattern=r"^-X [A-Za-z0-9./_-]+=[A-Za-z0-9.:_-]+$")] | None = None
     put: Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_-]*$")] | None = None
 

@@ -8,6 +8,7 @@
 # `tested` are the versions that sim's tests have run on; a report says so when a pulled image has another.
 # An edit of a build renames its image, so that image archives of earlier releases no longer have it: add one instead.
 # On the processors in `superseded_on`, the old build then runs only where its image is present or saved data needs it.
+# Where the old image does the same job, edit the build and list the old name in `released_as`.
 schema: 1
 
 # The base image of the local builds.
@@ -508,7 +509,23 @@ components:
           coredns=1.8.4=ha8f183a_0:
             coredns:
               x86_64: c14c6f4a6aeabacd6fd5e4c29fd0047b008a87aa81bab68f952d202e0ba04ea7
-        go_programs: {node-daemon: ., metrics-server: sigs.k8s.io/metrics-server/cmd/metrics-server}
+        go_programs: {node-daemon: .}
+        go_optimised: false  # it mostly waits, and the first `sim verify` waits for the compiler
+        released_as: [&node-with-metrics "sim/kubernetes-node:082cf58d3b501d29"]
+
+  # For autoscalers and `kubectl top`. `sim verify` applies no autoscaler, so its cluster goes without.
+  metrics-server:
+    software: metrics-server
+    version: [echo, 0.8.1]
+    optional: true
+    build:
+      - recipe: metrics-server
+        software: metrics-server
+        fidelity: same-software
+        from: its Go module
+        go_programs: {metrics-server: sigs.k8s.io/metrics-server/cmd/metrics-server}
+        released_as: [*node-with-metrics]
+
   # Controllers that the documentation names. Each takes minutes to build, so only `sim cluster up --with` and
   # `sim images ensure NAME` do that. Neither program prints its version.
   gatekeeper:

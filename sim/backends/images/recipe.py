@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import re
 import tarfile
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
@@ -33,7 +34,7 @@ def _below(place: Path) -> Iterator[Path]:
 def recipe_key(entry: BuildEntry, base_key: str) -> str:
     """A hash of every file's name and content, the lock entry and the base image's key."""
     # Without what only says when the build is chosen, so that the images of earlier releases keep their names.
-    recipe = entry.model_dump_json(exclude={"series", "newer", "superseded_on"}, exclude_defaults=True)
+    recipe = entry.model_dump_json(exclude={"series", "newer", "superseded_on", "released_as"}, exclude_defaults=True)
     lines = [f"base {base_key}", f"entry {recipe}"]
     for name, path in sorted(recipe_files(entry).items()):
         lines.append(f"file {name} {hashlib.sha256(path.read_bytes()).hexdigest()}")
@@ -42,6 +43,13 @@ def recipe_key(entry: BuildEntry, base_key: str) -> str:
 
 def short_key(lines: Iterable[str]) -> str:
     return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:_KEY_LENGTH]
+
+
+def steps_before_files(entry: BuildEntry) -> str:
+    """The start of the Dockerfile, if it runs something before it needs any file; else empty."""
+    text = (recipe_folder(entry.recipe) / "Dockerfile").read_text(encoding="utf-8")
+    start = re.split(r"^(?:COPY|ADD) ", text, maxsplit=1, flags=re.MULTILINE)[0]
+    return start if start != text and "\nRUN " in start else ""
 
 
 def context_tar(files: Mapping[str, Path], texts: Mapping[str, str] | None = None) -> IO[bytes]:

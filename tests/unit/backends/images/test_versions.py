@@ -6,9 +6,12 @@ import pytest
 
 from sim.backends.images.candidate import NEWER_ASKED, Candidate, candidates
 from sim.backends.images.lock import load_lock
+from sim.backends.images.recipe import steps_before_files
 from sim.backends.images.reference import version_in
+from sim.backends.images.resolution import find_present
 from sim.backends.images.saved import ways_to
 from sim.backends.images.server_versions import VARIABLE, chosen_versions
+from sim.backends.images.store import LABEL_VERSION, LocalImages
 from sim.errors import BadInput
 from sim.servers.mysql.store import ignored_flag
 from sim.topology.resolved_image import ResolvedImage
@@ -90,6 +93,24 @@ def test_builds_of_the_releases_keep_their_names() -> None:
     names = {way.name for component in _LOCK.servers for way in candidates(_LOCK, component)}
     assert {"sim/traefik:bbe5dbf450622b4e", "sim/vault:564bbb6e89f46e23", "sim/mysql:d598a735b9c7012d"} <= names
     assert {"sim/mysql:81ec300a28fcecf5", "sim/rabbitmq:baa398165258a9df", "sim/redis:356fbcee1898cdf4"} <= names
+
+
+@pytest.mark.parametrize("component", ["kubernetes-node", "metrics-server"])
+def test_node_image_of_an_earlier_release_runs_until_the_new_one_is_there(component: str) -> None:
+    old, ways = "sim/kubernetes-node:082cf58d3b501d29", candidates(_LOCK, component)
+    image = {"Id": "sha256:1", "Labels": {LABEL_VERSION: "1.34.3"}}
+    for present in ([old], [ways[0].name, old]):
+        found = find_present(ways, LocalImages(dict.fromkeys(present, image)), as_it_is=True)
+        assert found is not None
+        assert found.reference == present[0]
+    assert [way.name for way in ways if way.superseded] == [old]
+
+
+def test_packages_are_installed_before_a_recipe_has_its_files() -> None:
+    steps = {name: steps_before_files(_LOCK.components[name].build[0]) for name in ("kubernetes-node", "mysql")}
+    assert "apt-get install" in steps["kubernetes-node"]
+    assert "COPY" not in steps["kubernetes-node"]
+    assert steps["mysql"] == ""
 
 
 @pytest.mark.parametrize(

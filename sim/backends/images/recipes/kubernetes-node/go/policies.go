@@ -8,11 +8,10 @@ import (
 	"github.com/cloudnativelabs/kube-router/v2/pkg/healthcheck"
 	"github.com/cloudnativelabs/kube-router/v2/pkg/options"
 	"github.com/spf13/pflag"
+	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
-	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/tools/clientcmd"
 )
 
 // Each change of any pod rewrites all rules on every node. Without a pause, a platform's start does little else.
@@ -24,23 +23,18 @@ func enforcePolicies(arguments []string) {
 	config, flags := options.NewKubeRouterConfig(), pflag.NewFlagSet("policies", pflag.ExitOnError)
 	config.AddFlags(flags)
 	check(flags.Parse(arguments))
-	connection := must(clientcmd.BuildConfigFromFlags("", config.Kubeconfig))
-	connection.ContentType = "application/vnd.kubernetes.protobuf"
-	client := must(kubernetes.NewForConfig(connection))
-
-	factory, forever := informers.NewSharedInformerFactory(client, 0), make(chan struct{})
-	pods, namespaces := factory.Core().V1().Pods().Informer(), factory.Core().V1().Namespaces().Informer()
-	policies := oneWayInformer{factory.Networking().V1().NetworkPolicies().Informer()}
-	factory.Start(forever)
-	factory.WaitForCacheSync(forever)
+	client := must(kubernetes.New(config.Kubeconfig))
+	pods := cache.Listed[core.Pod](client, "/api/v1/pods")
+	namespaces := cache.Listed[core.Namespace](client, "/api/v1/namespaces")
+	policies := cache.Listed[networking.NetworkPolicy](client, "/apis/networking.k8s.io/v1/networkpolicies")
 
 	iptables, ipsets, err := netpol.NewIPTablesHandlers(config)
 	check(err)
 	controller := must(netpol.NewNetworkPolicyController(
-		client, config, pods, policies, namespaces, &sync.Mutex{}, iptables, ipsets))
-	must(pods.AddEventHandler(controller.PodEventHandler))
-	must(namespaces.AddEventHandler(controller.NamespaceEventHandler))
-	must(policies.AddEventHandler(controller.NetworkPolicyEventHandler))
+		client, config, pods, oneWayInformer{policies}, namespaces, &sync.Mutex{}, iptables, ipsets))
+	go pods.Follow(controller.PodEventHandler, controller.RequestFullSync)
+	go namespaces.Follow(controller.NamespaceEventHandler, controller.RequestFullSync)
+	go policies.Follow(controller.NetworkPolicyEventHandler, controller.RequestFullSync)
 
 	// A sync begins once its heartbeat has been received.
 	heartbeats, running := make(chan *healthcheck.ControllerHeartbeat), &sync.WaitGroup{}
@@ -50,7 +44,7 @@ func enforcePolicies(arguments []string) {
 		}
 	}()
 	running.Add(1)
-	controller.Run(heartbeats, forever, running)
+	controller.Run(heartbeats, make(chan struct{}), running)
 }
 
 // oneWayInformer shows a policy for both directions as two. kube-router gives such a policy one chain, in which the
