@@ -43,6 +43,12 @@ class Cluster:
     """Empty for an API server alone, and for a cluster whose nodes were stand-ins; see :mod:`.nodes.migration`."""
     pulls_newer: bool = False
     """False for a cluster that was made when the newer versions were always built."""
+    metrics_image: str | None = None
+    """Empty for a cluster without metrics-server. None for one that was made when the nodes' image had it."""
+
+    @property
+    def has_metrics(self) -> bool:
+        return self.metrics_image != ""
 
     def address(self, host: int) -> str:
         return str(ipaddress.ip_network(self.subnet)[host])

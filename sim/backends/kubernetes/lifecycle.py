@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import random
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -26,7 +27,10 @@ from sim.backends.kubernetes.control_plane.certificates import write_credentials
 from sim.backends.kubernetes.control_plane.containers import ControlPlane
 from sim.backends.kubernetes.control_plane.prerequisites import (
     COMPONENT,
+    METRICS_COMPONENT,
     NODE_COMPONENT,
+    WITH_METRICS,
+    WITHOUT_METRICS,
     cluster_images,
     free_api_port,
     require_local_engine,
@@ -35,7 +39,7 @@ from sim.backends.kubernetes.control_plane.programs import API_SERVER, CONTROLLE
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.migration import finish_migration, is_migrating, migrate
 from sim.backends.kubernetes.nodes.power import is_off
-from sim.backends.kubernetes.nodes.readiness import cluster_unready, not_back, ready_at
+from sim.backends.kubernetes.nodes.readiness import cluster_unready, metrics_unready, not_back, ready_at
 from sim.backends.kubernetes.readiness import api_unready
 from sim.backends.kubernetes.resources import NODES
 from sim.backends.kubernetes.running import RunningCluster
@@ -65,6 +69,8 @@ class ClusterSpec:
     topology: str
     nodes: int = 3
     zones: tuple[str, ...] = ("a", "b", "c")
+    metrics: bool = True
+    """Whether it has metrics-server, which autoscalers and ``kubectl top`` need."""
 
     @property
     def node_zones(self) -> dict[str, str]:
@@ -80,7 +86,7 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
     with _engine_errors(spec.name):
         require_local_engine(client)
         warn_of_limits(progress)
-        images = cluster_images(client, progress)
+        images = cluster_images(client, progress, WITH_METRICS if spec.metrics else WITHOUT_METRICS)
         _reclaim(client, spec.name)
     with watched_ownership(spec.name) as watchdog:
         if cluster_state.is_kept(spec.name) or spec.name in state.remembered():
@@ -91,9 +97,8 @@ def start_cluster(client: docker.DockerClient, spec: ClusterSpec, progress: Prog
             with _engine_errors(spec.name):
                 cluster = _create(client, spec, images)
                 ControlPlane(client, cluster).create()
-                Nodes(client, cluster).create()
                 running = RunningCluster(cluster, KubernetesApi(cluster.context))
-                _start(client, running, progress)
+                _start(client, running, progress, is_new=True)
             yield running
         finally:
             if running is not None and running.keep:
@@ -167,6 +172,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
             server_versions=chosen_versions(),
             pulls_newer=True,
             node_image=images[NODE_COMPONENT].reference,
+            metrics_image=images[METRICS_COMPONENT].reference if spec.metrics else "",
         )
         try:
             create_pod_network(client, cluster.network, subnet, cluster.labels())
@@ -180,7 +186,7 @@ def _create(client: docker.DockerClient, spec: ClusterSpec, images: Mapping[str,
     raise AssertionError("unreachable: the last attempt returns or raises")
 
 
-def _start(client: docker.DockerClient, running: RunningCluster, progress: Progress) -> None:
+def _start(client: docker.DockerClient, running: RunningCluster, progress: Progress, *, is_new: bool = False) -> None:
     cluster, plane = running.cluster, ControlPlane(client, running.cluster)
     progress("starting etcd and the API server")
     plane.start((ETCD, API_SERVER))
@@ -190,6 +196,8 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     agent = spawn_agent(cluster) if cluster_state.agent_pid(cluster.id) is None else None
     clock = SystemClock()
     checked_s, nodes, powered = clock.now_s(), Nodes(client, cluster), list[str]()
+    if is_new:
+        nodes.create()  # the API server takes seconds
 
     def unless_exited(missing: str | None, programs: tuple[str, ...]) -> str | None:
         nonlocal checked_s
@@ -209,12 +217,18 @@ def _start(client: docker.DockerClient, running: RunningCluster, progress: Progr
     returning = {
         node: at for node, at in ready_at(running.api).items() if node in powered and states[node] != "running"
     }
-    nodes.start(powered)
-    # A kubelet begins as not ready, and the controller manager would evict its pods, with their emptyDirs.
-    _wait(cluster, lambda: unless_exited(not_back(running.api, returning), (ETCD, API_SERVER)))
-    plane.start(CONTROLLERS)
+    with ThreadPoolExecutor(1) as beside:
+        started = beside.submit(nodes.start, powered)
+        if returning:
+            # A kubelet begins as not ready, and the controller manager would evict its pods, with their emptyDirs.
+            started.result()
+            _wait(cluster, lambda: unless_exited(not_back(running.api, returning), (ETCD, API_SERVER)))
+        plane.start(CONTROLLERS)
+        started.result()
     _wait(cluster, lambda: unless_exited(agent_unready(cluster), CONTROLLERS))
     _wait(cluster, lambda: unless_exited(cluster_unready(running.api, cluster.nodes), CONTROLLERS))
+    if cluster.has_metrics:
+        _wait(cluster, lambda: unless_exited(metrics_unready(running.api), CONTROLLERS))
 
 
 def _wait(cluster: Cluster, missing: Callable[[], str | None]) -> None:

@@ -39,14 +39,15 @@ def own_cluster(
 ) -> Iterator[OwnCluster]:
     """``topology`` is the topology file's text. If this process is killed, the watchdog removes a new cluster.
 
-    ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it.
+    ``reuse`` takes the one that was kept for the same ``purpose``, if there is one, and keeps it. It has no
+    metrics-server: a verification applies no autoscaler.
     """
     require_supported_machine()
     client = connect()
     with ExitStack() as held:
         running = _kept(client, purpose, progress, held) if reuse else None
         if running is None:
-            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology)
+            spec = ClusterSpec(f"verify-{secrets.token_hex(3)}", topology, metrics=False)
             running = held.enter_context(start_cluster(client, spec, progress))
         running.api.apply(NAMESPACES, {"metadata": {"name": _HOME}})
         folder, cluster = running.cluster.folder, OwnCluster(client, running, progress, stays=keep or running.keep)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from sim.checks.verify.accounts import account_results
@@ -18,6 +19,7 @@ from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
 from sim.result import Origin, Result, Step
+from sim.run.verify.as_documented import as_documented
 from sim.run.verify.context import Verification
 
 _REASONS = 3
@@ -105,11 +107,15 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, live: bool
     The others get an API server alone. Raises SimError.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
+    from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS, has_images  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415
     from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
     from sim.run.verify.cluster import drilled_cluster  # noqa: PLC0415
 
     if live and context.manifests.read:
+        if Step.DOCUMENTED in context.steps and context.topology and not has_images(WITHOUT_METRICS):
+            with suppress(SimError):  # step 2 reports it in its turn
+                context.found(Step.DOCUMENTED, as_documented(context))  # the cluster's images take minutes
         api = context.once(drilled_cluster).api
         context.say("asking the API server about every object")
         answers[context.units[0].name] = dry_run(api, context.manifests)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 
 from sim.backends.kubernetes.api import Context, KubernetesApi
+from sim.backends.kubernetes.control_plane.prerequisites import require_supported_machine
 from sim.backends.kubernetes.drilled import DrilledCluster
 from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
 from sim.backends.kubernetes.own_cluster import own_cluster
@@ -13,6 +14,7 @@ from sim.backends.kubernetes.shared.cluster import shared_cluster
 from sim.backends.preparing import read_topology_file
 from sim.run.verify.context import Verification
 from sim.run.verify.live.confining import namespaces_for
+from sim.run.verify.live.supplying import images_under_way
 
 
 def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
@@ -22,5 +24,7 @@ def drilled_cluster(context: Verification) -> AbstractContextManager[DrilledClus
     if site := context.options.deploy:
         existing = map(name_of, KubernetesApi(Context(site.context)).items(NAMESPACES))
         return ephemeral_cluster(site, namespaces_for(context.inventory, set(existing)), context.say)
+    require_supported_machine()
+    context.once(images_under_way)
     topology, options = read_topology_file(None, context.say).text, context.options
     return own_cluster(topology, context.say, keep=options.keep, purpose=options.purpose, reuse=options.reuse)

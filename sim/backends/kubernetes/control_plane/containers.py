@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -21,8 +21,9 @@ from sim.backends.kubernetes.control_plane.programs import (
     PROGRAMS,
     address_of,
     command,
+    of_cluster,
 )
-from sim.backends.kubernetes.control_plane.settings import SYSTEM_CPU_SHARES
+from sim.backends.kubernetes.control_plane.settings import GO_ENVIRONMENT, SYSTEM_CPU_SHARES
 from sim.errors import RigError
 from sim.topology.plan.model import LOOPBACK
 
@@ -46,18 +47,18 @@ class ControlPlane:
     def create(self, programs: Sequence[str] = PROGRAMS) -> None:
         self._client.volumes.create(self._volume, labels=self._cluster.labels())
         with ThreadPoolExecutor(len(PROGRAMS)) as pool:
-            list(pool.map(self._create, programs))
+            list(pool.map(self._create, of_cluster(self._cluster, programs)))
 
-    def start(self, programs: Iterable[str]) -> None:
+    def start(self, programs: Sequence[str]) -> None:
         """In this order. No error for one that runs already."""
-        for program in programs:
+        for program in of_cluster(self._cluster, programs):
             self._client.api.start(self.container(program))
 
     def states(self) -> dict[str, str]:
         """Program → running, exited, …, or missing."""
         wanted = {"label": [f"{labels.STACK}={self._cluster.id}", f"{labels.ROLE}={_ROLE}"]}
         found = {c["Labels"][labels.SERVER]: c["State"] for c in self._client.api.containers(all=True, filters=wanted)}
-        return {program: found.get(program, "missing") for program in PROGRAMS}
+        return {program: found.get(program, "missing") for program in of_cluster(self._cluster)}
 
     def require_not_exited(self, programs: Sequence[str]) -> None:
         """Raises RigError with the end of the program's log."""
@@ -92,11 +93,12 @@ class ControlPlane:
             if program == API_SERVER:
                 placement["ports"] = {f"{INNER_API_PORT}/tcp": (LOOPBACK, cluster.api_port)}
         self._client.containers.create(
-            cluster.node_image if program == METRICS_SERVER else cluster.control_plane_image,
+            (cluster.metrics_image or cluster.node_image) if program == METRICS_SERVER else cluster.control_plane_image,
             command(program, cluster),
             name=self.container(program),
             labels=self._cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: program},
             user=f"{os.getuid()}:{os.getgid()}",  # the only one who can read the keys
+            environment=GO_ENVIRONMENT,
             userns_mode="host",
             restart_policy=_RESTART_POLICY,
             cpu_shares=SYSTEM_CPU_SHARES,

@@ -21,8 +21,10 @@ from sim.topology.resolved_image import ResolvedImage
 if TYPE_CHECKING:
     import docker
 
-COMPONENT, NODE_COMPONENT = "kubernetes", "kubernetes-node"
-_COMPONENTS = (COMPONENT, NODE_COMPONENT, "pause", "network-tools")
+COMPONENT, NODE_COMPONENT, METRICS_COMPONENT = "kubernetes", "kubernetes-node", "metrics-server"
+WITHOUT_METRICS = (NODE_COMPONENT, COMPONENT, "network-tools", "pause")
+"""The slowest build first."""
+WITH_METRICS = (METRICS_COMPONENT, *WITHOUT_METRICS)
 # Below the ports that the kernel gives to outgoing connections, one of which could take it before the API server does.
 _API_PORTS = range(20_000, 30_000)
 _PORT_ATTEMPTS = 100
@@ -75,18 +77,24 @@ def _why_not_local(client: docker.DockerClient) -> str:
     return ""
 
 
+def has_images(components: Sequence[str]) -> bool:
+    """Raises RigError without an engine."""
+    return len(resolve_present(components)) == len(components)
+
+
 def cluster_images(
-    client: docker.DockerClient, say: Callable[[str], None], components: Sequence[str] = _COMPONENTS
+    client: docker.DockerClient, say: Callable[[str], None], components: Sequence[str] = WITH_METRICS
 ) -> Mapping[str, ResolvedImage]:
     """By component; built when missing. Raises RigError."""
     present = resolve_present(components, client=client)
-    if len(present) == len(components):
+    missing = [each for each in components if each not in present]
+    if not missing:
         return present
     cache_folder().mkdir(parents=True, exist_ok=True)
     # Of two clusters that start at once, the second waits and finds the image.
     with (cache_folder() / f"{COMPONENT}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        return ensure_images(components, say=say, client=client)
+        return {**present, **ensure_images(missing, say=say, client=client)}
 
 
 def free_api_port() -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from sim.backends.kubernetes.cluster import API_HOST, CLUSTER_DOMAIN, INNER_API_PORT, SERVICE_SUBNET, Cluster
 from sim.backends.kubernetes.control_plane import settings
@@ -21,6 +21,11 @@ ETCD_PATH = "/etcd"
 
 # etcd wants "host:port" even of a Unix socket, and takes that as the file's name.
 _CLIENT_SOCKET, _PEER_SOCKET = "client:0", "peer:0"
+
+
+def of_cluster(cluster: Cluster, programs: Sequence[str] = PROGRAMS) -> tuple[str, ...]:
+    """Those of the programs that it has."""
+    return tuple(each for each in programs if each != METRICS_SERVER or cluster.has_metrics)
 
 
 def address_of(program: str, cluster: Cluster) -> str:

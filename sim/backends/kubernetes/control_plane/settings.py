@@ -30,3 +30,6 @@ DEFAULT_TOLERATION_S = 5
 
 SYSTEM_CPU_SHARES = 16 * 1024
 """For the control plane, which a real cluster gives CPU of its own. A node has 1024."""
+
+GO_ENVIRONMENT = {"GOGC": "300"}
+"""For Kubernetes' programs, not the pods: they collect garbage less often, and leave that CPU time to the pods."""

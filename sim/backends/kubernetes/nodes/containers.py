@@ -15,6 +15,7 @@ from sim.backends.containers.log_excerpt import log_excerpt
 from sim.backends.containers.ulimits import ulimits
 from sim.backends.kubernetes.cluster import MACHINE_HOST, SERVICE_SUBNET, Cluster
 from sim.backends.kubernetes.control_plane.certificates import node_credentials, write_private
+from sim.backends.kubernetes.control_plane.settings import GO_ENVIRONMENT
 from sim.backends.kubernetes.nodes import configuration
 from sim.backends.kubernetes.nodes.registry import socket_folder
 from sim.errors import RigError
@@ -94,6 +95,7 @@ class Nodes:
             hostname=node,
             labels=cluster.labels() | {labels.ROLE: _ROLE, labels.SERVER: node},
             environment={
+                **GO_ENVIRONMENT,
                 "ADDRESS": cluster.node_address(node),
                 "MACHINE": cluster.address(MACHINE_HOST),
                 "SERVICES": SERVICE_SUBNET,

@@ -15,10 +15,10 @@ from sim.backends.images.layers import exported
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.documented_images import resolve_documented
-from sim.backends.kubernetes.drilled import STAND_IN
+from sim.backends.kubernetes.drilled import STAND_IN, is_stand_in
 from sim.backends.kubernetes.nodes.configuration import PAUSE
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
-from sim.topology.load import parse_topology
+from sim.topology.load import load_topology, parse_topology
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
@@ -31,6 +31,13 @@ class NodeImage:
 
     manifest: str
     replacement: ResolvedImage | None = None
+
+
+def prepare_for_nodes(client: docker.DockerClient, reference: str, say: Callable[[str], None]) -> None:
+    """Does the slow part of :meth:`NodeImages.find` for a new cluster, before that is there. Raises RigError."""
+    known = None if is_stand_in(reference) else resolve_documented(client, load_topology(), reference, say)
+    if found := _id(client, known.reference if known else reference):
+        exported(client, found)
 
 
 class NodeImages:
@@ -51,7 +58,7 @@ class NodeImages:
             return self._local(self._cluster.pause_image)
         with self._resolving.setdefault(name, threading.Lock()):
             known = self._resolved.get(name)
-            if name not in self._resolved or (known and self._id(known.reference) is None):
+            if name not in self._resolved or (known and _id(self._client, known.reference) is None):
                 known = resolve_documented(self._client, self._topology, reference, self._say, self._cluster)
                 self._resolved[name] = known
         if known:
@@ -59,13 +66,14 @@ class NodeImages:
         return self._local(reference) or (self._local(self._cluster.tools_image) if name == PYTHON_IMAGE else None)
 
     def _local(self, reference: str, replacement: ResolvedImage | None = None) -> NodeImage | None:
-        found = self._id(reference)
+        found = _id(self._client, reference)
         return NodeImage(exported(self._client, found), replacement) if found else None
 
-    def _id(self, reference: str) -> str | None:
-        try:
-            return str(self._client.api.inspect_image(reference)["Id"])
-        except APIError:  # also a reference that is none
-            return None
-        except (DockerException, RequestException) as error:
-            raise no_answer(error) from error
+
+def _id(client: docker.DockerClient, reference: str) -> str | None:
+    try:
+        return str(client.api.inspect_image(reference)["Id"])
+    except APIError:  # also a reference that is none
+        return None
+    except (DockerException, RequestException) as error:
+        raise no_answer(error) from error

@@ -20,7 +20,7 @@ from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.cluster import Cluster, save_cluster
 from sim.backends.kubernetes.control_plane.certificates import METRICS_NAMESPACE, write_credentials
 from sim.backends.kubernetes.control_plane.containers import ControlPlane
-from sim.backends.kubernetes.control_plane.prerequisites import NODE_COMPONENT, cluster_images
+from sim.backends.kubernetes.control_plane.prerequisites import METRICS_COMPONENT, NODE_COMPONENT, cluster_images
 from sim.backends.kubernetes.nodes.admission import needs_admission
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.system_objects import DNS_SERVICE, DRIVER, METRICS_API
@@ -52,7 +52,9 @@ def migrate(client: docker.DockerClient, old: Cluster, say: Callable[[str], None
     """Returns the cluster with all its containers created, and none started. Raises the engine's errors."""
     images = cluster_images(client, say)
     say(f"cluster {old.id} gets real nodes; its pods start again with their data")
-    cluster = replace(old, node_image=images[NODE_COMPONENT].reference)
+    cluster = replace(
+        old, node_image=images[NODE_COMPONENT].reference, metrics_image=images[METRICS_COMPONENT].reference
+    )
     own = {"label": f"{labels.STACK}={cluster.id}"}
     cluster_state.stop_agent(cluster.id)
     containers = client.api.containers(all=True, filters=own)

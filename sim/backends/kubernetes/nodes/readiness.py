@@ -17,7 +17,7 @@ _NOT_USABLE = frozenset({"node.kubernetes.io/not-ready", "node.kubernetes.io/unr
 
 
 def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
-    """What is missing until a pod can be created, is scheduled, finds names, and has metrics."""
+    """What is missing until a pod can be created, is scheduled, and finds names."""
     found = {name_of(node): node for node in api.items(NODES)}
     powered = [name for name in nodes if not is_off(found.get(name))]
     if waiting := [name for name in powered if name not in found or not _usable(found[name])]:
@@ -27,9 +27,12 @@ def cluster_unready(api: KubernetesApi, nodes: Iterable[str]) -> str | None:
     serving = {name_of(pod) for pod in api.items(PODS, DNS_POD.namespace) if has_condition(pod, "Ready")}
     if waiting := [name for name in powered if f"coredns-{name}" not in serving]:
         return f"no DNS on {', '.join(waiting)}"
-    if not has_condition(api.get(API_SERVICES, "", METRICS_API) or {}, "Available"):
-        return "metrics-server does not answer"
     return _stand_in_unready(api)
+
+
+def metrics_unready(api: KubernetesApi) -> str | None:
+    answers = has_condition(api.get(API_SERVICES, "", METRICS_API) or {}, "Available")
+    return None if answers else "metrics-server does not answer"
 
 
 def ready_at(api: KubernetesApi) -> dict[str, str]:

@@ -34,7 +34,7 @@ def system_objects(cluster: Cluster, authority_pem: bytes) -> list[Object]:
         *_reader(DNS_USER, ["", "discovery.k8s.io"], ["services", "namespaces", "pods", "endpoints", "endpointslices"]),
         _object("v1", "Service", DNS_SERVICE, DNS_POD.namespace, spec=dns),
         _object("storage.k8s.io/v1", "CSIDriver", DRIVER, spec={"attachRequired": False, "fsGroupPolicy": "File"}),
-        *_metrics_api(cluster, authority_pem),
+        *(_metrics_api(cluster, authority_pem) if cluster.has_metrics else ()),
         *admission_policies(),
     ]
 

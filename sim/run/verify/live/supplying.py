@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
+from typing import TypeVar
 
 from sim.backends.containers.engine import connect
+from sim.backends.images.building import new_stop, stop_builds
 from sim.backends.images.own_build import build_image
 from sim.backends.images.registry import Registries
 from sim.backends.images.registry_errors import IS_ABSENT
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.kubernetes.documented_images import absent_images
 from sim.backends.kubernetes.drilled import DrilledCluster
+from sim.backends.kubernetes.nodes.images import prepare_for_nodes
 from sim.backends.kubernetes.resources import NODES
 from sim.checks.verify.live import operations as ops
 from sim.history import Outcome
@@ -24,7 +29,9 @@ from sim.run.verify.live.adapting import Supply
 from sim.run.verify.live.recording import Recorder
 from sim.servers.container import parse_image
 
+T = TypeVar("T")
 _AT_ONCE = 4
+_NAMED = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +45,47 @@ class _Obtained:
     build_failed: bool = False
 
 
+@contextmanager
+def images_under_way(context: Verification) -> Iterator[Future[Mapping[str, _Obtained]]]:
+    """For ``context.once``: gets the workloads' images in the background, while sim's own cluster is made."""
+    references = list(images_of(context.inventory, context.options.images))
+
+    def prepare() -> Mapping[str, _Obtained]:
+        obtained = _obtain(context, references)
+        if not context.options.reuse:  # a kept cluster has its own server versions
+            running = [obtained[each].built or each for each in references]
+            _side_by_side(partial(prepare_for_nodes, connect(), say=context.say), running)
+        return obtained
+
+    pool = ThreadPoolExecutor(1, thread_name_prefix="images")
+    under_way = pool.submit(prepare)
+    try:
+        yield under_way
+    finally:
+        pool.shutdown(wait=False)
+        if not under_way.done():
+            stop_builds()
+
+
+def _obtain(context: Verification, references: Collection[str]) -> Mapping[str, _Obtained]:
+    if not references:
+        return {}
+    registries = Registries(connect(), context.say, stop=new_stop())
+    obtained = _Obtaining(registries, context.options.obtaining, context.say).all(references)
+    return {each: obtained.get(each, _Obtained()) for each in references}
+
+
+def _side_by_side(work: Callable[[str], T], references: Iterable[str]) -> list[T]:
+    pool = ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="image")
+    try:
+        return list(pool.map(work, references))
+    except KeyboardInterrupt:
+        stop_builds()
+        raise
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+
+
 def supply_for(
     context: Verification, cluster: DrilledCluster, inventory: Inventory, recorder: Recorder | None = None
 ) -> Supply:
@@ -48,13 +96,15 @@ def supply_for(
         named = {image: cluster.image_for(image) for image in users}
         why_not = dict.fromkeys(users, "the stand-in was asked for")
         return Supply(named, options.images, labels, why_not, options.deploy.storage_class)
-    obtained = _Obtaining(Registries(connect(), context.say), options.obtaining, context.say).all(users)
+    context.say(f"getting the images: {', '.join(users)}" if len(users) <= _NAMED else f"getting {len(users)} images")
+    early = context.once(images_under_way).result() if recorder else {}
+    late = _obtain(context, [each for each in users if each not in early])
+    obtained = {image: early.get(image) or late[image] for image in users}
     built = {image: each.built for image, each in obtained.items() if each.built}
-    images = {}
+    running = [built.get(image, image) for image in users]
+    images = dict(zip(running, _side_by_side(cluster.image_for, running), strict=True))
     for image, workloads in users.items():
-        context.say(f"looking for the image {image}")
-        provided = images[built.get(image, image)] = cluster.image_for(built.get(image, image))
-        found = obtained.get(image, _Obtained())
+        provided, found = images[built.get(image, image)], obtained[image]
         why = found.why_not if provided is None or found.build_failed else provided.reason
         if recorder and ((found.why_not and provided is None) or found.build_failed or IS_ABSENT.search(why)):
             for workload in workloads:

@@ -22,6 +22,7 @@ from sim.backends.kubernetes.control_plane import prerequisites, programs, setti
 from sim.backends.kubernetes.control_plane.certificates import write_credentials
 from sim.backends.kubernetes.lifecycle import ClusterSpec
 from sim.backends.kubernetes.nodes.configuration import kubelet
+from sim.backends.kubernetes.nodes.system_objects import system_objects
 from sim.cli.app import cli
 from sim.errors import BadInput, RigError
 from sim.support.pipes import child_environment
@@ -152,6 +153,14 @@ def test_an_api_server_on_the_machines_network_listens_on_loopback_and_etcd_on_n
     flags = {name: dict(f[2:].split("=", 1) for f in programs.command(name, alone)[1:]) for name in programs.PROGRAMS}
     assert {value.partition(":")[0] for name, value in flags["etcd"].items() if name.endswith("-urls")} == {"unix"}
     assert flags["kube-apiserver"]["bind-address"] == "127.0.0.1"
+
+
+@pytest.mark.parametrize(("image", "expected"), [("sim/metrics-server:1", True), (None, True), ("", False)])
+def test_metrics_api_is_registered_only_where_it_is_served(image: str | None, *, expected: bool) -> None:
+    """While it is away, no namespace can be deleted. A cluster of an earlier release names no image, and has it."""
+    cluster = replace(_saved("one"), metrics_image=image)
+    assert ("metrics-server" in programs.of_cluster(cluster)) == expected
+    assert any(each["kind"] == "APIService" for each in system_objects(cluster, b"")) == expected
 
 
 def test_node_outlasts_a_stall_of_15_s_and_loses_its_pods_within_half_a_minute() -> None:
