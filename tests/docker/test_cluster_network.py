@@ -139,6 +139,20 @@ def test_policies_drop_what_they_deny_until_they_are_removed(pods: _Namespace) -
     pods.running.api.delete(NETWORK_POLICIES, _NAMESPACE, "both")
 
 
+def test_policies_follow_the_labels_of_a_namespace(pods: _Namespace) -> None:
+    api = pods.running.api
+    pods.start_pod("visitor", f"{_BUSYBOX} sleep 3600")
+    trusted = [{"from": [{"namespaceSelector": {"matchLabels": {"trusted": "yes"}}}]}]
+    pods.apply(NETWORK_POLICIES, "trusted", podSelector={"matchLabels": {"app": "server"}}, ingress=trusted)
+    try:
+        pods.wait_for_policies()
+        assert "timed out" in pods.fetch("visitor", "web", _CLOSED_S)
+        api.patch(NAMESPACES, "", _NAMESPACE, {"metadata": {"labels": {"trusted": "yes"}}})
+        pods.wait_for("visitor", "web")
+    finally:
+        api.delete(NETWORK_POLICIES, _NAMESPACE, "trusted")
+
+
 def test_a_pods_network_is_entered_through_a_container_for_a_user_who_is_not_root(pods: _Namespace) -> None:
     namespaces = NodePods(pods.engine, pods.running.cluster).namespaces(lambda name: pods.get(PODS, name))
     code, addresses = namespaces.start_container("server", ("ip", "-4", "address"))
