@@ -14,8 +14,10 @@ ADDRESSES = "/var/lib/cni"
 PODS_GROUP = "pods"
 PAUSE = "sim/pause:latest"
 _REGISTRY = f"http://{LOOPBACK}:5000"
-# Without the table containerd would ignore the file, and ask the registry in the image's name.
-REGISTRIES = f'server = "{_REGISTRY}"\n[host."{_REGISTRY}"]\n'
+NODE_HEADER = "X-Sim-Node"
+IMAGES = "/var/lib/containerd"
+ALL_IMAGES = "/var/lib/images-of"
+"""Has each node's ``IMAGES`` under its name, read-only; see :mod:`.shared_layers`."""
 # It has no upstream: every other name is known not to exist, at once.
 COREFILE = f"""\
 {CLUSTER_DOMAIN} in-addr.arpa {{
@@ -32,6 +34,12 @@ COREFILE = f"""\
   }}
 }}
 """
+
+
+def registries(node: str) -> str:
+    """Without the host's table containerd would ignore the file, and ask the registry in the image's name."""
+    host = f'host."{_REGISTRY}"'
+    return f'server = "{_REGISTRY}"\n[{host}]\n[{host}.header]\n{NODE_HEADER} = "{node}"\n'
 
 
 def kubelet() -> Object:

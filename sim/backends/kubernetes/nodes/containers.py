@@ -81,7 +81,7 @@ class Nodes:
         files = node_credentials(cluster, node) | {
             "kubelet.yaml": yaml.safe_dump(configuration.kubelet()).encode(),
             "cni/pods.conflist": json.dumps(configuration.pod_network(cluster)).encode(),
-            "registries/_default/hosts.toml": configuration.REGISTRIES.encode(),
+            "registries/_default/hosts.toml": configuration.registries(node).encode(),
             "Corefile": configuration.COREFILE.encode(),
             "pods/coredns.yaml": yaml.safe_dump(configuration.dns_pod()).encode(),
         }
@@ -108,7 +108,11 @@ class Nodes:
             mounts=[
                 Mount(configuration.FOLDER, str(folder), type="bind", read_only=True),
                 Mount("/registry", str(socket_folder(cluster)), type="bind", read_only=True),
-                Mount("/var/lib/containerd", self.volume(f"{node}-images")),
+                Mount(configuration.IMAGES, self.volume(f"{node}-images")),
+                *(
+                    Mount(f"{configuration.ALL_IMAGES}/{each}", self.volume(f"{each}-images"), read_only=True)
+                    for each in cluster.nodes
+                ),
                 Mount(KUBELET_FOLDER, self.volume(f"{node}-kubelet")),
                 Mount(configuration.ADDRESSES, self.volume("addresses")),
                 Mount(DISKS, self.volume("disks")),

@@ -8,8 +8,10 @@ from sim.backends.images.reference import short_reference
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.drilled import STAND_IN
 from sim.backends.kubernetes.events import Events
+from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.nodes.images import NodeImages
 from sim.backends.kubernetes.nodes.registry import DIGEST_TAG, socket_folder, start_registry
+from sim.backends.kubernetes.nodes.shared_layers import SharedLayers
 from sim.backends.kubernetes.resources import PODS, Object
 from sim.errors import SimError
 
@@ -38,7 +40,8 @@ def serve_pulls(context: AgentContext, events: Events) -> None:
             tell(reference, "Normal", "ImageReplaced", about.removesuffix("; "))
         return found.manifest if found else None
 
-    start_registry(socket_folder(context.cluster), manifest_of)
+    layers = SharedLayers(Nodes(context.engine, context.cluster).run, context.cluster.nodes)
+    start_registry(socket_folder(context.cluster), manifest_of, layers.before_pull)
 
 
 def _images_of(pod: Object) -> set[str]:

@@ -20,10 +20,13 @@ from urllib.parse import parse_qs, urlsplit
 
 from sim.backends.images.layers import MANIFEST_TYPE, blob_path
 from sim.backends.kubernetes.cluster import Cluster
+from sim.backends.kubernetes.nodes.configuration import NODE_HEADER
 from sim.errors import SimError
 
 Manifest = Callable[[str], str | None]
 """An image's reference → the digest of its manifest; None for an image that cannot be had."""
+BeforePull = Callable[[str, str], None]
+"""Gets the name of the node that asks, and that digest."""
 
 DIGEST_TAG = "sha256-"
 """A tag that stands for a digest; see :mod:`.admission`."""
@@ -35,9 +38,12 @@ def socket_folder(cluster: Cluster) -> Path:
     return cluster.folder / "registry"
 
 
-def start_registry(folder: Path, manifest_of: Manifest) -> ThreadingUnixStreamServer:
+def start_registry(
+    folder: Path, manifest_of: Manifest, before_pull: BeforePull = lambda _node, _manifest: None
+) -> ThreadingUnixStreamServer:
     class Handler(_Handler):
         find = staticmethod(manifest_of)
+        announce = staticmethod(before_pull)
 
     (folder / "socket").unlink(missing_ok=True)
     opened = os.open(folder, os.O_RDONLY)
@@ -62,6 +68,7 @@ class _Server(ThreadingUnixStreamServer):
 class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     find: Manifest
+    announce: BeforePull
 
     def do_HEAD(self) -> None:
         self._answer()
@@ -97,7 +104,10 @@ class _Handler(BaseHTTPRequestHandler):
         if asked is None or ":" in asked["name"]:
             return asked and asked["name"]
         registry = parse_qs(url.query).get("ns", [""])[0]  # containerd tells a mirror whom it would have asked
-        return self.find(reference_of(registry, asked["repository"], asked["name"]))
+        manifest = self.find(reference_of(registry, asked["repository"], asked["name"]))
+        if manifest:
+            self.announce(self.headers.get(NODE_HEADER, ""), manifest)
+        return manifest
 
     def log_message(self, *_arguments: Any) -> None:
         """Each start of a container asks."""
