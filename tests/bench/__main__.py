@@ -11,6 +11,7 @@ from tests.bench import (
     auditing,
     backing_up,
     between_tests,
+    blank,
     causes,
     compare,
     drilling,
@@ -71,7 +72,7 @@ def main() -> None:
     alone.add_argument(
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
-    parser.add_argument("--work", choices=release.WORKS, default="main-job", help="what --against compares")
+    parser.add_argument("--work", choices=(*release.WORKS, "blank"), default="main-job", help="what --against compares")
     parser.add_argument("--tree", nargs=3, metavar=("FOLDER", "ARGUMENTS", "PATCH"), help="for --work verify")
     options = parser.parse_args()
     if bool(options.tree) != (options.work == "verify"):
@@ -79,6 +80,9 @@ def main() -> None:
     if options.against:
         if not release.is_commit(options.against):
             parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
+        if options.work == "blank":
+            blank.measure(options.against, options.reports)
+            return
         folder, arguments, patch = options.tree or ("", "", "")
         tree = release.Tree(Path(folder), shlex.split(arguments), Path(patch)) if options.tree else None
         release.measure(options.against, options.work, tree, options.pairs, options.reports)

@@ -10,6 +10,7 @@ import pytest
 import requests
 
 from sim.backends.containers.engine import connect
+from sim.backends.kubernetes.nodes.configuration import ALL_IMAGES, IMAGES
 from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
 from sim.backends.kubernetes.nodes.pods import NodePods
 from sim.backends.kubernetes.nodes.power import set_power
@@ -80,6 +81,21 @@ def test_a_pod_gets_what_the_engine_has_under_that_tag_now_and_an_event_when_it_
             assert pods.shell(version, "echo $VERSION") == f"{version}\n"
         finally:
             client.images.remove(image.id, force=True)
+
+
+def test_a_second_node_runs_an_image_from_the_first_ones_files_and_keeps_its_writes_to_itself(pods: _Pods) -> None:
+    nodes, tag = Nodes(connect(), pods.running.cluster), f"example.invalid/shop/large:{pods.namespace}"
+    recipe = f"FROM {pods.running.cluster.tools_image}\nRUN touch /{pods.namespace} && rm /usr/bin/tac\n"
+    image, _ = connect().images.build(fileobj=io.BytesIO(recipe.encode()), tag=tag, rm=True)
+    try:
+        for node in ("node-1", "node-2"):
+            script = f"test ! -e /usr/bin/tac && echo {node} >> /{pods.namespace} && cat /{pods.namespace}"
+            pods.create(node, {"nodeName": node}, image=tag, command=["sleep", "3600"])
+            assert execute(pods.api, pods.once(node), "main", ["sh", "-c", script])[1] == f"{node}\n"
+    finally:
+        connect().images.remove(image.id, force=True)
+    found = nodes.run("node-2", "sh", "-c", f"readlink -e {IMAGES}/*/snapshots/*/fs/{pods.namespace}")[1]
+    assert f"{ALL_IMAGES}/node-1/" in found
 
 
 def test_the_stand_in_ignores_its_command_and_answers_on_declared_and_probed_ports(pods: _Pods) -> None:

@@ -126,8 +126,7 @@ def supply_for(
 def obtain_images(context: Verification) -> dict[str, str]:
     """Before there is a cluster. Returns what ``Supply.chosen`` will be."""
     options = context.options
-    obtaining = _Obtaining(Registries(connect(), context.say), options.obtaining, context.say)
-    obtained = obtaining.all(images_of(context.inventory, options.images))
+    obtained = _obtain(context, images_of(context.inventory, options.images))
     return {image: each.built for image, each in obtained.items() if each.built} | dict(options.images)
 
 
