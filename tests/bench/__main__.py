@@ -63,6 +63,15 @@ _ON_A_STACK = {
 }
 
 
+def _against(options: argparse.Namespace) -> None:
+    if options.work == "blank":
+        blank.measure(options.against, options.reports)
+        return
+    folder, arguments, patch = options.tree or ("", "", "")
+    tree = release.Tree(Path(folder), shlex.split(arguments), Path(patch)) if options.tree else None
+    release.measure(options.against, options.work, tree, options.pairs, options.reports)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--pairs", type=int, default=3, help="repetitions of each side")
@@ -80,12 +89,7 @@ def main() -> None:
     if options.against:
         if not release.is_commit(options.against):
             parser.error(f"this clone has no commit {options.against}; a shallow one needs git fetch --unshallow")
-        if options.work == "blank":
-            blank.measure(options.against, options.reports)
-            return
-        folder, arguments, patch = options.tree or ("", "", "")
-        tree = release.Tree(Path(folder), shlex.split(arguments), Path(patch)) if options.tree else None
-        release.measure(options.against, options.work, tree, options.pairs, options.reports)
+        _against(options)
         return
     for name, compare_alone in _WITHOUT_ENGINE.items():
         if options.only in {None, name}:
