@@ -132,6 +132,20 @@ def test_rabbitmq_has_its_default_user_and_the_management_plugin() -> None:
         assert _user_of_server(server) == "999"
 
 
+@pytest.mark.parametrize("reference", ["rabbitmq:3.12", "rabbitmq:3.12-management"])
+def test_rabbitmq_preloads_nearly_all_the_code_of_an_ordinary_start_and_no_other(reference: str) -> None:
+    """More would change its memory. A folder of plugins turns the preloading off."""
+    plugins, names = "/opt/rabbitmq/plugins", 'lists:join(" ", [atom_to_list(M) || M <- erlang:loaded()])'
+    with _started(reference, environment={"RABBITMQ_PLUGINS_DIR": plugins}) as server:
+        assert poll(lambda: b"startup complete" in server.logs(), SystemClock(), deadline_s=DEADLINE_S, poll_s=0.5)
+        ordinary = set(_answer(server, "rabbitmqctl", "eval", f"iolist_to_binary({names}).").strip('<">').split())
+        preload = f'file:eval("/usr/local/share/preload.erl"), io:put_chars({names}), halt().'
+        alone = _answer(server, "erl", "-noshell", "-eval", preload, ERL_LIBS=plugins, RABBITMQ_PLUGINS_DIR="")
+    preloaded = set(alone.split())
+    assert not preloaded - ordinary
+    assert len(preloaded) > 0.95 * len(ordinary)
+
+
 def test_redis_takes_options_alone_and_is_not_in_protected_mode() -> None:
     with _started("redis:alpine", command=["--maxmemory", "7mb"]) as server:
         assert _answer(server, "redis-cli", "config", "get", "protected-mode").split()[1] == "no"

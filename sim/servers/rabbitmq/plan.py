@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
@@ -39,6 +40,11 @@ joining node can miss the new virtual host, and never start it.
 """
 
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
+_PRELOAD = "/etc/rabbitmq/preload.erl"
+# The start script would put the boot before any argument that it is given.
+_PRELOADING = {"RABBITMQ_NODE_ONLY": "true", "RABBITMQ_SERVER_START_ARGS": f"-run file eval {_PRELOAD} -s rabbit boot"}
+_NEW_BOOT_SINCE = (3, 13)
+"""From this release on, nodes find each other in another way. What shortens a start was measured before it."""
 _SHORT_PATTERNS_SINCE = (4, 2, 8)
 """The length limit for patterns applies from this release on; in 4.3 from 4.3.2 on (``rabbit_re``)."""
 _LONGEST_PATTERN = 1024
@@ -94,6 +100,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
     requests, limits = draft.limits(broker.resources)
     nodes = f"{broker.name}-nodes"
     host = _node_name(draft, name)
+    preloads = _has_old_boot(draft)
     return ServerSpec(
         name=name,
         kind="rabbitmq",
@@ -115,6 +122,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
             "RABBITMQ_ERLANG_COOKIE": f"${{{COOKIE_SECRET}}}",
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": ERLANG_FLAGS,
             "RABBITMQ_CTL_ERL_ARGS": ERLANG_FLAGS,
+            **(_PRELOADING if preloads else {}),
             **_moved(
                 {"RABBITMQ_DIST_PORT": (broker.distribution_port, 25672), "ERL_EPMD_PORT": (broker.epmd_port, 4369)}
             ),
@@ -123,6 +131,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
             FileSpec("/etc/rabbitmq/rabbitmq.conf", _configuration(draft, names, limits.memory_bytes)),
             FileSpec("/etc/rabbitmq/enabled_plugins", f"[{','.join(broker.plugins)}].\n"),
             FileSpec(_DEFINITIONS, _definitions(draft), 0o644),
+            *([FileSpec(_PRELOAD, _preload_script())] if preloads else []),
         ),
         ports=(
             PortSpec("amqp", broker.amqp_port),
@@ -149,6 +158,14 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
             "node_name": f"rabbit@{host}",
         },
     )
+
+
+def _has_old_boot(draft: Draft) -> bool:
+    return draft.images["rabbitmq"].version_tuple < _NEW_BOOT_SINCE
+
+
+def _preload_script() -> str:
+    return (Path(__file__).with_name("official") / "preload.erl").read_text()
 
 
 def _moved(ports: Mapping[str, tuple[int, int]]) -> dict[str, str]:
@@ -185,6 +202,9 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
         "log.console.use_colors": "off",
         "log.file": "false",
     }
+    if _has_old_boot(draft):
+        # The first node tries ten times to join the others, although they all wait for the lock that it holds.
+        values.setdefault("cluster_formation.discovery_retry_interval", "50")
     if limit_bytes is not None:
         # Otherwise the node would calculate its memory watermark from the host's memory instead of its limit. The
         # cluster operator also sets this key from the limit, so the documented deployment has it, too.

@@ -4,6 +4,7 @@ FROM ${BASE}
 ARG PLUGINS
 USER root
 COPY docker-entrypoint.sh /usr/local/bin/
+COPY preload.erl /usr/local/share/
 RUN chmod 755 /usr/local/bin/docker-entrypoint.sh \
  && groupmod -o -g 999 rabbitmq && usermod -o -u 999 -g 999 rabbitmq \
  && install -d -m 1777 /var/lib/rabbitmq /var/log/rabbitmq /etc/rabbitmq /etc/rabbitmq/conf.d \
@@ -13,6 +14,10 @@ RUN chmod 755 /usr/local/bin/docker-entrypoint.sh \
  && chown -R rabbitmq:rabbitmq /var/lib/rabbitmq /var/log/rabbitmq /etc/rabbitmq \
  && ln -s /var/lib/rabbitmq/.erlang.cookie /root/.erlang.cookie \
  && aside=/opt/rabbitmq/lib/rabbitmq/plugins-aside && if [ -d $aside ]; then mv $aside/* /opt/rabbitmq/plugins/; fi
+# Only the build of 3.12 is known to load all that code anyway.
+RUN script=/opt/rabbitmq/sbin/rabbitmq-server && if [ -f $script ]; then \
+      sed -i 's|-s $RABBITMQ_BOOT_MODULE boot|-run file eval /usr/local/share/preload.erl &|' $script \
+      && grep -q preload.erl $script; fi
 WORKDIR /
 VOLUME /var/lib/rabbitmq
 ENTRYPOINT ["docker-entrypoint.sh"]

@@ -115,6 +115,16 @@ def test_rabbitmq_configuration_has_every_documented_line_once() -> None:
         assert len({line.split(" = ")[0] for line in lines}) == len(lines), "RabbitMQ uses the last of two equal keys"
 
 
+@pytest.mark.parametrize(("version", "shortened"), [("3.12.14", True), ("4.0.5", False)])
+def test_start_of_rabbitmq_is_shortened_only_before_its_new_peer_discovery(version: str, shortened: bool) -> None:
+    """A newer node that has used up its retries starts a cluster of its own."""
+    node = plan(rabbitmq=("rabbitmq", version), only=["rabbitmq"]).of_kind("rabbitmq")[0]
+    arguments = node.environment.get("RABBITMQ_SERVER_START_ARGS", "").split()
+    assert any(each.path in arguments for each in node.files) is shortened
+    assert ("RABBITMQ_NODE_ONLY" in node.environment) is shortened
+    assert ("discovery_retry_interval" in file(node, "/etc/rabbitmq/rabbitmq.conf")) is shortened
+
+
 def test_rabbitmq_memory_watermark_is_relative_to_the_containers_limit() -> None:
     """Relative to the host's memory, the node would be killed before it throttles publishers."""
     for environment_limits, expected in ((False, 2 * 2**30), (True, 256 * _MIB)):
