@@ -6,7 +6,10 @@ engine of its own choice and pulls its reaper. sim's watchdog does the reaper's 
 
 from __future__ import annotations
 
+import io
+import tarfile
 import threading
+from collections.abc import Sequence
 from typing import Any
 
 import docker
@@ -18,13 +21,16 @@ from testcontainers.core.labels import create_labels
 
 from sim.backends.containers.engine import address_of
 from sim.backends.containers.engine_client import EngineClient
+from sim.topology.plan.model import FileSpec
 
 __all__ = ["DockerContainer", "container_of"]
 
 _SUBSTITUTING = threading.Lock()
 
 
-def container_of(client: docker.DockerClient, image: str, **options: Any) -> DockerContainer:
+def container_of(
+    client: docker.DockerClient, image: str, files: Sequence[FileSpec] = (), **options: Any
+) -> DockerContainer:
     """Not yet created, on the engine of ``client``. Starting it raises ImageNotFound when the image is not there."""
     if address := address_of(client):  # containers start side by side, each with connections of its own
         client = EngineClient(address.url, address.certificates, client.api.api_version, client.api.timeout)
@@ -32,7 +38,7 @@ def container_of(client: docker.DockerClient, image: str, **options: Any) -> Doc
     # The constructor takes no client. It makes one from this name, and that one would log in at once.
     names = vars(library)
     with _SUBSTITUTING:
-        names["DockerClient"] = lambda: _Engine(client)
+        names["DockerClient"] = lambda: _Engine(client, files)
         try:
             container = DockerContainer(image, **options)
         finally:
@@ -42,9 +48,26 @@ def container_of(client: docker.DockerClient, image: str, **options: Any) -> Doc
 
 
 class _Engine(DockerClient):
-    def __init__(self, client: docker.DockerClient) -> None:
+    def __init__(self, client: docker.DockerClient, files: Sequence[FileSpec]) -> None:
         self.client = client
+        self._files = files
 
     def create(self, image: str, *arguments: Any, **options: Any) -> Any:
         labels = create_labels(image, options.pop("labels", None))
         return self.client.containers.create(image, *arguments, labels=labels, **options)
+
+    def start(self, container: Any) -> None:
+        """Testcontainers sends each file by itself, and the engine starts a process for each archive."""
+        if self._files:
+            container.put_archive("/", _archive(self._files))
+        container.start()
+
+
+def _archive(files: Sequence[FileSpec]) -> bytes:
+    held = io.BytesIO()
+    with tarfile.open(fileobj=held, mode="w") as archive:
+        for file in files:
+            content, entry = file.content.encode(), tarfile.TarInfo(file.path)
+            entry.size, entry.mode = len(content), file.mode
+            archive.addfile(entry, io.BytesIO(content))
+    return held.getvalue()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 from typing import Any
 
@@ -80,11 +80,10 @@ class PodContainers:
         container = container_of(
             self._client,
             server.image.reference,
+            [replace(file, content=self._filled(file.content)) for file in server.files],
             name=name if role == labels.ROLE_SERVER else f"{name}.{role}",
             env={key: self._filled(value) for key, value in server.environment.items()},
         )
-        for file in server.files:
-            container.with_copy_into_container(self._filled(file.content).encode(), file.path, file.mode)
         options: dict[str, Any] = {
             "labels": self.stack_labels(server, role),
             "network": None,
