@@ -134,7 +134,8 @@ def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> Live
 
 
 def _start_servers(stack: LiveStack, progress: Progress) -> None:
-    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel)
+    cores = stack.machine().cpus
+    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel, cores)
     spans = starter.start_all(stack.plan)
     stack.engine.write_pod_names()
     stack.wait_for_cluster()

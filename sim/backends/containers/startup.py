@@ -4,14 +4,18 @@ Creation is limited to a few threads because the engine serializes much of it. O
 are not ready, so that eleven databases need eleven cheap probes and no thread each. A server that must wait for others
 gets its pod meanwhile.
 
+The kernel shares the cores equally, so the slowest servers would be ready last, and the cores would idle while those
+form their cluster. So only a few others start beside them, and the rest fills the waits later.
+
 A server fails when it stops making progress, not at a fixed time: see :mod:`sim.support.stalls`.
 """
 
 from __future__ import annotations
 
 import queue
+import threading
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Literal, Protocol
@@ -35,6 +39,9 @@ _ENGINE_POLL_S = 1.0
 _LOG_LINES = 300
 _HUNG_AFTER_S = 20.0
 """Most servers are ready by then, so their logs need not be read."""
+_SLOW_CPU_S = 3.0
+_TURN_S = 10.0
+"""A server that is not ready by then may be waiting for another, which must not wait for its turn."""
 
 Phase = Literal["planned", "creating", "starting", "hung", "ready", "failed"]
 
@@ -67,6 +74,7 @@ class _StartingServer:
     last: str = "created, not asked yet"
     next_probe_s: float = 0.0
     restarted: bool = False
+    set_up: Future[None] | None = None
 
 
 @dataclass(slots=True)
@@ -74,7 +82,7 @@ class Starter:
     """Starts the servers.
 
     ``probe_of`` returns a running server's readiness probe; ``set_up`` runs a server's set-up as soon as it is ready;
-    ``cancel`` ends the creations that are under way.
+    ``cancel`` ends the creations that are under way; ``cores`` are the engine's.
     """
 
     backend: ContainerBackend
@@ -83,6 +91,9 @@ class Starter:
     set_up: Callable[[ServerSpec], None]
     progress: Progress
     cancel: Callable[[], None] = lambda: None
+    cores: int = CREATORS
+    _begun: dict[str, _StartingServer] = field(default_factory=dict)
+    _setting_up: dict[str, threading.Lock] = field(default_factory=dict)
     _waiting: dict[str, _StartingServer] = field(default_factory=dict)
     _prepared: dict[str, Future[None]] = field(default_factory=dict)
     _created: queue.SimpleQueue[tuple[_StartingServer, Future[None]]] = field(default_factory=queue.SimpleQueue)
@@ -100,11 +111,7 @@ class Starter:
             try:
                 while len(ready) < len(plan.servers):
                     unready = {server.name for server in plan.servers} - ready.keys()
-                    for server in [s for s in pending if unready.isdisjoint((*s.after, *s.not_before))]:
-                        pending.remove(server)
-                        self._create(pool, server, began_s)
-                    for server in (s for s in pending if s.name not in self._prepared):
-                        self._prepared[server.name] = pool.submit(self.backend.prepare, server)
+                    self._admit(pool, pending, unready, began_s)
                     self._collect(began_s)
                     self._ask_all(ready, began_s)
                     now_s = self.clock.now_s()
@@ -120,8 +127,27 @@ class Starter:
                 raise
         return tuple(ready[server.name] for server in plan.servers)
 
+    def _admit(self, pool: ThreadPoolExecutor, pending: list[ServerSpec], unready: set[str], began_s: float) -> None:
+        """Create the servers whose turn it is. If none has to wait for its turn, give the others their pods."""
+        free = [server for server in pending if unready.isdisjoint((*server.after, *server.not_before))]
+        for server in sorted(free, key=lambda server: -server.start_cost_cpu_s):
+            if server.start_cost_cpu_s < _SLOW_CPU_S and self._is_crowded(unready, self.clock.now_s() - began_s):
+                return
+            pending.remove(server)
+            self._create(pool, server, began_s)
+        # Not all at once: a server that becomes free meanwhile would queue behind them.
+        room = CREATORS - 1 - sum(not pod.done() for pod in self._prepared.values())
+        for server in [s for s in pending if s.name not in self._prepared][:room]:
+            self._prepared[server.name] = pool.submit(self.backend.prepare, server)
+
+    def _is_crowded(self, unready: set[str], elapsed_s: float) -> bool:
+        starting = [one for name, one in self._begun.items() if name in unready]
+        others = [one for one in starting if one.server.start_cost_cpu_s < _SLOW_CPU_S]
+        busy = [one for one in others if one.set_up is None and elapsed_s - one.create_s < _TURN_S]
+        return len(others) < len(starting) and len(busy) > self.cores
+
     def _create(self, pool: ThreadPoolExecutor, server: ServerSpec, began_s: float) -> None:
-        starting = _StartingServer(server)
+        starting = self._begun[server.name] = _StartingServer(server, self.clock.now_s() - began_s)
 
         def work() -> None:
             if server.name in self._prepared:
@@ -156,10 +182,11 @@ class Starter:
             assert starting.stall is not None  # noqa: S101
             if self.clock.now_s() < starting.next_probe_s:
                 continue
-            evidence = starting.probe()
+            evidence = None if starting.set_up else starting.probe()
             elapsed_s = self.clock.now_s() - began_s
             if evidence is None:
-                self.set_up(starting.server)
+                if not self._is_set_up(starting):
+                    continue
                 elapsed_s = self.clock.now_s() - began_s
                 ready[name] = Span(name, starting.create_s, starting.start_s, elapsed_s)
                 del self._waiting[name]
@@ -173,6 +200,28 @@ class Starter:
             starting.next_probe_s = self.clock.now_s() + _POLL_SHARE * (elapsed_s - starting.start_s)
             if starting.stall.stalled(elapsed_s):
                 raise self._not_ready(starting, elapsed_s)
+
+    def _is_set_up(self, starting: _StartingServer) -> bool:
+        """Begin the set-up, and raise its error. Most take no time; a long one does not hold up the other servers."""
+        if starting.set_up is None:
+            starting.set_up = Future()
+            # A daemon, so that Ctrl-C or another server's failure does not wait for it.
+            threading.Thread(target=self._set_up_alone, args=(starting.server, starting.set_up), daemon=True).start()
+            wait([starting.set_up], _POLL_S)
+        if not starting.set_up.done():
+            return False
+        starting.set_up.result()
+        return True
+
+    def _set_up_alone(self, server: ServerSpec, done: Future[None]) -> None:
+        """One of a kind at a time: each node of a cluster may find that it has to form it."""
+        try:
+            with self._setting_up.setdefault(server.kind, threading.Lock()):
+                self.set_up(server)
+        except BaseException as error:  # noqa: BLE001 - the starting thread raises it
+            done.set_exception(error)
+        else:
+            done.set_result(None)
 
     def _fail_if_exited(self, began_s: float) -> None:
         """Fail at once for a server that has exited, without waiting for its deadline."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import queue
+from concurrent.futures import wait
 from typing import Any
 
 from sim.backends.containers.startup import Starter
@@ -25,8 +26,15 @@ class Creations:
 
 
 class SteadyStarter(Starter):
-    """Creating takes no virtual time, however late the machine runs the creating threads."""
+    """Creating and setting up take no virtual time, however late the machine runs their threads."""
+
+    waits_for_set_ups = True
 
     def _create(self, *arguments: Any) -> None:
         self._created.outstanding += 1
         super()._create(*arguments)
+
+    def _is_set_up(self, starting: Any) -> bool:
+        if not super()._is_set_up(starting) and self.waits_for_set_ups:
+            wait([starting.set_up], 60)
+        return super()._is_set_up(starting)

@@ -177,6 +177,48 @@ def test_server_waits_in_its_pod_for_those_of_not_before_that_the_stack_has() ->
     assert backend.prepared == ["reader"]
 
 
+_SMALL = tuple(f"s{n}" for n in range(6))
+
+
+def _created_at_s(backend: FakeBackend, *servers: ServerSpec) -> list[int]:
+    """When each of the small servers was created, on one core."""
+    spans = replace(backend.starter(), cores=1).start_all(_plan_of(*servers, *map(server, _SMALL)))
+    return [round(span.create_s) for span in spans if span.server in _SMALL]
+
+
+def test_only_a_few_servers_start_beside_a_slow_one_and_the_rest_when_it_is_ready() -> None:
+    backend = _backend(slow=3.0, **dict.fromkeys(_SMALL, 2.0))
+    assert _created_at_s(backend, server("slow", cost_s=4.0)) == [0, 0, 2, 2, 3, 3]
+
+
+def test_without_a_slow_server_nobody_waits_for_a_turn() -> None:
+    assert _created_at_s(_backend(**dict.fromkeys(_SMALL, 2.0))) == [0] * 6
+
+
+def test_servers_that_stay_unready_give_up_their_turn() -> None:
+    """The nodes of a cluster are ready only when all of them run."""
+    backend = _backend(slow=30.0, **dict.fromkeys(_SMALL, 25.0))
+    assert _created_at_s(backend, server("slow", cost_s=4.0)) == [0, 0, 10, 10, 20, 20]
+
+
+def test_long_setup_holds_up_its_dependants_and_its_kind_but_no_other_server() -> None:
+    backend, other_is_done = _backend(store=0.0, first=1.0, twin=0.0, other=1.0, client=0.0), threading.Event()
+
+    def set_up(spec: ServerSpec) -> None:
+        assert spec.name != "store" or other_is_done.wait(60)
+        backend.finish(spec)
+        if spec.name == "other":
+            other_is_done.set()
+
+    twin = server("twin", "first")
+    first = replace(server("first"), kind="mysql")
+    servers = (server("store"), first, twin, replace(server("other", "first"), kind="mysql"), server("client", "store"))
+    starter = SteadyStarter(backend, backend.clock, backend.probe_of, set_up, backend, _created=Creations())
+    starter.waits_for_set_ups = False
+    starter.start_all(_plan_of(*servers))
+    assert backend.finished[:3] == ["first", "other", "store"]
+
+
 def test_number_of_servers_created_at_once_is_limited() -> None:
     lock, now, most = threading.Lock(), 0, 0
     all_creators = threading.Barrier(CREATORS)
