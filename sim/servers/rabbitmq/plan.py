@@ -39,6 +39,8 @@ With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then wa
 joining node can miss the new virtual host, and never start it.
 """
 
+RETRY_INTERVAL = "cluster_formation.discovery_retry_interval"
+
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _PRELOAD = "/etc/rabbitmq/preload.erl"
 # The start script would put the boot before any argument that it is given.
@@ -204,7 +206,7 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
     }
     if _has_old_boot(draft):
         # The first node tries ten times to join the others, although they all wait for the lock that it holds.
-        values.setdefault("cluster_formation.discovery_retry_interval", "50")
+        values.setdefault(RETRY_INTERVAL, "50")
     if limit_bytes is not None:
         # Otherwise the node would calculate its memory watermark from the host's memory instead of its limit. The
         # cluster operator also sets this key from the limit, so the documented deployment has it, too.
