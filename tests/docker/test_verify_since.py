@@ -8,8 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from tests.docker.client_manifests import READY, REDIS, redis, web, write_manifests
+from tests.docker.client_manifests import READY, REDIS, job, redis, web, write_manifests
 from tests.docker.kept import SIM
+from tests.docker.shared_cluster import skip_without_cluster
 from tests.docker.test_verify_repeat import IMAGE, build
 
 __all__ = ["build"]
@@ -61,3 +62,21 @@ def test_only_a_rebuilt_client_is_drilled_and_then_no_cluster_starts(
     assert result(third, "does-not-recover", _OTHER) == other
     assert [each["key"] for each in third["causes"]] == [each["key"] for each in second["causes"]]
     assert (third["verdict"], third["summary"]) == ("FAIL", second["summary"])
+
+
+def test_a_job_is_not_blamed_for_a_server_that_only_its_image_names(tmp_path: Path) -> None:
+    skip_without_cluster()
+    migration = job("migrate", "")
+    container = migration["spec"]["template"]["spec"]["containers"][0]
+    container["env"] = []
+    for more in ((), ("--since", _LATEST)):
+        container["command"] = [
+            "python3",
+            "-c",
+            f"import socket; socket.create_connection(('ca' 'che', 6379), {3 + len(more)})",
+        ]
+        write_manifests(tmp_path, [*redis(), *web("web", "", READY, uses=REDIS), migration])
+        words = [*SIM, "verify", "all.yaml", "--no-topology", "--only", "3", "--json", *more]
+        report = json.loads(subprocess.run(words, cwd=tmp_path, capture_output=True, check=False).stdout)
+    assert (report["since"]["started"], report["verdict"]) == (["Job default/migrate"], "PASS")
+    assert any("all other workloads were started" in each for each in report["notes"])

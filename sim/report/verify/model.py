@@ -69,7 +69,7 @@ class Since:
             return f"No workload has changed since run {self.run}."
         names = listed(each.rpartition(" ")[2].rpartition("/")[2] for each in self.drilled) or "no workload"
         others = len(self.started) - len(self.drilled)
-        return f"Since run {self.run}: {names} tried again{f', {others} more only started' * bool(others)}."
+        return f"Tried again since run {self.run}: {names}{f'; {others} more only started' * bool(others)}."
 
 
 @dataclass(frozen=True, slots=True)

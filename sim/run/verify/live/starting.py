@@ -15,7 +15,7 @@ from sim.backends.kubernetes.drilled import Activity, Provided
 from sim.backends.kubernetes.ephemeral.cluster import EphemeralCluster
 from sim.backends.kubernetes.own_cluster import OwnCluster
 from sim.backends.kubernetes.probing.relay import admit_clients, relay_in
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, name_of, namespace_of
+from sim.backends.kubernetes.resources import JOBS, NAMESPACES, NETWORK_POLICIES, Object, name_of, namespace_of
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.judging import Evidence
 from sim.checks.verify.live.stored_inventory import Places, reduced
@@ -46,6 +46,7 @@ from sim.support.waiting import poll
 from sim.topology.object_id import ObjectId
 
 _ESTABLISHED_S = 10.0
+_JOB_GONE_S = 120.0
 _APPLIED_FILE = "applied.json"
 
 
@@ -210,10 +211,7 @@ class _Start:
         platform.recorder.record(ops.CLUSTER, "", Outcome.OK, **detail)
         causes = platform.wait_for(self._accepted(platform.workloads), self._is_up, "starting")
         if self.unstarted and any(each.id in causes for each in platform.programs()):
-            # Its image may name a host that the manifests do not.
-            platform.note("a program did not start, so all other workloads were started too: it may need one of them")
-            platform.provided, self.unstarted = {**platform.provided, **self.unstarted}, {}
-            self.run()
+            self._start_the_others([each for each in platform.programs() if each.id in causes])
             return
         for known, cause in causes.items():
             self._require_admission(known, cause.message)
@@ -221,6 +219,20 @@ class _Start:
         for workload in self._accepted(platform.workloads):
             self._record(workload, causes.get(workload.id))
         platform.provided = {known: each for known, each in platform.provided.items() if known not in self.refused}
+
+    def _start_the_others(self, failed: Iterable[Workload]) -> None:
+        """An image may name a host that the manifests do not. A Job that has given up without it is applied again."""
+        platform = self.platform
+        platform.note("a program did not start, so all other workloads were started too: it may need one of them")
+        jobs = [each for each in failed if each.id.kind == "Job"]
+        for job in jobs:
+            platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Foreground"})
+            del self.applied_s[job.id]
+            if self.earlier:
+                del self.earlier.objects[str(job.id)]
+        poll(lambda: not any(map(platform.view.controller, jobs)), platform.recorder.clock, deadline_s=_JOB_GONE_S)
+        platform.provided, self.unstarted = {**platform.provided, **self.unstarted}, {}
+        self.run()
 
     def _require_admission(self, known: ObjectId, refusal: str) -> None:
         if isinstance(self.platform.cluster, EphemeralCluster):
