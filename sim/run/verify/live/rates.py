@@ -49,7 +49,9 @@ def fast_enough(context: Verification) -> None:
         recorder.leave_out("the servers' rates", "they would be those of the API server's port-forward")
     else:
         servers = [each for each in platform.real_servers() if not scope or each.workload.id in scope.rated]
-        _measure_servers(platform, recorder, servers, objectives)
+        written = _measure_servers(platform, recorder, servers, objectives)
+        if context.kept_cluster:  # an object store takes longer over that than over the measurement
+            _empty_ledgers(platform, written)
     if context.options.url and (why := platform.cluster.left_out.get(Activity.LOAD)):
         recorder.leave_out("the HTTP load", why, on_purpose=False)
     elif context.options.url and (not scope or scope.loads_url):
@@ -81,8 +83,8 @@ class _Measured:
 
 def _measure_servers(
     platform: Deployed, recorder: Recorder, servers: Sequence[Server], objectives: Mapping[str, Objective]
-) -> None:
-    """At sim's own low rate several servers are written to at once. A rate that the user names gets the machine."""
+) -> list[Server]:
+    """Returns those that were written to: several at once at sim's own low rate, and alone at a rate of the user's."""
     running, first, light = {each.id for each in platform.running()}, dict[object, str](), list[_Measured]()
     for server in servers:
         objective = objective_of(objectives, server.workload.name, server.workload.namespace)
@@ -101,6 +103,7 @@ def _measure_servers(
                 _finish(platform, recorder, [measured])
     for start in range(0, len(light), _STEADY_AT_ONCE):
         _finish(platform, recorder, light[start : start + _STEADY_AT_ONCE])
+    return [each for each in servers if str(each.workload.id) in first.values()]
 
 
 def rate_settings(server: Server) -> str:
@@ -139,7 +142,7 @@ def _burst(platform: Deployed, recorder: Recorder, server: Server, objective: Ob
 
 
 def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured]) -> None:
-    """The steady rate of those with an objective; then the ledgers are emptied."""
+    """The steady rate of those with an objective."""
     workloads = [each.server.workload for each in together]
 
     def finish(measured: _Measured) -> None:
@@ -160,8 +163,11 @@ def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured
         platform.say(f"writing at a steady rate to {listed(each.name for each in workloads)}")
     with ThreadPoolExecutor(len(together), thread_name_prefix="steady") as pool:
         list(pool.map(finish, together))
-    for each in together:
-        with suppress(SimError), closing(open_ledger(platform, each.server, _LEDGER, direct=True)) as store:
+
+
+def _empty_ledgers(platform: Deployed, servers: Sequence[Server]) -> None:
+    for server in servers:
+        with suppress(SimError), closing(open_ledger(platform, server, _LEDGER, direct=True)) as store:
             store.clear()
 
 

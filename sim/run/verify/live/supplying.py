@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -32,6 +32,7 @@ from sim.servers.container import parse_image
 T = TypeVar("T")
 _AT_ONCE = 4
 _NAMED = 3
+_WORTH_A_LINE_S = 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +153,8 @@ class _Obtaining:
             running = {each: pool.submit(self._build, each) for each in builds}
             running |= {each: pool.submit(self._pull, each) for each in allowed}
             for done, (image, result) in enumerate(running.items()):
-                self.say(f"getting images: {done} of {len(running)}; waiting for {image}")
+                if wait([result], _WORTH_A_LINE_S).not_done:
+                    self.say(f"getting images: {done} of {len(running)}; waiting for {image}")
                 obtained[image] = result.result()
         finally:
             self.registries.stop.set()
