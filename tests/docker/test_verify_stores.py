@@ -11,6 +11,7 @@ import yaml
 
 from sim.servers.kinds import STORES
 from tests.docker.kept import SIM
+from tests.docker.shared_cluster import skip_without_cluster
 
 pytestmark = pytest.mark.xdist_group("verify-stores")
 
@@ -106,3 +107,50 @@ def test_sentinel_fails_over_without_an_error(tmp_path):
     history = map(json.loads, (tmp_path / "latest" / "history.jsonl").read_text().splitlines())
     primaries = {each["detail"]["primary"] for each in history if each["detail"].get("primary")}
     assert len(primaries) > 1, "no other pod ever became the primary"
+
+
+def test_the_quick_run_finds_what_the_complete_one_does(tmp_path):
+    """Two caches of one shape, with a readiness delay, whose rollout waits for the old pod's volume."""
+    skip_without_cluster()
+    container = {
+        "name": "redis",
+        "image": "redis:7",
+        "args": ["--appendonly", "yes"],
+        "readinessProbe": {"tcpSocket": {"port": 6379}, "initialDelaySeconds": 15, "periodSeconds": 1},
+        "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+    }
+    objects = []
+    for name in ("first", "second"):
+        pod = {"containers": [container], "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
+        labels = {"app": name}
+        specs = {
+            "Deployment": {
+                "selector": {"matchLabels": labels},
+                "template": {"metadata": {"labels": labels}, "spec": pod},
+            },
+            "Service": {"selector": labels, "ports": [{"port": 6379}]},
+            "PersistentVolumeClaim": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+        }
+        objects += (
+            {
+                "apiVersion": "apps/v1" if kind == "Deployment" else "v1",
+                "kind": kind,
+                "metadata": {"name": name},
+                "spec": spec,
+            }
+            for kind, spec in specs.items()
+        )
+    (tmp_path / "all.yaml").write_text("\n---\n".join(map(json.dumps, objects)))
+
+    def failures(*options):
+        words = [*SIM, "verify", "all.yaml", "--no-topology", "--only", "5", "--drills", "kill,rollout,power-loss"]
+        done = subprocess.run([*words, "--json", *options], cwd=tmp_path, capture_output=True, text=True, check=False)
+        failed = (each for each in json.loads(done.stdout)["results"] if each["status"] == "FAIL")
+        return {(each["rule"], each["subject"].rpartition("/")[2], each["severity"]): each for each in failed}
+
+    quick, complete = failures(), failures("--complete")
+    assert quick.keys() == complete.keys()
+    assert quick.keys() >= {("does-not-recover", "second", "error"), ("unsafe-flush", "second", "warning")}
+    assert {key[1] for key, each in quick.items() if each["same_as"]} == {"second"}
+    assert not any(each["same_as"] for each in complete.values())
+    assert quick["single-point-of-failure", "first", "warning"]["numbers"]["outage_s"] >= 14

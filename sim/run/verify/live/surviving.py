@@ -46,6 +46,7 @@ from sim.topology.object_id import ObjectId
 _BEFORE = 15
 """How many answers each workload gives before a disruption."""
 _BASELINE_S, _ANSWERED_S = 60.0, 15.0
+_ROLLED_BACK_S = 45.0
 _PDB_FOLLOWS_S = 15.0
 """A PDB's status follows its pods with a delay."""
 
@@ -220,6 +221,19 @@ class _Run:
             with self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch:
                 recovered = self._disturb_and_restore(drill, attempt, watch)
                 watch.await_programs(self.running, {each.id for each in workloads} - recovered)
+            if not self.platform.cluster.shared:
+                self._take_back([each for each in workloads if each.id in attempt.undos.keys() - recovered])
+
+    def _take_back(self, rolled_back: Sequence[Workload]) -> None:
+        """A rollout that was stuck has left its old pods running, so the later drills can still try them."""
+        view = self.platform.view
+
+        def is_as_before(workload: Workload) -> bool:
+            return view.is_complete(workload) and len(view.pods(workload)) == view.wanted(workload)
+
+        serving = list(filter(view.is_complete, rolled_back))
+        poll(lambda: all(map(is_as_before, serving)), self.platform.recorder.clock, deadline_s=_ROLLED_BACK_S)
+        self.running += filter(is_as_before, serving)
 
     def _disturb_and_restore(self, drill: Drill, attempt: Attempt, watch: Watch) -> set[ObjectId]:
         """Returns the workloads that have recovered."""
