@@ -153,7 +153,7 @@ def test_a_program_has_rights_to_its_own_queues(user: str, right: str, allowed: 
 
 
 def test_the_broker_declares_the_queues_that_their_program_does_not() -> None:
-    definitions = json.loads(PLAN.of_kind("rabbitmq")[0].files[-1].content)
+    definitions = json.loads(next(f.content for f in PLAN.of_kind("rabbitmq")[0].files if f.path.endswith(".json")))
     assert {"mail", "products.jobs"} & {queue["name"] for queue in definitions["queues"]} == {"mail"}
 
 

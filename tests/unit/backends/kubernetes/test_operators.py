@@ -197,11 +197,14 @@ def test_broker_pods_have_the_labels_settings_and_files_of_the_plan() -> None:
     assert {line.split()[0] for line in stacked - running} == {
         "total_memory_available_override_value",
         "disk_free_limit.relative",
+        "cluster_formation.discovery_retry_interval",  # only a stack's nodes all start at once
     }
     template = _one("StatefulSet", "rabbitmq-cluster-server", objects)["spec"]["template"]
     assert node.labels.items() <= template["metadata"]["labels"].items()
     (container,) = template["spec"]["containers"]
-    assert set(planned) <= {mount["mountPath"] for mount in container["volumeMounts"]}
+    mounted = {mount["mountPath"] for mount in container["volumeMounts"]}
+    assert set(planned) - mounted == {"/etc/rabbitmq/preload.erl"}  # it only shortens a stack's start
+    assert "preload" not in str(container)
     name = next(each["value"] for each in container["env"] if each["name"] == "RABBITMQ_NODENAME")
     assert name.replace("$(MY_POD_NAME)", node.name) == node.facts["node_name"]
 
