@@ -88,7 +88,7 @@ def _own_labels(survey: Survey, workload: Workload) -> Collection[str]:
 
 def _shape(survey: Survey, workload: Workload, runs: Runs) -> list[object]:
     inventory, found = survey.inventory, survey.inventory.objects[workload.id]
-    servers = {each.container.name for each in survey.servers if each.workload.id == workload.id}
+    servers = {each.container.name for each in inventory.servers if each.workload.id == workload.id}
     pod = _without(workload.spec, "containers", "initContainers", "volumes", *_PLACEMENT)
     if workload.id not in survey.needs:
         pod = _without(pod, "serviceAccountName", "serviceAccount")
@@ -113,10 +113,10 @@ def _shape(survey: Survey, workload: Workload, runs: Runs) -> list[object]:
 
 
 def _container(container: Container, runs: Provided | None, *, is_server: bool) -> list[object]:
-    mounts = [
-        (each.path, each.kind, each.size_bytes, each.sub_path) for each in container.mounts if runs or each.persistent
-    ]
-    program = [runs.content, program_of(container, is_server=is_server)] if runs else None
+    """A server's loss is predicted from its settings, even behind a stand-in."""
+    counts = runs is not None or is_server
+    mounts = [(e.path, e.kind, e.size_bytes, e.sub_path) for e in container.mounts if counts or e.persistent]
+    program = [runs and runs.content, program_of(container, is_server=is_server)] if counts else None
     return [container.init, _without(container.spec, *_OF_ITS_PROGRAM), mounts, program]
 
 

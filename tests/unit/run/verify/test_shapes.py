@@ -101,6 +101,7 @@ def test_a_program_is_more_than_its_pod_and_a_stand_in_is_not() -> None:
     workers = [deployment(name, "shop/worker:1", 2, args=[name]) for name in "ab"]
     assert (thinned(*programs)[1], thinned(*workers)[1]) == ({}, {})
     assert thinned(*programs, stand_ins="a b")[1] == {"b": "a"}
+    assert thinned(deployment("a", "mongo:7"), deployment("b"), stand_ins="a b")[1] == {}
     assert thinned(deployment("a"), deployment("b"))[1] == {"b": "a"}
 
 
