@@ -146,7 +146,7 @@ def test_the_quick_run_finds_what_the_complete_one_does(tmp_path):
         words = [*SIM, "verify", "all.yaml", "--no-topology", "--only", "5", "--drills", "kill,rollout,power-loss"]
         done = subprocess.run([*words, "--json", *options], cwd=tmp_path, capture_output=True, text=True, check=False)
         failed = (each for each in json.loads(done.stdout)["results"] if each["status"] == "FAIL")
-        return {(each["rule"], each["subject"].rpartition("/")[2], each["severity"]): each for each in failed}
+        return {(each["rule"], each["subject"].split()[-1], each["severity"]): each for each in failed}
 
     quick, complete = failures(), failures("--complete")
     assert quick.keys() == complete.keys()
