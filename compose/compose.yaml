@@ -2630,7 +2630,6 @@ configs:
       log.console.level = info
       log.console.use_colors = off
       log.file = false
-      cluster_formation.discovery_retry_interval = 50
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-0-1:
     content: |
@@ -3022,7 +3021,6 @@ configs:
       log.console.level = info
       log.console.use_colors = off
       log.file = false
-      cluster_formation.discovery_retry_interval = 50
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-1-1:
     content: |
@@ -3414,7 +3412,6 @@ configs:
       log.console.level = info
       log.console.use_colors = off
       log.file = false
-      cluster_formation.discovery_retry_interval = 50
       total_memory_available_override_value = 2147483648
   rabbitmq-cluster-server-2-1:
     content: |

@@ -39,14 +39,12 @@ With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then wa
 joining node can miss the new virtual host, and never start it.
 """
 
-RETRY_INTERVAL = "cluster_formation.discovery_retry_interval"
-
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _PRELOAD = "/etc/rabbitmq/preload.erl"
 # The start script would put the boot before any argument that it is given.
 _PRELOADING = {"RABBITMQ_NODE_ONLY": "true", "RABBITMQ_SERVER_START_ARGS": f"-run file eval {_PRELOAD} -s rabbit boot"}
 _NEW_BOOT_SINCE = (3, 13)
-"""From this release on, nodes find each other in another way. What shortens a start was measured before it."""
+"""Only earlier releases are known to load all their code at the start."""
 _SHORT_PATTERNS_SINCE = (4, 2, 8)
 """The length limit for patterns applies from this release on; in 4.3 from 4.3.2 on (``rabbit_re``)."""
 _LONGEST_PATTERN = 1024
@@ -204,9 +202,6 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
         "log.console.use_colors": "off",
         "log.file": "false",
     }
-    if _has_old_boot(draft):
-        # The first node tries ten times to join the others, although they all wait for the lock that it holds.
-        values.setdefault(RETRY_INTERVAL, "50")
     if limit_bytes is not None:
         # Otherwise the node would calculate its memory watermark from the host's memory instead of its limit. The
         # cluster operator also sets this key from the limit, so the documented deployment has it, too.

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from sim.manifests.render.kustomize.allowing import allow, is_isolated, peer, tcp
 from sim.manifests.render.kustomize.credentials import external_secret, files_secret
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object, recommended_labels, resources
@@ -15,7 +13,6 @@ from sim.servers.rabbitmq.cluster_operator import (
     TOTAL_MEMORY,
     node_memory_bytes,
 )
-from sim.servers.rabbitmq.plan import RETRY_INTERVAL
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.plan.pod_labels import NAME, PART
@@ -51,9 +48,7 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
         "secretBackend": {"externalSecret": {"name": user["metadata"]["name"]}},
         "rabbitmq": {
             "additionalPlugins": [plugin for plugin in broker.plugins if plugin not in _ALWAYS_ENABLED],
-            "additionalConfig": _additional_config(
-                files[_CONFIGURATION].content, node.limits.memory_bytes, broker.config
-            ),
+            "additionalConfig": _additional_config(files[_CONFIGURATION].content, node.limits.memory_bytes),
         },
         "override": {"statefulSet": {"spec": {"template": {"spec": mounted}}}},
     }
@@ -72,12 +67,10 @@ def broker_objects(plan: Plan, topology: Topology) -> list[Object]:
     return [secret, user, cluster, *_operator_policy(plan, node)]
 
 
-def _additional_config(planned: str, limit_bytes: int | None, documented: Mapping[str, str]) -> str:
+def _additional_config(planned: str, limit_bytes: int | None) -> str:
     """The operator sets the node's memory itself, and an absolute disk limit that would win over a relative one."""
     settings = {key: value for key, _, value in (line.partition(" = ") for line in planned.splitlines())}
     settings.pop(TOTAL_MEMORY, None)
-    if RETRY_INTERVAL not in documented:  # the plan shortens it, but in a cluster a peer's name may resolve late
-        settings.pop(RETRY_INTERVAL, None)
     if _RELATIVE_DISK_LIMIT in settings and limit_bytes:
         share = float(settings.pop(_RELATIVE_DISK_LIMIT))
         settings.setdefault(ABSOLUTE_DISK_LIMIT, str(round(share * node_memory_bytes(limit_bytes))))

@@ -197,7 +197,6 @@ def test_broker_pods_have_the_labels_settings_and_files_of_the_plan() -> None:
     assert {line.split()[0] for line in stacked - running} == {
         "total_memory_available_override_value",
         "disk_free_limit.relative",
-        "cluster_formation.discovery_retry_interval",  # only a stack's nodes all start at once
     }
     template = _one("StatefulSet", "rabbitmq-cluster-server", objects)["spec"]["template"]
     assert node.labels.items() <= template["metadata"]["labels"].items()

@@ -395,4 +395,4 @@ def test_small_overlay_changes_only_replicas_budgets_and_probes(built: Mapping[s
 def test_overlay_lacks_what_only_shortens_the_brokers_start_in_a_stack(tree: Path) -> None:
     clusters = [text for path in tree.rglob("*.yaml") if "additionalConfig" in (text := path.read_text())]
     assert clusters
-    assert not any("discovery_retry" in text or "preload" in text for text in clusters)
+    assert not any("preload" in text for text in clusters)

@@ -122,7 +122,6 @@ def test_start_of_rabbitmq_is_shortened_only_before_its_new_peer_discovery(versi
     arguments = node.environment.get("RABBITMQ_SERVER_START_ARGS", "").split()
     assert any(each.path in arguments for each in node.files) is shortened
     assert ("RABBITMQ_NODE_ONLY" in node.environment) is shortened
-    assert ("discovery_retry_interval" in file(node, "/etc/rabbitmq/rabbitmq.conf")) is shortened
 
 
 def test_rabbitmq_memory_watermark_is_relative_to_the_containers_limit() -> None:
