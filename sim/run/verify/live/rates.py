@@ -161,8 +161,14 @@ def _finish(platform: Deployed, recorder: Recorder, together: Sequence[_Measured
 
     if any(each.objective for each in together):
         platform.say(f"writing at a steady rate to {listed(each.name for each in workloads)}")
-    with ThreadPoolExecutor(len(together), thread_name_prefix="steady") as pool:
-        list(pool.map(finish, together))
+    # The first in this thread, where Ctrl-C ends it at once: at a low rate of the user's it takes minutes.
+    pool = ThreadPoolExecutor(len(together), thread_name_prefix="steady")
+    try:
+        others = pool.map(finish, together[1:])
+        finish(together[0])
+        list(others)
+    finally:
+        pool.shutdown(wait=False)
 
 
 def _empty_ledgers(platform: Deployed, servers: Sequence[Server]) -> None:

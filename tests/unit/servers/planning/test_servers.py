@@ -116,8 +116,7 @@ def test_rabbitmq_configuration_has_every_documented_line_once() -> None:
 
 
 @pytest.mark.parametrize(("version", "shortened"), [("3.12.14", True), ("4.0.5", False)])
-def test_start_of_rabbitmq_is_shortened_only_before_its_new_peer_discovery(version: str, shortened: bool) -> None:
-    """A newer node that has used up its retries starts a cluster of its own."""
+def test_only_a_rabbitmq_before_3_13_preloads_its_code(version: str, shortened: bool) -> None:
     node = plan(rabbitmq=("rabbitmq", version), only=["rabbitmq"]).of_kind("rabbitmq")[0]
     arguments = node.environment.get("RABBITMQ_SERVER_START_ARGS", "").split()
     assert any(each.path in arguments for each in node.files) is shortened
