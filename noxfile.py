@@ -27,6 +27,7 @@ _ON_SERVERS = Path("tests/docker")
 _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 # Outside the clone, so that a fresh clone on a warm machine analyses only the source that has changed.
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim")
+_LOCK_FILE = "constraints.txt"
 
 
 def _optimised_python() -> str | None:
@@ -45,8 +46,14 @@ def _install(session: nox.Session, package: str = ".[tests,lint,services]") -> N
     # would compile sim anew.
     session.env["PYTHONDONTWRITEBYTECODE"] = ""
     session.env["HYPOTHESIS_STORAGE_DIRECTORY"] = str(_CACHE / "hypothesis")  # it parses every module for constants
+    _install_locked(session, "-e", package)
+
+
+def _install_locked(session: nox.Session, *packages: str) -> None:
+    """The lock file's versions, also of what builds a package; each installer ignores the other's variable."""
+    for_builds = dict.fromkeys(("UV_BUILD_CONSTRAINT", "PIP_BUILD_CONSTRAINT"), _LOCK_FILE)
     # Most of the libraries' modules are never imported, and to compile them takes longer than to install them.
-    session.install("-q", "--no-compile", "-e", package)
+    session.install("-q", "--no-compile", "--constraint", _LOCK_FILE, *packages, env=for_builds)
 
 
 def _provision(session: nox.Session) -> None:
@@ -195,9 +202,18 @@ def bench(session: nox.Session) -> None:
     """Ratios side by side in one run; the table is kept in reports/."""
     _install(session)
     _provision(session)
-    session.install("-q", "aio-pika")  # compared with what the services use
+    _install_locked(session, "aio-pika")  # compared with what the services use
     session.run("sim", "images", "ensure", "compose")
     session.run("python", "-m", "tests.bench", *session.posargs)
+
+
+@nox.session
+def lock(session: nox.Session) -> None:
+    """Brings constraints.txt in line with pyproject.toml. ``-- --upgrade`` or ``-- -P NAME`` raises versions."""
+    _install_locked(session, "uv")
+    wanted = ("pyproject.toml", "--all-extras", "--group=tools", "--universal", "--python-version=3.11")
+    written = (f"--output-file={_LOCK_FILE}", "--no-annotate", "--custom-compile-command=nox -s lock")
+    session.run("uv", "pip", "compile", "--quiet", *wanted, *written, *session.posargs)
 
 
 @nox.session
