@@ -135,7 +135,16 @@ spec:
         - name: orders
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           image: sim/service
-          command: [python3, -S, -m, http.server, "8000", --directory, /tmp]
+          # http.server's own backlog of 5 overflows while other pods start, and each dropped SYN is a second of downtime.
+          command:
+            - python3
+            - -Sc
+            - |
+              import http.server as http, os
+              os.chdir("/tmp")
+              http.ThreadingHTTPServer.request_queue_size = 512
+              http.ThreadingHTTPServer(("", 8000), http.SimpleHTTPRequestHandler).serve_forever()
+          resources: {requests: {cpu: 100m}}
           env: [{name: DB_HOST, value: database}]
           ports: [{containerPort: 8000}]
           readinessProbe: {tcpSocket: {port: 8000}, periodSeconds: 1}
