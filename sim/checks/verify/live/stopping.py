@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.subjects import Subjects, busy_note, container_named, counted
@@ -15,6 +15,8 @@ from sim.result import Details, Result, measured
 
 _SHORTEST_S = 5
 """Whoever grants less has chosen the kill, and a program may need that long on a busy machine."""
+_LATE_S = 10.0
+"""A kubelet reports a kill a second or two after the grace period. One that takes this much longer gets no CPU."""
 
 
 def judge_stopping(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -23,6 +25,8 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
     for each in only(observations, ops.POD):
         if each.detail["change"] in {Change.KILLED, Change.STOPPED} and each.detail["grace_s"] >= _SHORTEST_S:
             ends[each.target, each.detail["container"]].append(each)
+    endings = (each for each in only(observations, ops.POD) if each.detail["change"] == Change.ENDING)
+    began_s = {(each.scenario, each.target, each.detail["pod"]): each.t_s for each in endings}
     turn_ends = only(observations, ops.TURN)
     for (subject, name), seen in ends.items():
         container = container_named(subjects.workloads[subject], name) if subject in subjects.workloads else None
@@ -34,13 +38,19 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
             message = f"Container {name} did not stop on SIGTERM, and was killed after {grace_s} s."
             evidence = f"exit code 137 at the end of the grace period in {len(killed)} of {counted(len(seen), 'stop')}"
             busy = [_busy_note_of(each, turn_ends) for each in killed]
-            if len(killed) < len(seen) and all(busy):  # it does stop on SIGTERM when it gets the CPU
+            # Either it does stop on SIGTERM when it gets the CPU, or its whole node was starved.
+            if all(busy) and (len(killed) < len(seen) or all(_was_late(each, began_s) for each in killed)):
                 message = f"Container {name} was killed after {grace_s} s, but {busy[0]}."
                 yield rule.unknown(subject, message, f"{evidence} ({drills})", **details | {"beyond_fidelity": True})
             else:
                 yield rule.failed(subject, message, f"{evidence} ({drills})", **details)
         else:
             yield rule.passed(subject, f"Container {name} stopped within its grace period.", **details)
+
+
+def _was_late(killed: Observation, began_s: Mapping[tuple[str, str, str], float]) -> bool:
+    ending_s = began_s.get((killed.scenario, killed.target, killed.detail["pod"]), killed.t_s)
+    return bool(killed.t_s - ending_s > killed.detail["grace_s"] + _LATE_S)
 
 
 def _busy_note_of(end: Observation, turn_ends: Sequence[Observation]) -> str:

@@ -211,6 +211,14 @@ def test_one_slow_stop_among_others_is_doubted_on_a_busy_machine(second: str, bu
     assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [(expected, "web")]
 
 
+@pytest.mark.parametrize(
+    ("killed_s", "busy", "expected"), [(28, BUSY, "UNKNOWN"), (12, BUSY, "warning"), (28, 0, "warning")]
+)
+def test_a_kill_that_a_starved_kubelet_reports_late_is_doubted(killed_s: float, busy: float, expected: str) -> None:
+    history = turn(pod("ending", 5), pod("killed", killed_s, grace_s=5), busy=busy)
+    assert outcomes(judge_stopping(history, SHOP), "sigterm-ignored") == [(expected, "web")]
+
+
 def cold(workload: Object, *needs: Object, back: bool, **more: object) -> list[Observation]:
     cause: Object = {"reason": "Unhealthy", "message": "Readiness probe failed", "definite": False, **more}
     history = [
