@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from sim.manifests.render.kustomize.backups import ACCOUNT_SCRIPT
 from sim.manifests.render.kustomize.credentials import external_secret, file_key, files_secret, has_secret
@@ -18,6 +19,7 @@ from sim.manifests.render.kustomize.objects import (
 )
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER, documented_flags
+from sim.servers.redis.arguments import Arguments
 from sim.topology.model import Probe, Probes, Topology
 from sim.topology.plan.model import PLACEHOLDER, FileSpec, ServerSpec
 from sim.topology.plan.pod_labels import APP
@@ -26,6 +28,8 @@ from sim.topology.quantities import format_memory
 DATA = "data"
 _INIT_FOLDER = "/docker-entrypoint-initdb.d"
 _INIT_CONFIG_MAP = "mysql-init-script"
+_CACHE_DATA_SHARE = 0.6
+"""Of Redis' memory limit; buffers, fragmentation and the rewrite of its append-only file need the rest."""
 
 
 def init_config_map(topology: Topology) -> Object:
@@ -92,8 +96,11 @@ def database_secret(server: ServerSpec, topology: Topology) -> Object:
 
 
 def cache_objects(server: ServerSpec, topology: Topology) -> list[Object]:
-    probes = topology.cache.probes if topology.cache else Probes()
-    return _from_plan(server, topology, _documented_probes(probes))
+    """Without ``maxmemory`` a full Redis is OOM-killed. With it, it rejects writes and keeps the sessions it has."""
+    cache, limit_bytes = topology.cache, server.limits.memory_bytes
+    if cache and limit_bytes and Arguments.of(cache.args).value("maxmemory") is None:
+        server = replace(server, command=(*server.command, "--maxmemory", str(int(limit_bytes * _CACHE_DATA_SHARE))))
+    return _from_plan(server, topology, _documented_probes(cache.probes if cache else Probes()))
 
 
 def object_store_objects(server: ServerSpec, topology: Topology) -> list[Object]:

@@ -19,10 +19,12 @@ from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.kustomize.backups import schedule
 from sim.manifests.render.kustomize.layout import Layout
+from sim.manifests.render.kustomize.stores import cache_objects
 from sim.manifests.render.kustomize.tree import kustomize_tree
 from sim.manifests.render.owned_files import write_owned
 from sim.servers.planning.pods import build_plan
 from sim.servers.vault.entries import vault_places
+from sim.topology.load import load_topology
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
 from sim.topology.policy.kustomize import ORIGIN, Recipe
@@ -130,6 +132,14 @@ def test_databases_write_a_binary_log_in_production_only(built: Mapping[str, Pat
         ]
         assert len(arguments) == 11
         assert {"--skip-log-bin" in given for given in arguments} == {environment != "production"}
+
+
+@pytest.mark.parametrize(("args", "added"), [((), ["--maxmemory", "161061273"]), (("--maxmemory", "20mb"), [])])
+def test_redis_gets_a_maxmemory_below_its_limit_unless_it_has_one(args: tuple[str, ...], added: list[str]) -> None:
+    plan, topology = _plan("production"), load_topology()
+    cache = topology.cache.model_copy(update={"args": ("redis-server", *args)})
+    deployment, *_ = cache_objects(plan.of_kind("redis")[0], topology.model_copy(update={"cache": cache}))
+    assert deployment["spec"]["template"]["spec"]["containers"][0]["args"][2:] == added
 
 
 def _policies(cluster: Any) -> dict[str, Any]:
