@@ -15,6 +15,7 @@ from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries
 
 _CONFIG_DIRECTORY = re.compile(r"^/etc/(?!.*(?:ssl|tls|cert))|conf\.d")
+_FOR_OTHER_FILES = re.compile(r"back|bak|dump|archive|snap|log|wal|conf|init|import|export|restore|te?mp|cert|/etc/")
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +129,24 @@ class Server:
         """Neither over its data directory, nor at a place in it."""
         inside = (each for each in self.container.mounts if each.path.startswith(f"{self.data_path}/"))
         return not (self.data and self.data.persistent) and not any(each.persistent for each in inside)
+
+    @property
+    def misplaced_volume(self) -> Mount | None:
+        """The one PVC that is evidently meant for its data, and is mounted where nothing uses it."""
+        container = self.container
+        pvcs = [each for each in container.mounts if each.claim]
+        if len(pvcs) != 1 or self.data or self.data_path_is_guess or not self.has_no_persistent_volume:
+            return None
+        (mount,) = pvcs
+        if container.has_unread_settings or not self.known_image or _FOR_OTHER_FILES.search(mount.path + mount.volume):
+            return None
+        others = (one for each in self.workload.containers if each is not container for one in each.mounts)
+        values = (*container.words, *container.variables.values(), *container.files.values())
+        is_named = any(mount.path in (each.text or "") for each in values)
+        is_shared = any(each.volume == mount.volume for each in others)
+        is_read_only = at(entries(container.spec.get("volumeMounts"))[container.mounts.index(mount)], "readOnly")
+        is_for_data = any(word in mount.path + mount.volume for word in ("data", self.software))
+        return mount if is_for_data and not (is_named or is_shared or is_read_only) else None
 
 
 @dataclass(frozen=True, slots=True)

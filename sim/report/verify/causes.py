@@ -151,6 +151,8 @@ def _fix(edit: Edit, roots: Sequence[Result]) -> str:
     """Where the edit is known better than any one rule's advice says it."""
     if edit.kind == edits.OPEN_POLICY and roots[0].subject.partition(" ")[0] != "NetworkPolicy":
         return "Remove the rule at that line, or limit it to the pods and ports that need it."
+    if edit.kind == edits.NO_PVC and (directory := _directory_beside_its_pvc(roots)):
+        return f"Set that mountPath to {directory}."
     if edit.kind not in {edits.INGRESS_BLOCKED, edits.EGRESS_BLOCKED}:
         return ""
     namespace, _, name = edit.target.partition("/")
@@ -175,8 +177,18 @@ def _title(edit: Edit, edited: Alike) -> str:
     return f"{title} ({subjects})" if subjects else title
 
 
+def _directory_beside_its_pvc(results: Sequence[Result]) -> str:
+    """Their data directory, if each of these servers has a PVC that is only mounted elsewhere."""
+    pattern = r" in (\S+) is on no volume: its PVC is mounted at "
+    found = {each.subject: directory for each in results if (directory := found_in(each.message, pattern))}
+    directories = {found.get(each.subject, "") for each in results}
+    return directories.pop() if len(directories) == 1 else ""
+
+
 def _storage_title(software: str, edited: Alike) -> str:
     count, server = len({each.subject for each in edited.results}), f"{software} server".strip()
+    if count == 1 and _directory_beside_its_pvc(edited.results):
+        return f"The PVC of the {server} {edited.names[0]} is not at its data directory"
     who = f"{counted(count, server)} keep their" if count > 1 else f"The {server} {edited.names[0]} keeps its"
     on_empty_dir = all("emptyDir" in "".join((each.message, *each.evidence)) for each in edited.results)
     return f"{who} data {'on emptyDir' if on_empty_dir else 'without a PVC'}"

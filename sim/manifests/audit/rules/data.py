@@ -39,6 +39,10 @@ def _not_persistent(audited: Audited) -> Iterator[Remark]:
             volumes = members(workload.spec, workload.path, "volumes")
             path = next((path for path, each in volumes if each.get("name") == data.volume), workload.path)
             yield Remark(workload.id, f"the data of {name} in {data.path} is on {data.kind}", (*path, data.kind))
+        elif (beside := server.misplaced_volume) and not container.mount_over(server.data_path):
+            message = f"the data of {name} in {server.data_path} is on no volume: its PVC is mounted at {beside.path}"
+            path = (*container.path, "volumeMounts", container.mounts.index(beside), "mountPath")
+            yield Remark(workload.id, message, path)
         elif not (server.data_path_is_guess and any(mount.persistent for mount in container.mounts)):
             above = container.mount_over(server.data_path)
             hidden = f": the image's own volume hides the one at {above.path}" if above and above.persistent else ""

@@ -8,12 +8,14 @@ from typing import Any
 from sim.manifests.discover.model import Server
 from sim.run.verify.fixing.change import OWN_NAME, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 from sim.run.verify.fixing.rules.settings import corrected
+from sim.servers.container import Mount
 from sim.servers.corrections import Concern
 from sim.servers.store import Pod
 
 _SIZE = "10Gi"
 _BITNAMI_GROUP = 1001
 _STARTS_EMPTY = "The server starts on an empty volume: dump its data before you deploy, and restore it afterwards."
+_RENAMED = "The server starts empty once more, under its new name."
 _COSTS = {
     "Deployment": "Each update stops the old pod before it starts the new one.",
     "StatefulSet": "volumeClaimTemplates is immutable: delete the StatefulSet first.",
@@ -26,17 +28,37 @@ def keep_data(found: Finding) -> Change:
         raise NoPatchError(f"If {server.store.title} is only a cache, accept this finding. {found.result.mend}")
     if not server.has_no_persistent_volume:
         if server.durability.lost_in_crash is None:
-            raise NoPatchError(found.result.mend)
+            return _keep_host_name(found, server)
         return corrected(found, server, Concern.CRASH, "keep its writes in a crash")
     kind, pods = found.known.kind, server.workload.replicas
     if kind not in _COSTS or (kind == "Deployment" and pods > 1):
         raise NoPatchError(f"Make it a StatefulSet with a volumeClaimTemplate that is mounted at {server.data_path}.")
     if server.data_path_is_guess:
         raise NoPatchError(f"Mount a PVC at its data directory. sim is not sure that this is {server.data_path}.")
-    edits = [*_volume(found, server), *_around_it(found, server)]
+    beside = server.misplaced_volume
+    edits = [*(_moved(found, server, beside) if beside else _volume(found, server)), *_around_it(found, server)]
     if server.durability.lost_in_crash and server.durability.lost_in_crash.is_certain:
         edits += corrected(found, server, Concern.CRASH, "").edits
+    if beside:
+        return Change(f"Mount the PVC of {server.store.title} at its data directory", tuple(edits), _STARTS_EMPTY)
     return Change(f"Keep the data of {server.store.title} on a PVC", tuple(edits), f"{_STARTS_EMPTY} {_COSTS[kind]}")
+
+
+def _keep_host_name(found: Finding, server: Server) -> Change:
+    """Its data is on a volume, but under a name that the next pod does not have."""
+    lost = server.durability.lost_with_pod
+    edits = tuple(_host_name(found, server))
+    if not (edits and lost and lost.is_certain) or server.workload.replicas > 1:
+        raise NoPatchError(found.result.mend)
+    return Change(f"Give {server.store.title} a fixed hostname", edits, _RENAMED)
+
+
+def _moved(found: Finding, server: Server, mount: Mount) -> Iterator[Edit]:
+    container = server.container
+    path = (*container.path, "volumeMounts", container.mounts.index(mount))
+    if server.store.data_directory(container).must_be_empty and not mount.sub_path:
+        yield found.set((*path, "subPath"), "data")
+    yield found.set((*path, "mountPath"), server.data_path)
 
 
 def _volume(found: Finding, server: Server) -> Iterator[Edit]:
@@ -88,6 +110,11 @@ def _around_it(found: Finding, server: Server) -> Iterator[Edit]:
     group = next(filter(None, users), _BITNAMI_GROUP if container.is_bitnami else None)
     if group and value_at(pod.spec, ("securityContext", "fsGroup")) is None:
         yield found.set((*pod.path, "securityContext", "fsGroup"), group)
+    yield from _host_name(found, server)
+
+
+def _host_name(found: Finding, server: Server) -> Iterator[Edit]:
+    pod, container = server.workload, server.container
     named, unnamed = (
         server.store.durability(container, Pod(has_volume=True, keeps_hostname=each)) for each in (True, False)
     )

@@ -15,6 +15,7 @@ from sim.checks.verify.live.survives import DRAINED, INTERRUPTED, NO_RETURN
 from sim.checks.verify.predicted.flush import UNSAFE_FLUSH
 from sim.checks.verify.predicted.liveness import CASCADE
 from sim.cli.verify import verify_manifests
+from sim.report.verify.causes import causes_of
 from sim.report.verify.terminal import View
 from sim.result import Severity, Step, measured
 from sim.run.verify import steps
@@ -129,6 +130,50 @@ def test_each_kind_of_defect_is_fixed_and_a_healthy_twin_is_left_alone():
         *("probe-port-unknown", "port-undeclared", "cache-outgrows-limit", "unsafe-flush", "liveness-before-start"),
         "backend-port-unknown",
     }
+
+
+def _on_pvc(name, image, path, replicas=1, mount=None, **container):
+    volumes = [{"name": "disk", "persistentVolumeClaim": {"claimName": name}}]
+    mounts = [{"name": "disk", "mountPath": path, **(mount or {})}]
+    return deployment(name, None, image, replicas, {"volumes": volumes}, volumeMounts=mounts, **container)
+
+
+@pytest.mark.parametrize(
+    ("image", "path", "added"),
+    [
+        ("mysql:8.0", "/var/lib/mysql-data", ["mountPath: /var/lib/mysql"]),
+        ("postgres:16", "/var/lib/postgresql", ["mountPath: /var/lib/postgresql/data", "subPath: data"]),
+    ],
+)
+def test_a_pvc_beside_the_data_directory_is_moved_there(image, path, added):
+    patch = _applied({"k8s/db.yaml": _on_pvc("db", image, path)})
+    assert [each.lstrip("+- ") for each in patch.splitlines() if each.startswith("+ ")] == added
+
+
+def test_a_misplaced_pvc_is_the_cause_and_one_with_a_purpose_stays():
+    others = [
+        _on_pvc("a", "mysql:8.0", "/data/backups"),
+        _on_pvc("b", "mysql:8.0", "/data", args=["--secure-file-priv=/data"]),
+        _on_pvc("c", "mysql:8.0", "/data", mount={"readOnly": True}),
+    ]
+    _write({"k8s/others.yaml": "".join(others), "k8s/db.yaml": _on_pvc("db", "mariadb:11", "/data")})
+    report = _fix()
+    (moved,) = (each for each in report.fixes if each.title.startswith("Mount the PVC"))
+    assert [key[1] for key in moved.keys] == ["Deployment db"]
+    (cause,) = (each for each in causes_of(_fix("k8s/db.yaml")) if each.key.startswith("data-not-persistent"))
+    assert cause.fix == "Set that mountPath to /var/lib/mysql."
+    assert "mountPath: /data" in Path("k8s/db.yaml").read_text().splitlines()[cause.places[0].line - 1]
+
+
+@pytest.mark.parametrize(("replicas", "state"), [(1, "proved"), (2, "advice")])
+def test_a_single_broker_that_loses_messages_on_its_pvc_gets_a_hostname(monkeypatch, replicas, state):
+    def step(context):
+        keeps_name = context.inventory.workloads[0].spec.get("hostname") == "broker"
+        return [(WRITES_LOST.passed if keeps_name else WRITES_LOST.failed)("Deployment broker", "…", aspect="rollout")]
+
+    monkeypatch.setattr(steps, "STEPS", {**steps.STEPS, Step.SURVIVES: step})
+    _write({"k8s/broker.yaml": _on_pvc("broker", "rabbitmq:3.12", "/var/lib/rabbitmq", replicas)})
+    assert ("writes-lost", state) in _states(_fix(only="1,5"))
 
 
 def test_a_line_with_a_secret_gets_advice():
