@@ -27,7 +27,7 @@ _INSTALLED_README = "share/doc/sim/README.md"
 @click.argument("page", required=False, metavar="[PAGE]")
 def docs(*, page: str | None) -> None:
     """Print a page of the manual, such as the services' contract. Without PAGE: list the pages."""
-    folder = _folder()
+    folder = manual_folder()
     known = pages(folder)
     if page is None:
         width = max(map(len, known))
@@ -47,7 +47,7 @@ def pages(folder: Path) -> dict[str, str]:
     return {"readme": _NAMED["readme"], **by_file, **_NAMED}
 
 
-def _folder() -> Path:
+def manual_folder() -> Path:
     """The repository when sim runs from one, else the folder that the wheel installed."""
     repository = Path(__file__).parents[2]
     if (repository / _NAMED["contract"]).is_file():

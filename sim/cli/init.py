@@ -5,11 +5,14 @@ from __future__ import annotations
 import json
 import os
 import shlex
+import shutil
 from collections.abc import Sequence
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
+from sim.cli.docs import manual_folder
 from sim.cli.output_file import write_output
 from sim.cli.spinner import say, spinner
 from sim.errors import BadInput
@@ -25,6 +28,9 @@ from sim.topology.load import parse_topology
 
 _STANDARD_OUTPUT = Path("-")
 _LISTED = 5
+_EXAMPLES = {"shop": "sim verify --build", "laravel": "sim up"}
+"""Each with the command to try first."""
+_NOT_COPIED = frozenset({"reports", "__pycache__"})
 
 
 @click.command()
@@ -42,12 +48,18 @@ _LISTED = 5
     help="Where the topology goes; - prints it.",
 )
 @click.option("--force", is_flag=True, help="Replace that file if it exists.")
-def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, force: bool) -> None:
+@click.option(
+    "--example", type=click.Choice(_EXAMPLES), help="Instead, copy that example into a new folder of its name."
+)
+def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, force: bool, example: str | None) -> None:
     """Write a first topology from Compose files, or from manifests, kustomizations and Helm charts.
 
     PATH is this folder by default. A comment marks each guess, and no password is copied. A folder without project
     settings also gets a sim.toml, so that a bare sim up starts the result.
     """
+    if example:
+        _copy_example(example)
+        return
     paths = paths or (Path(),)
     if output != _STANDARD_OUTPUT and output.exists() and not force:
         raise BadInput(f"{output} exists.", next_step="another file with --output, or --force")
@@ -82,6 +94,24 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
     parse_topology(drafted.text, str(output))  # after writing: what the team's files got wrong can be corrected there
     if output != _STANDARD_OUTPUT:
         _print_summary(drafted, output, _remember(output, paths, units, applies=not composed))
+
+
+def _copy_example(name: str) -> None:
+    line = click.get_current_context()
+    if any(line.get_parameter_source(each) is ParameterSource.COMMANDLINE for each in line.params.keys() - {"example"}):
+        raise BadInput("--example takes no PATH and no other option.", next_step=f"sim init --example {name}")
+    source, copy = manual_folder() / "docs" / "examples" / name, Path(name)
+    files = [each.relative_to(source) for each in source.rglob("*") if each.is_file()]
+    try:
+        copy.mkdir()
+        for file in (each for each in files if _NOT_COPIED.isdisjoint(each.parts)):
+            (copy / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source / file, copy / file)  # without its mode: an installation may be read-only
+    except FileExistsError as error:
+        raise BadInput(f"{copy} exists.", next_step="remove it, or run this in another folder") from error
+    except OSError as error:
+        raise BadInput(f"{copy} cannot be written ({error.strerror}).", next_step="try another folder") from error
+    click.echo(f"{copy}/ is a copy of the example.\nNext: cd {copy} && {_EXAMPLES[name]}")
 
 
 def _units(paths: Sequence[Path], values: tuple[Path, ...], *, has_compose: bool) -> list[Unit]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -47,7 +48,7 @@ from sim.run.verify.context import LiveOptions, Verification
 from sim.run.verify.sources import Sources
 from sim.run.verify.verification import verify
 from sim.support.decoding import UndecodableError, decode_text
-from sim.support.project import find_project
+from sim.support.project import Project, find_project
 from sim.verdict import Status
 
 if TYPE_CHECKING:
@@ -78,7 +79,8 @@ def verify_manifests(**given: Any) -> int:
     _add_the_projects_settings(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
     refuse_contradictions(given, steps)
-    acceptances, earlier = _acceptances(given["accepted"]), earlier_report(given["since"], given["against"])
+    project = _project_of(given["paths"][0])
+    acceptances, earlier = _acceptances(given["accepted"], project), earlier_report(given["since"], given["against"])
     seed = secrets.randbelow(2**31) if given["seed"] is None else given["seed"]
     live = LiveOptions(
         seed,
@@ -87,9 +89,9 @@ def verify_manifests(**given: Any) -> int:
         given["keep"],
         options.named_images(given["images"]),
         given["workers"] or 0,
-        objectives=find_project().objectives,
+        objectives=project.objectives,
         drills=chosen_drills(given, steps),
-        urls=find_project().urls if Step.SURVIVES in steps else (),
+        urls=project.urls if Step.SURVIVES in steps else (),
         complete=given["complete"] or bool(given["workloads"]),
         # A cluster that stays, or that is upgraded, has the manifests' own probes.
         shortens_delays=not any(given[each] for each in ("complete", "keep", "reuse", "against", "context_name")),
@@ -110,7 +112,7 @@ def verify_manifests(**given: Any) -> int:
         from sim.cli.verify_elsewhere import kind_commands  # noqa: PLC0415 - slow to load
 
         elsewhere = kind_commands(command.text)
-        live = live if elsewhere else replace(live, obtaining=image_options(given, units[0].inventory))
+        live = live if elsewhere else replace(live, obtaining=image_options(given, units[0].inventory, project))
     with showing_progress() as progress:
         if (placed := _on_context(given, units[0].inventory, steps, live, progress)) is None:
             return EXIT_PASS
@@ -163,6 +165,12 @@ def _add_the_projects_settings(given: dict[str, Any]) -> None:
     if not given["paths"]:
         raise BadInput("Name the manifests to verify.", next_step='sim verify PATH, or verify = ["PATH"] in sim.toml')
     given["pull"] = (find_project().pull or None) if given["pull"] is None else given["pull"]
+
+
+def _project_of(path: Path) -> Project:
+    """For what describes the manifests. Consent, such as ``pull``, comes from the current folder's settings alone."""
+    own = find_project()
+    return own if own.file else find_project(path)
 
 
 def _on_context(
@@ -222,8 +230,10 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
         target_of(url, unit.inventory)  # refused now, not after the drills
 
 
-def _acceptances(path: Path | None) -> list[acceptance.Acceptance]:
+def _acceptances(path: Path | None, project: Project) -> list[acceptance.Acceptance]:
     file = path or Path(acceptance.FILE)
+    if not (path or file.is_file()) and project.file:
+        file = Path(os.path.relpath(project.file.with_name(acceptance.FILE)))
     if not file.is_file():
         return []
     try:

@@ -18,16 +18,16 @@ from sim.errors import BadInput, SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
 from sim.run.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
-from sim.support.project import find_project
+from sim.support.project import Project
 
 _LISTED = 12
 
 
-def image_options(given: Mapping[str, Any], inventory: Inventory) -> ImageOptions:
+def image_options(given: Mapping[str, Any], inventory: Inventory, project: Project) -> ImageOptions:
     """Raises BadInput if ``--build`` has nothing to build."""
     if given["pull"] is False:
         os.environ[offline.VARIABLE] = "1"
-    project, first, paired = find_project(), given["paths"][0], {}
+    first, paired = given["paths"][0], {}
     try:
         paired = paired_builds(inventory, first if first.is_dir() else Path(first).parent, project.build)
     except BadInput:
