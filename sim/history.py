@@ -156,7 +156,7 @@ def read_history(path: Path) -> Iterator[Observation]:
             except (ValueError, KeyError, TypeError, RecursionError) as error:
                 raise BadInput(
                     f"{path}:{number}: not an observation ({type(error).__name__}: {error}).",
-                    next_step="run the scenarios again; a history is never edited by hand",
+                    next_step="run the scenarios again; do not edit the history by hand",
                 ) from error
 
 

@@ -29,7 +29,7 @@ TOPOLOGY_FILE = "topology.yaml"
 KUBERNETES = "kubernetes"
 """The ``runtime`` of a run on a cluster, and the component of its control plane among the images."""
 
-_RUN_AGAIN = "run the scenarios again; a record is never edited by hand"
+_RUN_AGAIN = "run the scenarios again; do not edit the record by hand"
 
 
 @dataclass(frozen=True, slots=True)

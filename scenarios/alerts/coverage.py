@@ -24,7 +24,7 @@ TRIED_BY: Mapping[str, str] = {
     REVOKED: "edge/certificate-revoked",
 }
 """Alert → the scenario that triggers it."""
-_REASON = "no scenario brings these alerts about"
+_REASON = "no scenario triggers these alerts"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +41,9 @@ class Coverage:
 
     def __str__(self) -> str:
         parts = (
-            f"brought about here: {', '.join(self.here) or 'none'}",
+            f"triggered here: {', '.join(self.here) or 'none'}",
             *(f"by {scenario}: {alert}" for alert, scenario in self.elsewhere.items()),
-            f"by nobody: {', '.join(rule.name for rule in self.nowhere) or 'none'}",
+            f"by no scenario: {', '.join(rule.name for rule in self.nowhere) or 'none'}",
         )
         return f"the topology's alerts: {'; '.join(parts)}"
 

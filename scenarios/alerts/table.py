@@ -74,8 +74,8 @@ _CLAIMS = (
     with_restore(
         Scenario(
             name="alerts/at-once",
-            claim="While a pod is short of memory, messages pile up and a database is dead, the alert for each fires,"
-            " reaches its own receiver, once, and clears again.",
+            claim="When a pod is low on memory, a queue has a backlog and a database is down, each alert fires, "
+            "reaches its own receiver once, and resolves.",
             section="9",
             needs=(*_FAULT_TARGETS, *_MONITORING),
             run=_see_at_once,
@@ -108,7 +108,7 @@ _CLAIMS = (
     ),
     _scenario(
         "broker-backlog",
-        "When messages pile up at the broker the documented alert fires, reaches its channel, and clears again.",
+        "When a queue has a backlog, the documented alert fires, reaches its channel, and resolves.",
         causes.BACKLOG,
         "rabbitmq",
         source=_RULES,
@@ -116,7 +116,7 @@ _CLAIMS = (
     ),
     _scenario(
         "slow-answers",
-        "When the API answers in more than a second its alert fires, reaches its channel, and clears again.",
+        "When API latency exceeds one second, its alert fires, reaches its channel, and resolves.",
         causes.SLOW_ANSWERS,
         "gateway",
         "service",

@@ -114,14 +114,14 @@ SCENARIOS = (
     ),
     broker_scenario(
         "version",
-        "Every node runs RabbitMQ of the documented release line.",
+        "Every node runs RabbitMQ of the documented version.",
         each_node(_version),
         Fact(
             ops.VERSION,
             _SECTION,
             lambda e: tables.on_brokers(e, e.images["rabbitmq"]) if "rabbitmq" in e.images else {},
             tables.release_line,
-            "the documented release line runs",
+            "the documented version runs",
             excused=not_documented,
         ),
     ),

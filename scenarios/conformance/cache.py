@@ -164,14 +164,14 @@ SCENARIOS = (
     ),
     _scenario(
         "version",
-        "The cache runs Redis of the documented release line.",
+        "The cache runs Redis of the documented version.",
         _version,
         Fact(
             ops.VERSION,
             _SECTION,
             lambda e: tables.on_cache(e, e.images["redis"]) if "redis" in e.images else {},
             tables.release_line,
-            "the documented release line runs",
+            "the documented version runs",
             excused=lambda e, _observed, _documented: tables.not_the_documented_image(e, "redis"),
         ),
     ),

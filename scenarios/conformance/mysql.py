@@ -98,14 +98,14 @@ SCENARIOS = (
     ),
     database_scenario(
         "version",
-        "Every database server runs MySQL of the documented release line.",
+        "Every database server runs MySQL of the documented version.",
         each_database(_version),
         Fact(
             ops.VERSION,
             _SECTION,
             lambda e: tables.on_databases(e, e.images["mysql"]) if "mysql" in e.images else {},
             tables.release_line,
-            "the documented release line runs",
+            "the documented version runs",
             excused=lambda e, _observed, _documented: tables.not_the_documented_image(e, "mysql"),
         ),
     ),

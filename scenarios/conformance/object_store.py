@@ -163,7 +163,7 @@ def _versioning_problem(observed: Any, documented: Any) -> str:
 
 def _lifecycle_problem(observed: Any, documented: Any) -> str:
     if not observed:
-        return f"no life-cycle rule, documented expiry of replaced versions after {documented} days"
+        return f"no lifecycle rule, documented expiry of replaced versions after {documented} days"
     return (
         "" if documented in observed.values() else f"replaced versions expire after {observed}, not {documented} days"
     )

@@ -89,7 +89,7 @@ def _states(context: ScenarioContext) -> None:
 
 
 def _oom_problem(observed: Any, _documented: Any) -> str:
-    return "its container was OOM-killed" if observed["oom_killed"] else ""
+    return "its container was OOMKilled" if observed["oom_killed"] else ""
 
 
 def _images(context: ScenarioContext) -> None:
@@ -198,7 +198,7 @@ def _resolve_unknown_names(context: ScenarioContext) -> None:
 SCENARIOS = (
     Scenario(
         "conformance/servers-running",
-        "Every documented server runs with its documented number of replicas, and none was OOM-killed.",
+        "Every documented server runs with its documented number of replicas, and none was OOMKilled.",
         "2",
         _EVERY_KIND,
         _states,
@@ -209,7 +209,7 @@ SCENARIOS = (
                 "2",
                 lambda e: dict.fromkeys(tables.kinds(e)),
                 _oom_problem,
-                "no container was OOM-killed",
+                "no container was OOMKilled",
             ),
         ),
         capabilities=(Capability.EVERY_SERVER,),

@@ -13,7 +13,7 @@ from .claims import scenario
 def _of_service(key: str) -> Scenario:
     return scenario(
         key,
-        f"The image of {key} keeps its contract: environment, health, metrics, its own queue, users and "
+        f"The image of {key} meets its contract: environment, health, metrics, its own queue, users and "
         "database, dead-lettering of malformed messages, graceful shutdown.",
     )
 

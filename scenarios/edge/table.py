@@ -79,14 +79,14 @@ _WITH_FAIL2BAN = (*_PROBES, *_FAULTS, Capability.PLANNED_SERVERS)  # the overlay
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "certificate",
-        "Traefik has a valid certificate for the platform's host; only clients that trust its authority accept it.",
+        "Traefik has a valid certificate for the platform's host; only clients that trust its CA accept it.",
         routing.certificate,
         routing_checks.judge_certificate,
         essential=True,
     ),
     _scenario(
         "certificate-issued",
-        "An additional host gets its certificate by ACME, and clients that trust that authority accept it.",
+        "An additional host gets its certificate by ACME, and clients that trust that CA accept it.",
         certificates.issued,
         certificates_checks.judge_issued,
         needs=_ACME,
@@ -164,7 +164,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "gateway-from-traefik-only",
-        "Traefik reaches the gateway, and pods of other namespaces do not, as long as the policies are in force.",
+        "Traefik reaches the gateway, and pods of other namespaces do not, while the NetworkPolicies are enforced.",
         routing.no_other_way,
         routing_checks.judge_no_other_way,
         section="10",
@@ -199,7 +199,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _scenario(
         "circuit-breaker",
-        "The circuit breaker opens when no gateway takes requests, and closes once one does again.",
+        "The circuit breaker opens when no gateway accepts requests, and closes once one does again.",
         outages.circuit_breaker,
         outages_checks.judge_circuit_breaker,
         _ingress("circuit breaker at the ingress", lambda ingress: ingress.circuit_breaker),

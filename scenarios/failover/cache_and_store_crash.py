@@ -85,7 +85,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=("object-store",),
         run=_run_objects,
         judge=judge_durability(
-            DurabilityPromise("objects", control="the rig deleted acknowledged objects on purpose", unfinished=True)
+            DurabilityPromise("objects", control="sim deleted acknowledged objects on purpose", unfinished=True)
         ),
         product_claim=True,
         source="Amazon S3 User Guide, strong read-after-write consistency, multipart upload; minio/warp",

@@ -265,7 +265,7 @@ def _declare_alone(context: ScenarioContext) -> None:
 
 MINORITY_DECLARE = Scenario(
     name="failover/broker-minority-declare",
-    claim="With Khepri (RabbitMQ 4.3) an isolated node cannot declare a queue, and auto-heal has nothing to do (C9).",
+    claim="With Khepri (RabbitMQ 4.3) an isolated node cannot declare a queue, and autoheal has nothing to do (C9).",
     section="6",
     needs=("rabbitmq",),
     run=_declare_alone,

@@ -144,7 +144,7 @@ def _pod_of(app: Callable[[ScenarioContext], str]) -> Victim:
     def victim(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
         pods = [server.name for server in context.plan.servers if server.app == app(context)]
         if not pods:
-            raise RigError(f"This stack has no pod of {app(context)}.", next_step="start it whole")
+            raise RigError(f"This stack has no pod of {app(context)}.", next_step="start it without --only")
         endpoint = context.servers.service(pods[0])
         return pods[0], lambda: endpoint.health("ready").accepted
 

@@ -97,7 +97,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     _judge_drain(
         broker_drill(
             "drain-budget",
-            "Draining a node evicts no pod against its disruption budget, and no acknowledged message is lost.",
+            "Draining a node violates no PodDisruptionBudget, and no acknowledged message is lost.",
             _drain_the_budgets_node,
             Promise(),
             consumers=MIXED,

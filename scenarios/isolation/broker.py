@@ -260,6 +260,6 @@ SCENARIOS = (
         _management,
         AccessCheck(checks.expected_management, HTTP, "the management API refuses every service"),
         section="6",
-        source="RabbitMQ documentation: management plug-in, permissions by user tag",
+        source="RabbitMQ documentation: management plugin, permissions by user tag",
     ),
 )

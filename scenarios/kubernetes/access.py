@@ -160,7 +160,7 @@ def _bind(place: Scratch, name: str, *subjects: Object) -> None:
     place.create([binding])
     wait_until(
         lambda: None if _allowed(place, witness, place.namespace, "pods", "get") else "it allows nothing",
-        "A new role binding is in force",
+        "A new RoleBinding is effective",
         place.context.clock,
         deadline_s=DEADLINE_S,
         next_step="sim cluster status",

@@ -109,7 +109,7 @@ def _scenario(
 SCENARIOS = (
     _scenario(
         "sync",
-        "A commit is deployed by itself, into a new namespace, where sync is automated; elsewhere only by hand.",
+        "With automated sync, a commit is deployed, even into a new namespace; otherwise only by a manual sync.",
         policies=checks.every_policy,
         steps=_sync,
         control=(checks.OTHER_POLICY, lambda policy: {"automated": None if policy.automated else {"enabled": True}}),
@@ -117,7 +117,7 @@ SCENARIOS = (
     ),
     _scenario(
         "prune",
-        "An object that is removed from Git is deleted where pruning is on; one that was made by hand never is.",
+        "An object that is removed from Git is deleted where pruning is on; a manually created one never is.",
         policies=checks.every_policy,
         steps=_prune,
         control=(checks.OTHER_POLICY, lambda policy: {"automated": {"prune": not (policy.automated and policy.prune)}}),
@@ -125,7 +125,7 @@ SCENARIOS = (
     ),
     _scenario(
         "self-heal",
-        "An edit by hand is undone where self-heal is on, but not the autoscaler's number of replicas.",
+        "With self-heal on, a manual edit is reverted, but the replica count set by an HPA is not.",
         policies=checks.every_policy,
         steps=_self_heal,
         control=(
@@ -136,7 +136,7 @@ SCENARIOS = (
     ),
     _scenario(
         "rollback",
-        "Reverting a commit restores the release before it, and a commit that the API server refuses changes nothing.",
+        "Reverting a commit restores the release before it, and a commit that the API server rejects changes nothing.",
         policies=checks.automated_policies,
         steps=_roll_back,
         control=(checks.OTHER_BRANCH, lambda _: {}),
@@ -144,7 +144,7 @@ SCENARIOS = (
     ),
     _scenario(
         "approval",
-        "Where self-heal needs an approval, an edit by hand is shown, and stays until somebody syncs.",
+        "Where self-heal needs an approval, a manual edit is shown as drift, and stays until the next sync.",
         policies=checks.policies_with_approval,
         steps=_approve,
         control=(checks.WITHOUT_SELF_HEAL, lambda _: {"automated": {"selfHeal": False}}),

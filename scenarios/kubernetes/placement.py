@@ -97,7 +97,7 @@ def _follow_loss(context: ScenarioContext, deployment: Object, control: Object, 
     survivors = {name: _ready_elsewhere(context, each, lost) for name, each in watched.items()}
     noticed_s = began_s + wait_until(
         lambda: next((name for name in lost if _takes_pods(context, name)), None),
-        "The control plane has noticed the loss",
+        "The control plane has detected the loss",
         clock,
         deadline_s=DEADLINE_S,
         poll_s=POLL_S,

@@ -90,7 +90,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/roles",
-        claim="In every environment each role may do what the role table says, and nothing else.",
+        claim="In every environment each RBAC role has the permissions in the role table, and nothing else.",
         section="10",
         run=access.review_roles,
         judge=access_checks.judge_roles,
@@ -99,7 +99,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/service-accounts",
-        claim="The service accounts of the gateway, the services and their stores may do nothing in the cluster.",
+        claim="The ServiceAccounts of the gateway, the services and their data stores have no RBAC permissions.",
         section="10",
         run=access.review_accounts,
         judge=access_checks.judge_accounts,
@@ -107,7 +107,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/pod-security",
-        claim="Each environment's namespace admits the rendered pods, and refuses what its Pod Security level forbids.",
+        claim="Each environment's namespace admits the rendered pods, and rejects what its Pod Security level forbids.",
         section="10",
         run=admission.try_pod_security,
         judge=admission_checks.judge_pod_security,
@@ -121,7 +121,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/admission-rules",
-        claim="A ValidatingAdmissionPolicy, Gatekeeper's stand-in, refuses privileged, host-namespace and root pods.",
+        claim="A ValidatingAdmissionPolicy, Gatekeeper's stand-in, rejects privileged, host-namespace and root pods.",
         section="10",
         run=admission.try_admission_rules,
         judge=admission_checks.judge_admission_rules,
@@ -130,7 +130,7 @@ ON_THE_API_SERVER: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/quotas",
-        claim="Every rendered pod states requests and limits, so a quota admits and counts it, and refuses one more.",
+        claim="Every rendered pod sets requests and limits, so a ResourceQuota admits it, and rejects one more.",
         section="12",
         run=quotas.fill_quotas,
         judge=admission_checks.judge_quotas,
@@ -143,7 +143,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     *gitops.SCENARIOS,
     _with_pods(
         name="kubernetes/tokens",
-        claim="No rendered pod has a service account's token.",
+        claim="No rendered pod mounts a ServiceAccount token.",
         section="10",
         run=tokens.look_for_tokens,
         judge=access_checks.judge_tokens,
@@ -152,7 +152,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_pods(
         name="kubernetes/network-policies",
-        claim="The NetworkPolicies in the API server are enforced between pods, and a change of them is followed.",
+        claim="The NetworkPolicies in the API server are enforced between pods, and changes to them take effect.",
         section="10",
         run=policies.try_connections,
         judge=judge_policies,
@@ -161,11 +161,11 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_pods(
         name="kubernetes/drain-budget",
-        claim="kubectl drain never takes a service below its disruption budget, and can empty one node after another.",
+        claim="kubectl drain never violates a PodDisruptionBudget, and can drain the nodes one by one.",
         section="12",
         run=budgets.drain_under_budget,
         judge=availability_checks.judge_drains,
-        requires=(Requirement("a disruption budget that allows an eviction", _has_usable_budget),),
+        requires=(Requirement("a PDB that allows an eviction", _has_usable_budget),),
         source="Kubernetes documentation, Safely Drain a Node",
     ),
     _with_pods(
@@ -179,12 +179,12 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_pods(
         name="kubernetes/autoscaler",
-        claim="Under CPU load the real autoscaler adds the pods that the rig's model predicts, then removes them.",
+        claim="Under CPU load the real HPA controller adds the pods that sim's model predicts, then removes them.",
         section="12",
         run=autoscaler.follow_autoscaler,
         judge=judge_autoscaler,
         stand_ins=("kubelet", "pod-network"),
-        requires=(Requirement("an environment with autoscalers", _autoscales),),
+        requires=(Requirement("an environment with HPAs", _autoscales),),
         expected_duration_s=150.0,
         source="Kubernetes documentation, Horizontal Pod Autoscaling",
     ),
@@ -210,7 +210,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_pods(
         name="kubernetes/backups",
-        claim="From what the rendered CronJob saves, a database that lost its volume is restored to a chosen second.",
+        claim="From the rendered CronJob's backups, a database that lost its volume is restored to a chosen second.",
         section="5",
         run=backups.restore_from_cron_job,
         judge=judge_backups,
@@ -226,7 +226,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/gatekeeper",
-        claim="With section 10's rules, Gatekeeper admits the rendered pods and refuses those that break one.",
+        claim="With section 10's rules, Gatekeeper admits the rendered pods and rejects those that violate one.",
         section="10",
         run=admission.try_gatekeeper,
         judge=admission_checks.judge_gatekeeper,
@@ -238,7 +238,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _bare(
         name="kubernetes/external-secrets",
-        claim="The External Secrets Operator makes each rendered Secret as its template says, and follows a rotation.",
+        claim="The External Secrets Operator creates each rendered Secret from its template, and follows a rotation.",
         section="10",
         run=external_secrets.sync_secrets,
         judge=judge_external_secrets,
@@ -258,7 +258,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_shoppers(
         name="kubernetes/failed-rollout",
-        claim="A version that crashes at its start stalls and is undone, while no checkout fails and no order is lost.",
+        claim="The rollout of a crashing version stalls and is rolled back; no checkout fails and no order is lost.",
         section="11",
         run=rollouts.roll_out_crash,
         judge=shopping_checks.judge_failed_rollout,
@@ -267,7 +267,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     _with_shoppers(
         name="kubernetes/unready-rollout",
-        claim="A version that runs but never gets ready gets no requests, so no checkout fails until it is undone.",
+        claim="A version that runs but never becomes Ready gets no traffic, so no checkout fails before the rollback.",
         section="11",
         run=rollouts.roll_out_unready,
         judge=shopping_checks.judge_unready_rollout,

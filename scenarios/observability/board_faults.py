@@ -139,32 +139,32 @@ _SHOP: tuple[ServerKind, ...] = ("gateway", "service", "mysql", "rabbitmq")
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(
         "overview",
-        "When a service dies the board of the whole shop shows that its requests fail.",
+        "When a service is down, the overview dashboard shows that its requests fail.",
         PanelFault("overview", "Failed requests by service", _dead_service, needs_requests=True),
         *_SHOP,
     ),
     _scenario(
         "services",
-        "When a service loses its database the board of services shows that its requests fail.",
+        "When a service loses its database, the services dashboard shows that its requests fail.",
         PanelFault("services", "Failed requests", _dead_database_of_service, needs_requests=True),
         *_SHOP,
     ),
     _scenario(
         "rabbitmq",
-        "When messages pile up the RabbitMQ board shows them beyond the limit of the documented alert.",
+        "When a queue has a backlog, the RabbitMQ dashboard shows it above the threshold of the documented alert.",
         PanelFault("rabbitmq", f"Alert {BACKLOG.alert}", BACKLOG.trouble),
         "rabbitmq",
     ),
     _scenario(
         "mysql",
-        "When a database dies the MySQL board shows which.",
+        "When a database is down, the MySQL dashboard shows which one.",
         PanelFault("mysql", f"Alert {DEAD_DATABASE.alert}", DEAD_DATABASE.trouble),
         "mysql",
         "mysql-exporter",
     ),
     _scenario(
         "infrastructure",
-        "When a part of the monitoring dies the infrastructure board shows it, although no alert fires.",
+        "When a monitoring component is down, the infrastructure dashboard shows it, although no alert fires.",
         PanelFault("infrastructure", "Targets that answer", _dead_alertmanager),
         "alertmanager",
     ),

@@ -104,7 +104,7 @@ def _has_numbers(prometheus: MetricsServer, expression: str) -> bool:
 SCENARIOS = (
     Scenario(
         name="observability/boards",
-        claim="Every panel of the documented Grafana boards shows data, for each service, node and database.",
+        claim="Every panel of the documented Grafana dashboards shows data, for each service, node and database.",
         section="9",
         needs=(
             "prometheus",

@@ -47,7 +47,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=log_contents.search,
         judge=judge_search,
         essential=False,
-        source="our own limit: the document gives none",
+        source="sim's own limit: the document gives none",
     ),
     Scenario(
         name="observability/logs-redis-outage",
@@ -63,7 +63,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="observability/logs-agent-killed",
-        claim="What is written while the log agent is dead is missing until it is back, and then complete.",
+        claim="What is written while the log agent is down is missing until it is back, and then complete.",
         section="9",
         needs=("log-agent", "redis", "alert-sink"),
         run=log_faults.agent_killed,
@@ -101,12 +101,12 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="observability/logs-size",
-        claim="A server that writes too much pushes out its own oldest lines, and nothing else in Redis.",
+        claim="A server that logs too much evicts its own oldest lines, and nothing else in Redis.",
         section="8",
         needs=("log-agent", "redis", "alert-sink"),
         run=log_contents.size,
         judge=judge_size,
         essential=False,
-        source="our own limit: a quarter of the cache's memory for all logs",
+        source="sim's own limit: a quarter of the cache's memory for all logs",
     ),
 )

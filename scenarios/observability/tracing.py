@@ -189,7 +189,7 @@ def _rows(trace: Trace) -> list[dict[str, str]]:
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         name="observability/tracing-order",
-        claim="An order leaves one trace: a span of every service it passed, each below the one that called it.",
+        claim="An order produces one trace, with a span for every service it passed, each a child of its caller's.",
         section="9",
         needs=("gateway", "service", "jaeger"),
         all_services=True,
@@ -210,7 +210,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     ),
     Scenario(
         name="observability/tracing-failure",
-        claim="A failed request leads to the service at fault: by its trace, and by its log lines.",
+        claim="The trace and the log lines of a failed request identify the service that failed.",
         section="9",
         needs=("gateway", "service", "mysql", "jaeger"),
         run=_failure,
@@ -227,7 +227,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=_delay,
         judge=judge_delay,
         essential=False,
-        source="our own limit: the document gives none",
+        source="sim's own limit: the document gives none",
     ),
     Scenario(
         name="observability/tracing-silent-collector",

@@ -102,7 +102,7 @@ _CLAIMS = (
     ),
     Scenario(
         name="secrets/store-away",
-        claim="While the secrets store is sealed or away services go on and new pods wait; then it unseals itself.",
+        claim="While the secrets store is sealed or down, services keep working and new pods wait; it auto-unseals.",
         section="10",
         needs=_SHOP,
         run=outage.take_away,

@@ -227,8 +227,7 @@ def run(context: ScenarioContext) -> None:
 
 AUTOSCALING_LIVE = Scenario(
     name="throughput/autoscaling-live",
-    claim="Replicas scale up and down as the documented autoscaler specifies, share the load, and no request "
-    "fails meanwhile.",
+    claim="Replicas scale up and down as the documented HPA specifies, share the load, and no request fails meanwhile.",
     section="12",
     needs=("gateway", "service", "mysql", "rabbitmq"),
     needs_reset_after=True,

@@ -30,7 +30,7 @@ def write(context: ScenarioContext, before: Mapping[str, tuple[float, float]]) -
     name = next((server.name for server in context.plan.of_kind("prometheus")), "")
     after = totals(context)
     if not after:
-        context.record(ops.SCRAPED, name, Outcome.INDETERMINATE, message="Prometheus had nothing to tell")
+        context.record(ops.SCRAPED, name, Outcome.INDETERMINATE, message="Prometheus returned no data")
     for service, (count, seconds) in sorted(after.items()):
         was_count, was_s = before.get(service, (0.0, 0.0))
         if count > was_count:

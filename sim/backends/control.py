@@ -271,7 +271,7 @@ class _Refusing:
         def refuse(*_arguments: Any, **_options: Any) -> NoReturn:
             raise RigError(
                 f"control.{name} cannot be used here: {self._lacks[capability]}.",
-                next_step=f"give the scenario capabilities=(Capability.{capability.name},), and it is left out here",
+                next_step=f"give the scenario capabilities=(Capability.{capability.name},), so that it is skipped here",
             )
 
         return refuse

@@ -181,9 +181,7 @@ def check_names(document: TopologyFile, options: StackOptions, *, fake: bool = F
             )
     plan = planner(document, options, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
     for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
-        raise BadInput(
-            f"An image for {name} would change nothing: this stack does not run it.", next_step="leave it out"
-        )
+        raise BadInput(f"An image for {name} would change nothing: this stack does not run it.", next_step="omit it")
     return plan
 
 

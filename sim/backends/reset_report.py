@@ -45,7 +45,7 @@ class Reset:
     def problem(self) -> str:
         """Why the stack is not known to be fresh; empty when it is."""
         left = [f"{one.part}: {what}" for one in self.parts for what in one.left]
-        unseen = [f"{part}: what was put there to be found was not seen" for part in self.unseen]
+        unseen = [f"{part}: its canary was not found" for part in self.unseen]
         return "; ".join([*left, *unseen])
 
     def of(self, kind: str) -> tuple[Restored, ...]:

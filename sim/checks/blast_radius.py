@@ -143,7 +143,7 @@ def _check_services(
             findings.inconclusive.append(f"{kind} was not probed from before the fault to the end")
             continue
         if share_confirmed(o for o in asked if o.t_s < from_s) < STEADY_SHARE:
-            findings.inconclusive.append(f"{kind} was in no steady state before the fault")
+            findings.inconclusive.append(f"{kind} was not in a steady state before the fault")
             continue
         if not math.isfinite(measured.outage_s) or max(good_s) <= to_s:
             _check_unrecovered(kind, asked, from_s, findings)
@@ -155,8 +155,8 @@ def _check_services(
             affected.append(kind)
             if kind not in dependent:
                 findings.failures.append(
-                    f"{kind} had no successful response for {measured.outage_s:.2f} s, though by the document "
-                    f"it does not depend on {found[0].target}"
+                    f"{kind} had no successful response for {measured.outage_s:.2f} s, "
+                    f"although according to the document it does not depend on {found[0].target}"
                 )
     findings.numbers["rto_ms"], findings.numbers["rto_resolution_ms"] = map(to_ms, worst)
     findings.numbers["services_that_suffered"] = float(len(affected))

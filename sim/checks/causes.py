@@ -49,7 +49,7 @@ def rig_left_a_fault(observations: Sequence[Observation]) -> bool:
 def with_absent(verdict: Verdict, observations: Sequence[Observation]) -> Verdict:
     if not (left_out := absent(observations)):
         return verdict
-    line = f"left out, because the stack was started without them: {', '.join(sorted(left_out))}"
+    line = f"skipped, because the stack was started without them: {', '.join(sorted(left_out))}"
     reason = (
         f"{verdict.reason} (on a stack without {len(left_out)} documented server{'' if len(left_out) == 1 else 's'})"
     )
@@ -75,7 +75,7 @@ def _repeats(observations: Sequence[Observation]) -> Counter[str]:
 def _down(o: Observation) -> str:
     state, code = o.detail.get("state"), o.detail.get("exit_code")
     how = [f"its container is {state}", *[f"exit code {code}"] * (code is not None)]
-    return f"{o.target} is not running ({', '.join(how + ['OOM-killed'] * bool(o.detail.get('oom_killed')))})"
+    return f"{o.target} is not running ({', '.join(how + ['OOMKilled'] * bool(o.detail.get('oom_killed')))})"
 
 
 def _fault_text(o: Observation) -> str:

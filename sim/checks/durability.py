@@ -214,11 +214,11 @@ def check_control(promise: DurabilityPromise, seen: Sequence[Observation], findi
     findings.numbers["control_acknowledged"] = float(len(tally.acknowledged))
     findings.numbers["control_lost"] = float(len(tally.lost))
     if not inventory.seen or not tally.acknowledged:
-        findings.inconclusive.append("the control was not completed: nothing shows that the ledger can detect loss")
+        findings.inconclusive.append("the control was not completed: nothing shows that sim can detect lost writes")
     elif not tally.lost:
-        findings.inconclusive.append(f"the ledger cannot detect loss: {promise.control}, and nothing was missing")
+        findings.inconclusive.append(f"sim cannot detect lost writes: {promise.control}, and nothing was missing")
     else:
-        how = " (simulated: this host lost nothing, so the rig truncated the inventory)" if inventory.simulated else ""
+        how = " (simulated: this host lost nothing, so sim truncated the inventory)" if inventory.simulated else ""
         findings.notes.append(
-            f"control: {promise.control}, and the ledger saw {len(tally.lost)} of {len(tally.acknowledged)} lost{how}"
+            f"control: {promise.control}, and sim detected {len(tally.lost)} of {len(tally.acknowledged)} lost{how}"
         )

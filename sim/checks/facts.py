@@ -72,7 +72,7 @@ def _plain(value: Any) -> Any:
         return dict(value)
     if isinstance(value, set | frozenset):
         return sorted(value)
-    raise TypeError(f"{type(value).__name__} is no JSON value")
+    raise TypeError(f"{type(value).__name__} is not a JSON value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,7 +204,7 @@ def running(section: str, expected: Callable[[Evidence], Mapping[str, Any]]) -> 
     def problem(observed: Any, documented: Any) -> str:
         if observed["state"] == documented:
             return ""
-        killed = " and was OOM-killed" if observed["oom_killed"] else ""
+        killed = " and was OOMKilled" if observed["oom_killed"] else ""
         return f"its container is {observed['state']} (exit code {observed['exit_code']}){killed}"
 
     return Fact("engine-state", section, expected, problem, "the container runs")

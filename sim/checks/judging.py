@@ -193,7 +193,7 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
     observations = evidence.observations
     if down := causes.servers_down(observations, causes.BEFORE):
         cause = causes.as_one_cause(down)
-        return failed(cause, *down, "the scenario was not tried"), cause
+        return failed(cause, *down, "the scenario was not run"), cause
     faults = causes.rig_faults(observations)
     verdict = _with_rig_faults(scenario, evidence, faults)
     if down := causes.servers_down(observations, causes.AFTER):
@@ -206,31 +206,33 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
             return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
     verdict = _on_these_images(scenario, evidence, fidelity, verdict)
     undecided = bool(faults) and verdict.status is Status.UNKNOWN and not verdict.beyond_fidelity
-    return verdict, f"the rig failed: {faults[0].splitlines()[0]}" if undecided else ""
+    return verdict, f"sim failed: {faults[0].splitlines()[0]}" if undecided else ""
 
 
 def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
     """A fault of the rig is listed first. It turns a PASS into UNKNOWN, and an interruption any FAIL but of data."""
     if all(o.op in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations):
         if faults:
-            return unknown(f"the rig failed before it saw anything: {faults[0]}", *faults)
+            return unknown(f"the scenario raised an error before recording anything: {faults[0]}", *faults)
         return unknown("no evidence: nothing was observed")
     verdict = _ask(scenario, evidence)
     if not faults:
         return verdict
     # An interrupted scenario lacks later observations, which must not count as a failure.
     if verdict.status is Status.FAIL and (verdict.data_fault or not causes.was_interrupted(evidence.observations)):
-        return replace(verdict, evidence=(*(f"the rig failed on the way: {f}" for f in faults), *verdict.evidence))
-    lines = (*faults, f"the judge said: {verdict.reason}")
+        return replace(verdict, evidence=(*(f"sim failed during the scenario: {f}" for f in faults), *verdict.evidence))
+    lines = (*faults, f"the evaluation gave: {verdict.reason}")
     if verdict.status is Status.UNKNOWN:
-        return unknown(f"the rig failed on the way: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers)
-    return unknown(f"the rig failed on the way: {faults[0]}", *lines)
+        return unknown(
+            f"sim failed during the scenario: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers
+        )
+    return unknown(f"sim failed during the scenario: {faults[0]}", *lines)
 
 
 def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
     missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
     if missing and verdict.status is Status.PASS:
-        verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the judge said: {verdict.reason}")
+        verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the evaluation gave: {verdict.reason}")
     if scenario.product_claim and fidelity is Fidelity.STAND_IN and not verdict.data_fault:
         return _beyond(scenario, evidence, verdict)
     if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
@@ -245,8 +247,8 @@ def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:
         verdict = scenario.judge(evidence)
         wrong = _malformed(verdict)
     except Exception as error:  # noqa: BLE001 - a judge's exception is a bug in sim, not a platform failure
-        return unknown(f"the rig's own judge failed: {scenario.name}: {type(error).__name__}: {error}")
-    return unknown(f"the rig's own judge failed: {scenario.name}: {wrong}") if wrong else verdict
+        return unknown(f"the scenario's judge function failed: {scenario.name}: {type(error).__name__}: {error}")
+    return unknown(f"the scenario's judge function failed: {scenario.name}: {wrong}") if wrong else verdict
 
 
 def _malformed(verdict: object) -> str:
@@ -278,10 +280,10 @@ def _unjudgeable(recorded: ScenarioResult) -> ScenarioResult:
     return replace(
         recorded,
         verdict=Status.UNKNOWN,
-        reason="this sim has no scenario of that name to judge it by",
+        reason="this version of sim has no scenario of that name",
         evidence=(
             f"recorded: {recorded.verdict}: {recorded.reason}",
-            "one of your own is known with --scenarios DIR",
+            "load your own with --scenarios DIR",
         ),
         numbers={},
         beyond_fidelity=False,

@@ -43,7 +43,7 @@ def check_mergeable(folders: Sequence[ShardFolder]) -> None:
             what = "a merged report" if folder.record.shards else "a run without --shard"
             raise BadInput(
                 f"{folder.path} is {what}, so it cannot be merged.",
-                next_step="judge it alone, or give only folders that `sim run --shard I/N` wrote",
+                next_step="run sim judge on it alone, or give only folders that `sim run --shard I/N` wrote",
             )
     first, seen = folders[0], dict[int, Path]()
     for folder in folders:
@@ -55,7 +55,7 @@ def check_mergeable(folders: Sequence[ShardFolder]) -> None:
         if number in seen:
             raise BadInput(
                 f"Shard {number}/{len(first.record.shards)} is given twice: {seen[number]} and {folder.path}.",
-                next_step="leave out one of them",
+                next_step="omit one of them",
             )
         seen[number] = folder.path
 

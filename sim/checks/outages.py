@@ -33,7 +33,7 @@ def check_came_back(heal: Observation, findings: Findings) -> None:
     """A server that was started again and does not serve has failed. Any other fault that stays is the rig's."""
     if heal.outcome is Outcome.OK:
         return
-    line = f"{heal.target} did not come back: {heal.detail.get('evidence', '')}"
+    line = f"{heal.target} did not recover: {heal.detail.get('evidence', '')}"
     if "container" in heal.detail:
         findings.late(line, heal.detail.get("outside_share"))
     else:

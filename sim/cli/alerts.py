@@ -22,13 +22,18 @@ _CHANNELS = {"email": "Mail", "slack": "Slack message", "webhook": "Webhook call
 @click.argument("name", required=False, metavar="[ALERT]")
 @options.stack_option
 @click.option(
-    "--last", type=click.IntRange(min=1), default=3, show_default=True, metavar="N", help="How many messages, at most."
+    "--last",
+    type=click.IntRange(min=1),
+    default=3,
+    show_default=True,
+    metavar="N",
+    help="Maximum number of notifications to show.",
 )
 @options.json_option
 def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> None:
-    """Show which alerts fire, and their latest notifications as plain text.
+    """Show the firing alerts and their latest notifications as plain text.
 
-    Alertmanager's receivers are a mail server, a Slack and a webhook inside the stack: nothing is sent outside.
+    Alertmanager's receivers are stand-ins for e-mail, Slack and a webhook inside the stack: nothing is sent outside.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -62,7 +67,9 @@ def summary(states: Mapping[str, str]) -> str:
     """Which alerts are pending or firing."""
     active = [f"{alert} is {state}." for alert, state in states.items() if state != "inactive"]
     inactive_count = len(states) - len(active)
-    return " ".join((*active, *([f"{inactive_count} of {len(states)} alerts do not fire."] if inactive_count else [])))
+    return " ".join(
+        (*active, *([f"{inactive_count} of {len(states)} alerts are not firing."] if inactive_count else []))
+    )
 
 
 def message_text(message: SentMessage) -> str:

@@ -24,14 +24,16 @@ def manifest_options(command: Command) -> Command:
             show_default="if its image is present",
             help="Dry-run on a real API server, started for this command. With --server, exit 3 if there is none.",
         ),
-        click.option("--namespace", default="", metavar="NAME", help="For objects that name none, and for charts."),
+        click.option(
+            "--namespace", default="", metavar="NAME", help="The namespace for objects without one, and for charts."
+        ),
         click.option("--release", default="release-name", metavar="NAME", help="The release name for Helm charts."),
         click.option(
             "--values",
             multiple=True,
             type=click.Path(path_type=Path, dir_okay=False),
             metavar="FILE",
-            help="Values for Helm charts; may be repeated.",
+            help="Values for Helm charts; repeatable.",
         ),
     ):
         command = option(command)

@@ -69,11 +69,11 @@ def cli() -> None:
     """Verify a Kubernetes platform on this machine, on its real servers, before it is deployed.
 
     \b
-    sim verify PATH        your manifests: accepted, started, isolated, drilled
-    sim up                 the documented platform, ready to develop against
-    sim run --essential    the document's claims, a report, nothing left behind
+    sim verify PATH        validate, deploy and failure-test your manifests
+    sim up                 start the documented platform for development
+    sim run --essential    run its essential scenarios and write a report
 
-    Exit codes: 0 pass, 1 the platform failed, 2 bad input, 3 unknown (the rig could not tell), 130 interrupted.
+    Exit codes: 0 pass, 1 the platform failed, 2 bad input, 3 unknown (not enough evidence), 130 interrupted.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
 
 

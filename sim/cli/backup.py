@@ -37,14 +37,22 @@ _LONGEST_INTERVAL_S = 366 * 86_400
 @click.command()
 @click.argument("names", nargs=-1, metavar="[NAME]…")
 @options.stack_option
-@click.option("--to", "folder", type=click.Path(path_type=Path), metavar="DIR", help="Keep it in DIR, not in a bucket.")
-@click.option("--logs", "logs_only", is_flag=True, help="Save only the binary logs since the last backup: quick.")
 @click.option(
-    "--schedule", "scheduled", is_flag=True, help="Go on until Ctrl-C: full backups, and the logs in between."
+    "--to",
+    "folder",
+    type=click.Path(path_type=Path),
+    metavar="DIR",
+    help="Store the backup in DIR instead of a bucket.",
 )
-@click.option("--every", metavar="TIME", help="A schedule's time between full backups.  [default: the topology's]")
 @click.option(
-    "--logs-every", metavar="TIME", help=f"A schedule's time between savings of logs.  [default: {_LOGS_EVERY}]"
+    "--logs", "logs_only", is_flag=True, help="Save only the binary logs since the last backup (incremental)."
+)
+@click.option(
+    "--schedule", "scheduled", is_flag=True, help="Run until Ctrl-C: full backups, and binary logs in between."
+)
+@click.option("--every", metavar="TIME", help="Interval between scheduled full backups.  [default: the topology's]")
+@click.option(
+    "--logs-every", metavar="TIME", help=f"Interval between scheduled binary log backups.  [default: {_LOGS_EVERY}]"
 )
 @click.option("--list", "listing", is_flag=True, help="List the backups instead.")
 @places.key_option
@@ -64,7 +72,7 @@ def backup(
 ) -> None:
     """Back up the databases of a stack that is up, all or those of NAME…, while they are in use.
 
-    They are kept, encrypted, in a private bucket of the stack's object store, and expire there as the topology says.
+    Backups are stored encrypted in a private bucket of the stack's object store, and expire there as the topology says.
     Where the databases keep a binary log, any later second that the saved logs cover can be restored.
     """
     from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
@@ -72,9 +80,9 @@ def backup(
 
     scheduled = scheduled or every is not None or logs_every is not None
     if listing and (names or logs_only or scheduled):
-        raise BadInput("--list shows every backup.", next_step="leave out the rest")
+        raise BadInput("--list shows every backup.", next_step="omit the other arguments")
     if scheduled and (logs_only or as_json):
-        raise BadInput("A schedule goes with neither --logs nor --json.", next_step="leave them out")
+        raise BadInput("A schedule cannot be combined with --logs or --json.", next_step="omit them")
     full_every_s = None if every is None else _interval_s("--every", every)
     logs_every_s = _interval_s("--logs-every", _LOGS_EVERY if logs_every is None else logs_every)
     key = places.backup_key(key_file)
@@ -102,7 +110,7 @@ def backup(
     click.echo(
         f"{manifest.id}: stack {found.id}, {_contents(manifest)}, {manifest.size_bytes / _MIB:.1f} MiB, {took_s:.1f} s"
     )
-    click.echo(f"Kept in      {place.name}; {_coverage(manifest)}")
+    click.echo(f"Stored in    {place.name}; {_coverage(manifest)}")
     if not logs_only:
         named = shlex.quote(str(folder.resolve() / manifest.id if folder else manifest.id))
         click.echo(options.hint(f"Restore it   sim restore {named}"))
@@ -132,15 +140,15 @@ def _follow_schedule(
     if full_every_s is None:
         documented = places.documented_backups(stack)
         if documented is None:
-            raise BadInput(f"The topology of stack {stack.id} has no section backups.", next_step="--every 1d")
+            raise BadInput(f"The topology of stack {stack.id} has no backups section.", next_step="--every 1d")
         full_every_s = _interval_s("backups.interval", format_duration(documented.interval_s))
     schedule = Schedule(full_every_s, logs_every_s)
     tick = format_duration(schedule.tick_s)
     say(f"Stack {stack.id}: a full backup every {format_duration(full_every_s)}, until Ctrl-C.")
-    say(f"Of databases that keep a binary log, it is saved every {tick}.")
+    say(f"Binary logs, where enabled, are saved every {tick}.")
     for made in scheduled_backups(find, key, SystemClock(), schedule, stack=stack.id):
         if isinstance(made, SimError):
-            say(f"No backup at {time.strftime('%H:%M:%S', time.gmtime())} UTC; the next try is within {tick}. {made}")
+            say(f"No backup at {time.strftime('%H:%M:%S', time.gmtime())} UTC; retrying within {tick}. {made}")
         else:
             click.echo(_line(made))
 
@@ -161,7 +169,7 @@ def _print_list(catalogue: Catalogue, *, as_json: bool) -> None:
     for error in catalogue.unreadable.values():
         click.echo(error.what)
     if catalogue.with_other_keys:
-        click.echo("Give the key of whoever made them: --key FILE")
+        click.echo("Give the key that they were encrypted with: --key FILE")
     if not catalogue.backups and not unreadable:
         click.echo(options.hint("No backups yet: sim backup"))
 
@@ -180,7 +188,7 @@ def _coverage(manifest: Manifest) -> str:
     from sim.actions.backup.catalogue import shown  # noqa: PLC0415
 
     logged = [one.logged_until_s for one in manifest.servers if one.logs]
-    return f"logs reach to {shown(min(logged))}" if logged else "without binary logs: its own instant only"
+    return f"recoverable until {shown(min(logged))}" if logged else "no binary logs: no point-in-time recovery"
 
 
 def _count(number: int, noun: str) -> str:

@@ -27,7 +27,7 @@ key_option = click.option(
     "key_file",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="The key of the backups. Default: your own, which the first backup generates in $XDG_STATE_HOME/sim.",
+    help="The encryption key. Default: your own, which the first backup generates in $XDG_STATE_HOME/sim.",
 )
 
 
@@ -55,7 +55,7 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
         elif not folder.is_dir():
             raise BadInput(f"There is no folder {folder}.", next_step="sim backup --to DIR makes one")
     except OSError as error:
-        raise BadInput(f"{folder} is no folder for backups.", evidence=str(error), next_step="another one") from error
+        raise BadInput(f"{folder} is not a backup folder.", evidence=str(error), next_step="another one") from error
     return FolderPlace(folder)
 
 
@@ -65,7 +65,7 @@ def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
 
     documented = documented_backups(stack)
     if documented is None or not stack.plan.of_kind("object-store"):
-        lacks = "no object store" if documented else "no section backups in its topology"
+        lacks = "no object store" if documented else "no backups section in its topology"
         raise BadInput(f"Stack {stack.id} has {lacks}.", next_step="sim backup --to DIR keeps them in a folder")
     store = stack.servers.object_store()
     if create:

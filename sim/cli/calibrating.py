@@ -32,7 +32,7 @@ def calibrate_on(stack: str | None) -> Calibration:
     found = open_stack(connect(), resolve_stack_id(stack))
     clock, history = SystemClock(), History()
     topology = parse_topology(found.saved.topology, f"the topology of stack {found.id}")
-    say(f"measuring what requests cost on stack {found.id}, up to the rate that it carries")
+    say(f"measuring CPU cost per request on stack {found.id}, up to its maximum rate")
     with state.ownership(found.id):
         runner = ScenarioRunner(topology, found, clock, secrets.randbelow(2**32), history, clock.now_s())
         scenario = capacity_model()

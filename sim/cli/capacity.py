@@ -34,7 +34,7 @@ _WIDTH = 80
     "--users",
     type=click.FloatRange(0, _MOST_PER_S, min_open=True),
     metavar="N",
-    help="Shoppers at a time, with the journeys' think times, in place of a rate.",
+    help="Concurrent users, with the journeys' think times, instead of a rate.",
 )
 @click.option(
     "--env",
@@ -42,7 +42,7 @@ _WIDTH = 80
     default="",
     metavar="NAME",
     show_default="production, or the topology's first",
-    help="Whose replicas, limits and autoscalers: one of the topology's environments.",
+    help="The topology's environment whose replicas, limits and HPAs to use.",
 )
 @options.topology_option
 @click.option(
@@ -70,15 +70,15 @@ def capacity(
 ) -> None:
     """Predict what a load needs: pods, latency, what saturates first, which HPA maximum has no effect.
 
-    From processor time measured on the servers that ran, not from the images of the document: treat it as an
-    estimate. Without --rps or --users, 100 to 1,000,000 shoppers. Exit 1 when the load is not carried.
+    It is based on CPU time measured on the servers that ran, not on the documented images: treat it as an
+    estimate. Without --rps or --users, it covers 100 to 1,000,000 users. Exit 1 when the load exceeds capacity.
     """
     if not all(math.isfinite(load) for load in (rps, users) if load is not None):
-        raise BadInput("A load is a number.", next_step="sim capacity --rps 5000")
+        raise BadInput("The load must be a number.", next_step="sim capacity --rps 5000")
     if rps is not None and users is not None:
         raise BadInput("A load is either a rate or a number of users.", next_step="one of --rps and --users")
     if calibrate and calibration is not None:
-        raise BadInput("--calibrate measures what --calibration gives.", next_step="leave one of them out")
+        raise BadInput("--calibrate measures what --calibration gives.", next_step="omit one of them")
     if stack and not calibrate:
         raise BadInput("--on names a stack to measure on.", next_step="add --calibrate")
     measured = _new_calibration(stack) if calibrate else _stored_calibration(calibration)
@@ -127,23 +127,21 @@ def _print(
     shoppers: float,
 ) -> None:
     latency = forecast.latency
-    click.echo(f"{rate(forecast.rate_per_s)} requests/s ({rate(shoppers)} shoppers at a time), {environment}")
+    click.echo(f"{rate(forecast.rate_per_s)} requests/s ({rate(shoppers)} concurrent users), {environment}")
     click.secho(verdict(forecast, bound_s), bold=True)
     click.echo(
         f"Latency: mean {milliseconds(latency.mean_s)}, p95 {milliseconds(latency.p95_s)},"
         f" p99 {milliseconds(latency.p99_s)}"
     )
     shown, idle = lines(forecast)
-    click.echo(f"\n  {'':<26} {'pods':>10} {'cores busy':>10} {'of limit':>11} {'carries at most':>16}")
+    click.echo(f"\n  {'':<26} {'pods':>10} {'cores busy':>10} {'of limit':>11} {'max req/s':>16}")
     for line in shown:
         mark = "✗" if line.overrun else "▸" if line.first else " "
         click.echo(
             f"{mark} {line.name:<26} {line.pods:>10} {line.busy:>10} {line.utilisation:>11} {line.carries:>14}/s"
         )
     if idle:
-        click.echo(
-            _wrapped(f"without requests from these shoppers: {', '.join(row.deployment.name for row in idle)}", "  ")
-        )
+        click.echo(_wrapped(f"no requests in this mix: {', '.join(row.deployment.name for row in idle)}", "  "))
     cluster = forecast.cluster
     click.echo(
         f"\nCluster: {cluster.pods} pods request {cluster.request_cores:.1f} cores and"
@@ -183,7 +181,7 @@ def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: boo
         ]
         click.echo(json.dumps(answer, indent=2, ensure_ascii=False))
         return
-    click.echo(f"{environment}, shoppers of the journeys' mix\n")
+    click.echo(f"{environment}, users with the default journey mix\n")
     click.echo(f"{'shoppers':>9} {'requests/s':>10} {'p99':>11} {'pods':>4} {'cores':>5}  busiest, of its limit")
     for users, forecast in forecasts.items():
         busiest = max(forecast.rows, key=lambda row: row.utilisation)

@@ -60,13 +60,13 @@ _REPORTS = Path("reports")
     type=click.Path(path_type=Path),
     multiple=True,
     metavar="DIR",
-    help="Your manifests: an overlay; repeatable. Without any, their boxes stay open.",
+    help="Your manifests: an overlay; repeatable. Without it, their items stay open.",
 )
 @options.topology_option
 @options.environment_option
 @options.json_option
 @click.option(
-    "--html", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Write a page to print, too."
+    "--html", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Also write a printable HTML page."
 )
 def checklist(
     *,
@@ -79,10 +79,10 @@ def checklist(
     as_json: bool,
     html: Path | None,
 ) -> int:
-    """Tick the document's checklists by what runs and manifests show; all three, or one.
+    """Fill in the go-live checklists from runs and manifests; all three, or one.
 
-    A run counts if it was of this topology, on real servers, and is not too old. What only people can know stays open
-    for them, with a way to find out. The environment is production, unless --env says otherwise.
+    A run counts if it used this topology and real servers, and is not too old. Manual checks stay open, each with
+    a hint on how to do it. The environment is production, unless --env says otherwise.
     Exit code 1: an item is not met. 3: evidence is missing.
     """
     max_age = _max_age(within)
@@ -144,7 +144,7 @@ def _runs(reports: Path, topology: Topology) -> Iterator[Repeat]:
             run = Repeat(folder, read_record(folder / RECORD_FILE))
             known = load_topology(folder / TOPOLOGY_FILE) == topology and run.began.tzinfo is not None
         except BadInput as error:
-            say(f"left out: {error.what}")
+            say(f"skipped: {error.what}")
             continue
         if known and run.record.runtime != "fake":
             yield run

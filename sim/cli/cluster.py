@@ -59,7 +59,7 @@ cluster.add_command(power)
 def up(
     *, nodes: int | None, zones: str | None, controllers: str, topology_path: Path | None, name: str, as_json: bool
 ) -> int:
-    """Start a cluster and leave it running; of one that is up, start again whatever has stopped."""
+    """Start a cluster and leave it running. If it is already up, restart any stopped component."""
     with spinner("loading"):
         from sim.backends.containers import cluster_state  # noqa: PLC0415
         from sim.backends.containers.engine import connect  # noqa: PLC0415
@@ -177,7 +177,7 @@ def _zones(text: str, nodes: int) -> tuple[str, ...]:
     zones = options.split_names(text)
     for zone in zones or (text,):
         if not _ZONE.fullmatch(zone):
-            raise BadInput(f"{zone!r} cannot name a zone.", next_step="letters, digits and dashes: --zones a,b,c")
+            raise BadInput(f"{zone!r} is not a valid zone name.", next_step="letters, digits and dashes: --zones a,b,c")
     if len(set(zones)) != len(zones):
         raise BadInput(f"{text!r} names a zone twice.", next_step="--zones a,b,c")
     if len(zones) > nodes:

@@ -13,7 +13,7 @@ from sim.cli.spinner import say, spinner
 @click.option("--zone", metavar="NAME", help="All nodes of this zone.")
 @click.option("--stack", metavar="ID", help="Which cluster, when several are up. Default: the only one.")
 def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
-    """Cut or restore the power of nodes: they are killed with their pods, and Kubernetes has to notice by itself."""
+    """Power nodes off or on. A node is killed with its pods, and Kubernetes has to detect the failure."""
     with spinner("loading"):
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
         from sim.backends.kubernetes.lifecycle import open_with_real_nodes  # noqa: PLC0415
@@ -25,4 +25,4 @@ def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | 
         set_power(running, node, on=state == "on")
     click.echo(f"power {state}: {', '.join(nodes)}")
     if state == "off":
-        click.echo("Kubernetes notices once their heartbeats have been missing for a while: kubectl get nodes --watch")
+        click.echo("The nodes become NotReady after the node monitor grace period: kubectl get nodes --watch")

@@ -41,7 +41,7 @@ _METRIC_COLUMNS = 20
     metavar="NAME",
     help="For runs: compare only this one. For builds: run this one. Repeatable.",
 )
-@click.option("--metric", "metrics", multiple=True, metavar="NAME", help="Only this number of a record; repeatable.")
+@click.option("--metric", "metrics", multiple=True, metavar="NAME", help="Compare only this metric; repeatable.")
 @click.option(
     "--must-see",
     type=click.FloatRange(1, 500),
@@ -50,8 +50,10 @@ _METRIC_COLUMNS = 20
     metavar="PERCENT",
     help="The smallest regression that must be detected.",
 )
-@click.option("--junit", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Write JUnit XML, too.")
-@click.option("--html", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Write a page, too.")
+@click.option("--junit", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Also write JUnit XML.")
+@click.option(
+    "--html", type=click.Path(path_type=Path, dir_okay=False), metavar="FILE", help="Also write an HTML report."
+)
 @options.json_option
 @click.option(
     "--repeats",
@@ -66,7 +68,9 @@ _METRIC_COLUMNS = 20
 @options.environment_option
 @options.limits_option
 @options.server_versions_option
-@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="For builds: repeat a comparison's choices.")
+@click.option(
+    "--seed", type=click.IntRange(min=0), metavar="N", help="For builds: the random seed, to repeat a comparison."
+)
 @click.option(
     "--report",
     "reports",
@@ -151,7 +155,7 @@ def _reject_unused_options(context: click.Context, before: str, after: str) -> N
     for name in ("repeats", "only", "topology_path", "environment", "limits", "seed", "reports"):
         if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
             option = _OPTION_NAMES.get(name, f"--{name}")
-            raise BadInput(f"{option} is for builds: these runs were made already.", next_step=f"leave out {option}")
+            raise BadInput(f"{option} applies only to builds, not to finished runs.", next_step=f"omit {option}")
 
 
 def _document(found: Comparison) -> str:
@@ -175,7 +179,8 @@ def print_comparison(console: Console, comparison: Comparison) -> None:
     _line(console, Text(f"\n{status}", style=_STYLES[status.lower()]).append(f"  {comparison.sentence}", "default"))
     if any(0 < len(c.before) < FEWEST_REPEATS for c in comparison.changes):
         _line(
-            console, Text(f"Repeats tell noise from change: {FEWEST_REPEATS} or more of each; see sim compare --help.")
+            console,
+            Text(f"To separate a change from noise, run each {FEWEST_REPEATS} times or more; see sim compare --help."),
         )
 
 

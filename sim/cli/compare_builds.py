@@ -58,11 +58,11 @@ def parse_build(text: str) -> Mapping[str, str]:
         name, equals, reference = (piece.strip() for piece in part.partition("="))
         if not name or not equals:
             raise BadInput(
-                f"{text!r} is no build.",
-                next_step="products-service=registry/products:1.3; products-service= means the image it has by itself",
+                f"{text!r} is not a build.",
+                next_step="products-service=registry/products:1.3; products-service= means its default image",
             )
         if name in found:
-            raise BadInput(f"{text!r} gives {name} two images.", next_step="leave one of them out")
+            raise BadInput(f"{text!r} gives {name} two images.", next_step="omit one of them")
         found[name] = reference
     return found
 
@@ -164,7 +164,7 @@ def _run(document: TopologyFile, trial: BuildComparison, chosen: tuple[Scenario,
 def _report_partial_results(directory: Path) -> None:
     """After an interrupted comparison: says where its repeats are, or removes the empty folder."""
     if any(directory.iterdir()):
-        say(f"What ran until now: sim compare {directory / BEFORE} {directory / AFTER}")
+        say(f"Compare the runs so far: sim compare {directory / BEFORE} {directory / AFTER}")
         return
     with suppress(OSError):
         directory.rmdir()

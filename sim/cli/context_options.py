@@ -25,7 +25,7 @@ def context_options(command: Command) -> Command:
             "--probe-user",
             type=click.IntRange(min=1),
             metavar="UID",
-            help="With --context: the user of sim's pods, where admission rejects 65534.",
+            help="With --context: runAsUser for sim's pods, if admission rejects 65534.",
         ),
         click.option(
             "--probe-image",
@@ -46,9 +46,9 @@ def context_options(command: Command) -> Command:
             "--disposable",
             multiple=True,
             metavar="NAMESPACE",
-            help="With --context: also run what changes or destroys data, accounts or settings there; repeatable.",
+            help="With --context: allow changing or destroying data, accounts and settings there; repeatable.",
         ),
-        click.option("--print-role", is_flag=True, help="Only print the smallest Role that --context needs."),
+        click.option("--print-role", is_flag=True, help="Only print the minimal RBAC Role that --context needs."),
         click.option("--dry-run", is_flag=True, help="With --context: only print every pod, write and undo."),
         click.option(
             "--context",
@@ -76,10 +76,8 @@ def refuse_misuse(name: str | None, others: Iterable[str]) -> None:
         ):
             flag = option.opts[0]
             if name is None:
-                raise BadInput(f"{flag} is for a cluster of yours.", next_step="add --context NAME")
-            raise BadInput(
-                f"{flag} does not work with --context: sim deploys nothing there.", next_step=f"leave out {flag}"
-            )
+                raise BadInput(f"{flag} requires --context.", next_step="add --context NAME")
+            raise BadInput(f"{flag} does not work with --context: sim deploys nothing there.", next_step=f"omit {flag}")
 
 
 def print_role(namespaces: Iterable[str], activities: Collection[Work]) -> None:

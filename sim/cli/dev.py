@@ -15,25 +15,25 @@ from sim.errors import BadInput
 
 @click.command()
 @click.argument("service")
-@click.option("--command", required=True, metavar="COMMAND", help="Starts your service; a shell runs it.")
+@click.option("--command", required=True, metavar="COMMAND", help="The shell command that starts your service.")
 @click.option(
     "--watch",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     metavar="DIR",
-    help="Start it again when a file in DIR changes.",
+    help="Restart it when a file in DIR changes.",
 )
 @click.option(
     "--port",
     type=click.IntRange(1, 65535),
     metavar="N",
-    help="Where it listens. Default: a free port, which it is given as HTTP_PORT and PORT.",
+    help="The port it listens on. Default: a free port, passed as HTTP_PORT and PORT.",
 )
 @options.stack_option
 @click.pass_context
 def dev(
     context: click.Context, *, service: str, command: str, watch: Path | None, port: int | None, stack: str | None
 ) -> None:
-    """Run SERVICE from your own source on this machine, in its stand-in's place, until Ctrl-C.
+    """Run SERVICE from your own source on this machine, instead of its stand-in, until Ctrl-C.
 
     It gets the variables that sim env prints. Requests of the gateway come through the service's queue, as
     compose/CONTRACT.md says; HTTP requests to the service's name and port reach it, too. Its output is also in sim
@@ -76,8 +76,8 @@ def dev(
         program.note_source(watch)  # replacing the stand-in takes seconds
         for pod in pods:
             replaced.enter_context(in_place_of(found, pod, listens))
-        say(f"{pods[0].app} is your program on 127.0.0.1:{listens}; Ctrl-C brings the stand-in back")
-        replaced.callback(say, f"starting the stand-in of {pods[0].app} again")
+        say(f"{pods[0].app} is your application on 127.0.0.1:{listens}; Ctrl-C restores the stand-in")
+        replaced.callback(say, f"restarting the stand-in of {pods[0].app}")
         context.exit(program.supervise(watch, say))
 
 

@@ -36,7 +36,7 @@ def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
     checks = checks or examine()
     if why := why_no_nodes():
         advice = "for steps 3 to 6 of sim verify: kind create cluster, then --context kind-kind --deploy"
-        checks += (Check("Kubernetes nodes", Level.WARNING, f"sim's own cannot run here: {why}", advice),)
+        checks += (Check("Kubernetes nodes", Level.WARNING, f"sim's local cluster cannot run here: {why}", advice),)
     fit = healthy(checks)
     if as_json:
         click.echo(json.dumps({"fit": fit, "checks": [asdict(check) for check in checks]}, indent=2))
@@ -48,5 +48,5 @@ def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
             click.echo(f"{symbol} {name:<{width}}  {check.found}")
             if check.advice:
                 click.echo(f"  {'':<{width}}  → {check.advice}")
-        click.echo("fit for a stack" if fit else "not fit for a stack yet")
+        click.echo("this machine can run a stack" if fit else "this machine cannot run a stack yet")
     context.exit(EXIT_PASS if fit else EXIT_UNKNOWN)

@@ -38,10 +38,10 @@ _RUNS_READ = 20
 _OF_A_SERVICE = "service-"
 _HEADINGS = {
     "Your services": (_OF_A_SERVICE,),
-    "To begin with": ("broker-leader ", "mysql-commits ", "shop-gateway "),
+    "Start here": ("broker-leader ", "mysql-commits ", "shop-gateway "),
     "RabbitMQ and its clients": ("broker-", "consumer-"),
     "MySQL, Redis, object store": ("mysql-", "cache-", "object-store-"),
-    "What shoppers notice": ("shop-",),
+    "Impact on customers": ("shop-",),
     "The whole platform": ("",),
 }
 """Heading → how the names below it begin, followed by a space. A drill stands below the first heading that fits."""
@@ -56,9 +56,11 @@ _HEADINGS = {
     callback=options.note_stack,
     help="Drill a stack that is up (sim up), instead of one of its own.",
 )
-@click.option("--yes", is_flag=True, help="Do not ask before breaking something on a stack that is up.")
-@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a drill's random choices.")
-@click.option("--runtime", type=click.Choice(runtimes()), default="docker", show_default=True, help="As sim run.")
+@click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")
+@click.option(
+    "--runtime", type=click.Choice(runtimes()), default="docker", show_default=True, help="The same as for sim run."
+)
 @click.option(
     "--report",
     "reports",
@@ -86,7 +88,7 @@ def drill(
     """Inject a fault and watch its effect on clients. Without NAME: list the drills."""
     if stack and (runtime == "fake" or options.names_topology()):
         what = "--runtime fake" if runtime == "fake" else "--topology"
-        raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"leave out {what} or --on")
+        raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --on")
     if name is None:
         _list(reports, _drills(topology_path, stack))
         return
@@ -181,7 +183,7 @@ def _chosen(name: str, drills: Mapping[str, Scenario]) -> Scenario:
     found = select(drills, (name if "/" in name else f"{DRILLS}/{name}",))
     if len(found) > 1:
         raise BadInput(
-            f"{name!r} means {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"
+            f"{name!r} matches {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"
         )
     return found[0]
 
@@ -189,10 +191,12 @@ def _chosen(name: str, drills: Mapping[str, Scenario]) -> Scenario:
 def _ask(scenario: Scenario, stack: str) -> None:
     """Asks for confirmation. Raises BadInput without a terminal, or if the answer is no."""
     if not sys.stdin.isatty():
-        raise BadInput(f"No terminal to confirm breaking servers of stack {stack}.", next_step="add --yes")
+        raise BadInput(f"No terminal to confirm fault injection on stack {stack}.", next_step="add --yes")
     kinds = ", ".join(scenario.needs)
-    if not click.confirm(f"{scenario.name} breaks servers of stack {stack} ({kinds}) and heals them again. Continue?"):
-        raise BadInput("Nothing was broken.", next_step="answer y, or drill a stack of its own: leave out --on")
+    if not click.confirm(
+        f"{scenario.name} injects faults into stack {stack} ({kinds}) and heals them afterwards. Continue?"
+    ):
+        raise BadInput("No fault was injected.", next_step="answer y, or drill a stack of its own: omit --on")
 
 
 def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:

@@ -63,7 +63,7 @@ class DrillState:
         elif o.op == ROUND_SUMMARY:
             lines.append(f"ROUND {o.detail['number']}  {o.detail['verdict']}: {o.detail['reason']}")
         elif o.op == EVICTION:
-            lines.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} eviction refused")
+            lines.append(f"{o.target} evicted" if o.outcome is Outcome.OK else f"{o.target} eviction blocked")
         timed = [(o.t_s, line) for line in lines]
         if o.op not in _OPERATIONS:  # operations are recorded late and in bursts, others evenly
             timed += self._outage_start()
@@ -78,7 +78,7 @@ class DrillState:
         if not is_newer or leader == self.leader:
             return []
         former, self.leader = self.leader, leader
-        return [f"{leader} leads" + (f", {former} led before" if former else "")]
+        return [f"{leader} leads" + (f", previous leader {former}" if former else "")]
 
     def _fault(self, o: Observation) -> list[str]:
         name = f"{o.detail.get('name', 'fault')} of {braced(o.target)}"
@@ -104,13 +104,13 @@ class DrillState:
         self.longest_gap_s = max(self.longest_gap_s, gap_s)
         if self.in_gap:
             self.in_gap = False
-            return [f"SERVICE BACK after {gap_s:.2f} s"]
+            return [f"RECOVERED after {gap_s:.2f} s"]
         return []
 
     def _outage_start(self) -> list[tuple[float, str]]:
         if self.last_ok_s is not None and not self.in_gap and self.now_s - self.last_ok_s > _GAP_S and self.faults:
             self.in_gap = True
-            return [(self.last_ok_s, f"NO SERVICE for {self.now_s - self.last_ok_s:.2f} s")]
+            return [(self.last_ok_s, f"UNAVAILABLE for {self.now_s - self.last_ok_s:.2f} s")]
         return []
 
     @property

@@ -45,12 +45,12 @@ _FORMATS: Mapping[str, Callable[[Mapping[str, str]], str]] = {"dotenv": _dotenv,
     help="KEY=value lines for a .env file, export lines for eval, or one JSON document.",
 )
 def env(*, name: str | None, stack: str | None, output_format: str) -> None:
-    """Print the variables that connect a program on this machine to a stack.
+    """Print the environment variables that connect a local application to a stack.
 
     \b
-    sim env orders                what orders-service is given, its own accounts
+    sim env orders                the variables and accounts of orders-service
     sim env orders-service-mysql  one server
-    sim env                       everything, as its operator
+    sim env                       all servers, with admin accounts
     eval "$(sim env orders --format shell)"
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.backends.containers import state  # noqa: PLC0415

@@ -59,9 +59,9 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
         click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
     click.echo("")
     for name, one in active:
-        click.echo(f"in force on stack {name}: {_described(one)}")
+        click.echo(f"active on stack {name}: {_described(one)}")
     if not active:
-        click.echo("none is in force")
+        click.echo("no active faults")
 
 
 def _row(stack: str, active: ActiveFault) -> dict[str, Any]:
@@ -158,9 +158,9 @@ def inject(
         if not effective:
             handle.__exit__(None, None, None)
             watchdog.release()
-            click.echo(f"{name}: no effect was seen, and it was removed. {evidence}", err=True)
+            click.echo(f"{name}: no effect was observed, so the fault was removed. {evidence}", err=True)
             context.exit(EXIT_UNKNOWN)
-        say(f"in force: {evidence}")
+        say(f"active: {evidence}")
         if lasting_s is not None or not kind_of(name).stays:
             try:
                 scenario_context.clock.sleep_s(lasting_s or 0.0)

@@ -86,7 +86,9 @@ def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
 @click.argument("components", nargs=-1, metavar="[COMPONENT]…")
 @lock_option
 @options.server_versions_option
-@click.option("--offline", is_flag=True, help="Ask no image registry; packages may still be fetched for local builds.")
+@click.option(
+    "--offline", is_flag=True, help="Do not contact any image registry; packages may still be fetched for local builds."
+)
 @click.option(
     "--from-source",
     "from_source",
@@ -121,7 +123,7 @@ def ensure(
 @click.argument("components", nargs=-1, metavar="[COMPONENT]…")
 @lock_option
 def lock_digests(*, components: tuple[str, ...], lock_path: Path) -> None:
-    """Ask the registries for each image's digest and write it into the lock."""
+    """Resolve each image's digest from its registry and write it to the lock file."""
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.images.registry import Registries  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.images.resolution import ImageUnavailableError  # noqa: PLC0415

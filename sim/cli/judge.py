@@ -30,7 +30,9 @@ _OF_A_VERIFICATION = "verify.json"
 @click.command()
 @click.argument("directories", metavar="DIR…", nargs=-1, required=True, type=click.Path(path_type=Path))
 @scenarios_option
-@click.option("--strict", is_flag=True, help="Count what these images cannot show, and known contradictions.")
+@click.option(
+    "--strict", is_flag=True, help="Also count known contradictions, and results that these images cannot prove."
+)
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 @click.option("--all", "everything", is_flag=True, help="Print every finding of a verification in full.")
 @click.option(
@@ -50,7 +52,7 @@ def judge(
     everything: bool,
     reports: Path | None,
 ) -> None:
-    """Judge the run or the verification in DIR again from its files; no engine is needed and nothing is rewritten.
+    """Re-evaluate the run or verification in DIR from its files. It needs no container engine and changes no file.
 
     The folders of sim run --shard are merged into one report, in which a missing shard is UNKNOWN.
     """
@@ -108,7 +110,7 @@ def _without_unfinished(runs: Sequence[Path]) -> list[Path]:
     if len(unfinished) == len(runs):
         return list(runs)
     for run in unfinished:
-        click.echo(f"{run} is left out: its run ended before it wrote {RECORD_FILE}.", err=True)
+        click.echo(f"{run} is skipped: its run ended before it wrote {RECORD_FILE}.", err=True)
     return [run for run in runs if run not in unfinished]
 
 
@@ -134,7 +136,9 @@ def _print(
             highlight=False,
         )
     if changes:
-        console.print("The verdicts differ from the recorded ones: this sim judges differently, or files changed.")
+        console.print(
+            "The verdicts differ from the recorded ones: this version of sim evaluates differently, or files changed."
+        )
     if reworded:
         console.print(_reworded_line([entry["name"] for entry in reworded]), markup=False, highlight=False)
 
@@ -177,6 +181,6 @@ def _text(result: ScenarioResult) -> tuple[str, ...]:
 def _reworded_line(names: Sequence[str]) -> str:
     more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
     return (
-        f"Same verdict and numbers, but other words than recorded: {', '.join(names[:_NAMED])}{more}."
-        " This sim words them otherwise, or files changed; --json shows both texts."
+        f"Same verdict and numbers, but different wording than recorded: {', '.join(names[:_NAMED])}{more}."
+        " This version of sim words them differently, or files changed; --json shows both texts."
     )

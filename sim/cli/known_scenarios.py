@@ -37,7 +37,7 @@ def scenarios_option(command: Command) -> Command:
         envvar=FOLDERS_VARIABLE,
         expose_value=False,
         callback=_keep_folders,
-        help=f"Also the scenarios of your own in DIR; repeatable, or {FOLDERS_VARIABLE}.",
+        help=f"Also load your own scenarios from DIR; repeatable, or {FOLDERS_VARIABLE}.",
     )(command)
 
 

@@ -21,7 +21,7 @@ from sim.run.selection import select
 @options.topology_option
 @options.json_option
 def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_json: bool) -> None:
-    """List scenarios, all or those that match. ▣ needs the machine to itself, also under sim run --jobs."""
+    """List scenarios, all or those that match. ▣ marks those that run alone, even with sim run --jobs."""
     topology = read_topology_file(topology_path).topology if topology_path else None
     chosen = select(known_scenarios(topology), patterns)
     if as_json:

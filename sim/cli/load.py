@@ -43,7 +43,7 @@ class _Gateway:
 
 @click.command()
 @options.stack_option
-@click.option("--url", metavar="URL", help="A gateway that is not of a stack here, such as http://127.0.0.1:8100.")
+@click.option("--url", metavar="URL", help="The URL of an external gateway, such as http://127.0.0.1:8100.")
 @click.option("--rate", type=float, default=_DEFAULT_RATE_PER_S, show_default=True, help="Requests a second.")
 @click.option("--duration", default="30s", show_default=True, metavar="TIME", help="How long: 90, 90s, 5m, 1h.")
 @click.option(
@@ -54,21 +54,26 @@ class _Gateway:
     metavar="NAME=SHARE,…",
     help="Journeys and their shares: " + ", ".join(f"{name}={share:g}" for name, share in MIX.items()) + ".",
 )
-@click.option("--writing", is_flag=True, help="With --url: also journeys that register, order and write there.")
-@click.option("--workers", type=click.IntRange(1, 64), metavar="N", help="Processes here. Default: a core stays free.")
+@click.option("--writing", is_flag=True, help="With --url: also run journeys that write (register, order).")
+@click.option(
+    "--workers",
+    type=click.IntRange(1, 64),
+    metavar="N",
+    help="Local worker processes. Default: as many as leave one core free.",
+)
 @click.option(
     "--bind",
     metavar="HOST:PORT",
     default="",
-    help="Where Locust workers of other machines join (locust -f sim/load/locustfile.py --worker --master-host …).",
+    help="Where remote Locust workers join (locust -f sim/load/locustfile.py --worker --master-host …).",
 )
 @click.option("--remote", type=click.IntRange(1, 256), metavar="N", help="How many of them to wait for.")
-@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a load's random choices.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a load test.")
 @click.option(
     "--hdr",
     type=click.Path(path_type=Path, dir_okay=False),
     metavar="FILE",
-    help="Keep the latencies as an HdrHistogram's percentiles (.hgrm).",
+    help="Save the latencies as HdrHistogram percentiles (.hgrm).",
 )
 @options.json_option
 @click.pass_context
@@ -89,16 +94,14 @@ def load(
     hdr: Path | None,
     as_json: bool,
 ) -> None:
-    """Send shoppers to a gateway, open loop: latency counts from when a request was due, not from when it was sent.
+    """Load-test a gateway in an open loop: latency counts from when a request was scheduled, not when it was sent.
 
-    A stack that is up is taken, or the URL given. There, without --writing, shoppers only look.
+    The target is a running stack, or --url. With --url the test is read-only unless you add --writing.
     """
     if url and stack:
-        raise BadInput("A gateway is either a stack's or at a URL.", next_step="one of --stack and --url")
+        raise BadInput("--stack and --url are mutually exclusive.", next_step="one of --stack and --url")
     if bool(bind) != bool(remote):
-        raise BadInput(
-            "Workers of other machines need a number and a place.", next_step="--bind 0.0.0.0:5557 --remote 2"
-        )
+        raise BadInput("--remote and --bind must be given together.", next_step="--bind 0.0.0.0:5557 --remote 2")
     duration_s, rate_per_s = _duration_s(duration), _rate(rate)
     if rate_per_s * duration_s > _MOST_REQUESTS:
         raise BadInput(
@@ -136,7 +139,7 @@ def load(
             users=users or 0,
         )
         if bind:
-            say(f"waiting at {bind} for {remote} Locust workers of other machines")
+            say(f"waiting at {bind} for {remote} remote Locust workers")
         report, interrupted = _run_load(spec, gateway.url, Segment("load", rate_per_s, duration_s), progress)
     if hdr is not None:
         _write_histogram(hdr, report)
@@ -152,7 +155,7 @@ def _run_load(spec: LoadSpec, url: str, segment: Segment, progress: Spinner) -> 
     with locust_shop(url, spec, SystemClock()) as shop:
         progress.show("warming up")
         shop.play(Segment("warm-up", segment.rate_per_s, min(_WARM_UP_S, segment.duration_s)))
-        progress.show(f"{segment.rate_per_s:g} requests a second for {segment.duration_s:g} s; Ctrl-C ends it")
+        progress.show(f"{segment.rate_per_s:g} requests a second for {segment.duration_s:g} s; Ctrl-C stops it")
         try:
             return shop.play(segment), False
         except KeyboardInterrupt:
@@ -165,7 +168,7 @@ def _mix(text: str | None, gateway: _Gateway, *, writing: bool) -> Mapping[str, 
     if not (gateway.own or writing) and set(chosen) - set(READ_ONLY):
         raise BadInput(
             f"These journeys would write to {gateway.url}: {', '.join(sorted(set(chosen) - set(READ_ONLY)))}.",
-            next_step="--writing if that platform is for that",
+            next_step="--writing, if that platform may be written to",
         )
     return chosen
 
@@ -180,16 +183,16 @@ def _supported(mix: Mapping[str, float], services: Container[str], *, given: boo
     found = {name: share for name, share in mix.items() if name not in absent}
     if absent and (given or not found):
         raise BadInput(
-            "This shop lacks services that its visitors would need.", evidence=named, next_step="another --mix"
+            "This platform lacks services that the journeys need.", evidence=named, next_step="another --mix"
         )
     if absent:
-        say(f"left out, as this shop lacks a service: {named}")
+        say(f"skipped, as this shop lacks a service: {named}")
     return found
 
 
 def _rate(value: float) -> float:
     if not 0.1 <= value <= _FASTEST_PER_S:  # NaN fails this comparison, too
-        raise BadInput(f"{value:g} is no rate.", next_step=f"--rate between 0.1 and {_FASTEST_PER_S:g}")
+        raise BadInput(f"{value:g} is not a valid rate.", next_step=f"--rate between 0.1 and {_FASTEST_PER_S:g}")
     return value
 
 
@@ -201,7 +204,7 @@ def _duration_s(text: str) -> float:
     except ValueError:
         seconds = 0.0
     if not 1.0 <= seconds <= _LONGEST_S:
-        raise BadInput(f"{text!r} is no duration.", next_step="--duration 30s, between 1s and 4h")
+        raise BadInput(f"{text!r} is not a valid duration.", next_step="--duration 30s, between 1s and 4h")
     return seconds
 
 
@@ -217,7 +220,7 @@ def _of_stack(stack: str | None) -> _Gateway:
     running = [name for name in gateways if states[name] == "running"]
     if not running:
         raise BadInput(
-            f"Stack {found.id} has no gateway that runs.",
+            f"Stack {found.id} has no running gateway.",
             evidence=", ".join(f"{name}: {states[name]}" for name in gateways),
             next_step="sim up without --only, or --url",
         )

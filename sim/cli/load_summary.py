@@ -29,14 +29,14 @@ def lines(url: str, seed: int, report: LoadReport) -> Iterator[str]:
     yield f"{url}  seed {seed}"
     yield (
         f"{report.due} requests due in {report.duration_s:.1f} s ({report.due / max(report.duration_s, 1e-9):.1f}/s), "
-        f"{good_per_s:.1f}/s well answered"
+        f"{good_per_s:.1f}/s successful"
     )
     if report.cut_short:
-        yield "cut short: what follows is of the part that was played"
+        yield "interrupted: the results cover only the part that ran"
     yield ""
-    yield "latency from when each was due"
+    yield "latency from the scheduled time"
     told = [f"p{100 * share:g} {_ms(report.latencies.quantile_s(share))}" for share in _SHARES]
-    yield "  " + ("  ".join([*told, f"max {_ms(report.latencies.max_s)}"]) if report.good else "nothing well answered")
+    yield "  " + ("  ".join([*told, f"max {_ms(report.latencies.max_s)}"]) if report.good else "no successful request")
     yield ""
     yield f"{'request':<{_NAME}}{'service':<14}{'count':>7}{'errors':>8}{'p50':>9}{'p99':>10}"
     for kind in sorted(report.kinds, key=lambda k: -k.count):
@@ -61,15 +61,15 @@ def _error_lines(report: LoadReport) -> Iterator[str]:
     if len(errors) > _REASONS:
         yield f"          and {len(errors) - _REASONS} more reasons"
     if report.abandoned:
-        yield f"abandoned: {report.abandoned} (their shoppers had been turned away)"
+        yield f"abandoned: {report.abandoned} (an earlier request of their journey failed)"
     processes = "process" if report.workers == 1 else "processes"
     yield (
         f"generator: {report.workers} {processes}, {100 * report.cpu_share:.0f} % of a core at most, "
-        f"{report.unsent} unsent, {report.in_flight_max} under way at most"
+        f"{report.unsent} unsent, {report.in_flight_max} in flight at most"
     )
     why = saturated(report)
     if why:
-        yield "UNKNOWN: generator saturated, these numbers are its own:"
+        yield "UNKNOWN: generator saturated, these numbers show its limit:"
         yield f"  {why}; more workers, or a lower rate"
 
 

@@ -27,10 +27,12 @@ _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright
 @click.option("--tail", type=click.IntRange(min=1), metavar="N", help="Only the last N lines of each server.")
 @click.option("-f", "--follow", is_flag=True, help="Keep printing new lines until Ctrl-C.")
 @click.option("--since", metavar="TIME", help="Only what was written in the last 90s, 5m or 2h.")
-@click.option("--grep", metavar="TEXT", help="Only lines that have TEXT in them, in either case.")
+@click.option("--grep", metavar="TEXT", help="Only lines that contain TEXT, ignoring case.")
 @click.option("--trace", metavar="ID", help="Only lines of one request, through ingress, gateway and services.")
-@click.option("--level", type=click.Choice(tuple(LEVELS)), help="Only lines that say they are at least that severe.")
-@click.option("--collected", is_flag=True, help="From Redis, where the log agent also keeps those of replaced servers.")
+@click.option("--level", type=click.Choice(tuple(LEVELS)), help="Only lines of this log level or higher.")
+@click.option(
+    "--collected", is_flag=True, help="Read from the log agent's Redis streams, which include replaced servers."
+)
 def logs(
     *,
     names: tuple[str, ...],
@@ -45,7 +47,7 @@ def logs(
 ) -> None:
     """Print servers' logs: one server's as it is, several merged by time (all without a NAME).
 
-    A trace's ID stands in the header traceparent and in the body of every error; sim trace ID shows how long each part
+    The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
     of that request took.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed

@@ -44,7 +44,7 @@ def environment_option(command: Command) -> Command:
         default="",
         metavar="NAME",
         show_default="development, or the topology's first",
-        help="Whose namespace, replicas, limits and storage to use: one of the topology's environments.",
+        help="The topology's environment whose namespace, replicas, limits and storage to use.",
     )(command)
 
 
@@ -69,7 +69,7 @@ def server_versions_option(command: Command) -> Command:
         type=click.Choice(server_versions.CHOICES),
         expose_value=False,
         callback=choose,
-        help="MySQL 8.0 and RabbitMQ 3.12 as documented, or the newer MySQL 9 and RabbitMQ 4, to try an upgrade."
+        help="MySQL 8.0 and RabbitMQ 3.12 as documented, or the newer MySQL 9 and RabbitMQ 4, to test an upgrade."
         f"  [default: ${server_versions.VARIABLE}, else documented]",
     )(command)
 
@@ -91,7 +91,7 @@ def policies_option(command: Command) -> Command:
         metavar="DIR",
         help="Enforce the NetworkPolicy manifests in DIR instead of the documented policies; kustomizations are built.",
     )
-    off = click.option("--no-policies", is_flag=True, help="Enforce no network policy: every pod reaches every other.")
+    off = click.option("--no-policies", is_flag=True, help="Enforce no NetworkPolicy: every pod reaches every other.")
     return given(off(command))
 
 
@@ -113,7 +113,7 @@ def named_images(given: Sequence[str]) -> Mapping[str, str]:
         if not name.strip() or not reference.strip():
             raise BadInput(f"{pair!r} gives no service an image.", next_step="--image auth-service=registry/auth:1.2")
         if name in found:
-            raise BadInput(f"{name} is given two images.", next_step="leave one of them out")
+            raise BadInput(f"{name} is given two images.", next_step="omit one of them")
         found[name] = reference
     return found
 
@@ -152,7 +152,9 @@ def new_stack_option(command: Command) -> Command:
 def check_stack_name(name: str) -> None:
     """Raises BadInput for a name that containers and folders cannot carry; an empty one stands for a random id."""
     if name and not _STACK_NAME.fullmatch(name):
-        raise BadInput(f"{name!r} cannot name a stack.", next_step="lower-case letters, digits and dashes, at most 31")
+        raise BadInput(
+            f"{name!r} is not a valid stack name.", next_step="lower-case letters, digits and dashes, at most 31"
+        )
 
 
 def port_option(command: Command) -> Command:
@@ -177,5 +179,5 @@ def split_names(*given: str) -> tuple[str, ...]:
     text = ",".join(filter(None, given))
     names = tuple(name.strip() for name in text.split(",") if name.strip())
     if text.strip() and not names:
-        raise BadInput(f"{text!r} names nothing.", next_step="names with commas between them, such as auth,orders")
+        raise BadInput(f"{text!r} names nothing.", next_step="comma-separated names, such as auth,orders")
     return names

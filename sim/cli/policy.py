@@ -28,7 +28,7 @@ _ANY_SUBNET = "10.0.0.0/24"
 
 @click.group()
 def policy() -> None:
-    """What network policies allow, and what they would deny in a stack that is up."""
+    """Show what NetworkPolicies allow, and what they would deny in a running stack."""
 
 
 @policy.command()
@@ -40,12 +40,12 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
     """Print the expected table: who may reach whom, on which port. Without DIR, of the documented platform.
 
     DIR is any folder (or file) of Kubernetes manifests: YAML of one or many documents, lists, JSON.
-    Namespaces, pods, workloads and NetworkPolicies count; other kinds are ignored. Invalid ones are refused.
+    Namespaces, pods, workloads and NetworkPolicies count; other kinds are ignored. Invalid ones are rejected.
 
     With a kustomization.yaml of its own, DIR is what 'kubectl apply -k DIR' deploys, and nothing else. Without one it
     is every manifest below it, as for 'kubectl apply -R -f DIR', and each kustomization there that no other refers to
-    is built; a Component never is. A Helm chart is rendered with its own values. Nothing is fetched: remote bases are
-    refused by name.
+    is built; a Component never is. A Helm chart is rendered with its own values. Nothing is fetched: remote
+    bases are rejected.
     """
     if directory is not None and options.names_topology():
         raise BadInput("DIR and --topology name two platforms.", next_step="give one of them")
@@ -66,8 +66,8 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
 def denied(*, stack: str | None, as_json: bool) -> None:
     """Print what the policies of a stack would have denied: source, destination, port, how often.
 
-    The stack is one of 'sim up --audit', where they close nothing; '--policies DIR --audit' tries yours. It counts from
-    the start of each pod, most frequent first.
+    It needs a stack from 'sim up --audit', where policies block nothing; add '--policies DIR' to test yours.
+    It counts from the start of each pod, most frequent first.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -76,7 +76,7 @@ def denied(*, stack: str | None, as_json: bool) -> None:
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.plan.audit_policies:
         raise BadInput(
-            f"The policies of stack {found.id} are not audited.",
+            f"The policies of stack {found.id} are not in audit mode.",
             next_step="start one with sim up --audit",
         )
     answer = found.engine.networking.denied()

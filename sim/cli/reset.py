@@ -46,7 +46,7 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     what sim seed, a scenario or you added is removed. So are silences of Alertmanager, and changes of network
     policies, of limits, and of the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
-    Exit 3 when something is left.
+    Exit 3 when the reset is incomplete.
     """
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
@@ -94,16 +94,16 @@ def _print(stack: str, done: Reset) -> None:
         _list(done.unknown)
     click.echo(f"{'✗' if done.unseen else '✓'} {'Canaries':<10} {done.canaries} added, {_described(done)}")
     left = [f"{one.part}: {what}" for one in done.parts for what in one.left]
-    left += [f"{part}: its canary was not seen, so nothing is known of it" for part in done.unseen]
+    left += [f"{part}: its canary was not found, so its reset is not verified" for part in done.unseen]
     if left:
         click.echo("Left:")
         _list(left)
     if done.problem:
-        click.echo(f"stack {stack} is not fresh. Again: sim reset --stack {stack}")
+        click.echo(f"stack {stack} was not fully reset. Retry: sim reset --stack {stack}")
     elif done.unknown:
-        click.echo(f"stack {stack}: all that is known of it is as when it came up, after {done.took_s:.1f} s")
+        click.echo(f"stack {stack}: all recorded state is reset, after {done.took_s:.1f} s")
     else:
-        click.echo(f"stack {stack} is as it was when it came up, after {done.took_s:.1f} s")
+        click.echo(f"stack {stack} is reset to its initial state, after {done.took_s:.1f} s")
 
 
 def _list(lines: Iterable[str]) -> None:

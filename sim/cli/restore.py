@@ -35,7 +35,9 @@ _LATEST = "latest"
 @click.command()
 @click.argument("backup", metavar="BACKUP")
 @click.argument("names", nargs=-1, metavar="[NAME]…")
-@click.option("--at", metavar="TIME", help="As of this second: 2026-12-21T04:15:00Z, your local time, or `latest`.")
+@click.option(
+    "--at", metavar="TIME", help="The point in time to restore to: 2026-12-21T04:15:00Z, your local time, or `latest`."
+)
 @click.option("--into", metavar="STACK", help="Restore into another stack that is up.")
 @click.option("--no-copy", is_flag=True, help="Do not first back up what will be overwritten.")
 @options.stack_option
@@ -52,8 +54,8 @@ def restore(
 ) -> None:
     """Replace databases by those of BACKUP, all or those of NAME…: an id in `sim backup --list`, or DIR/ID.
 
-    All that is needed is read and checked, and what is there now is backed up. Meanwhile the databases are closed to
-    their services. If the restore fails or is killed, every database gets back what it had.
+    The backup is verified first, and the current data is backed up. During the restore, services cannot use
+    the databases. If the restore fails or is killed, every database is rolled back.
     Without --at, every database is brought to the same instant, just after the backup was made.
     """
     from sim.actions.backup.catalogue import shown  # noqa: PLC0415 - drivers are imported only when needed
@@ -72,7 +74,7 @@ def restore(
     servers = places.databases(target, names or [one.server for one in made.servers])
     saved = [one for one in made.servers if one.server in servers]
     if absent := servers.keys() - {one.server for one in saved}:
-        raise BadInput(f"Backup {made.id} has nothing of {', '.join(sorted(absent))}.", next_step="sim backup --list")
+        raise BadInput(f"Backup {made.id} does not contain {', '.join(sorted(absent))}.", next_step="sim backup --list")
     began_s = time.monotonic()
     with state.ownership(target.id), shown_progress(f"restoring {made.id}") as progress:
         work = _Restore(target, servers, place, key, made, saved, progress)
@@ -125,7 +127,7 @@ class _Restore:
         except restoring.RestoreFailedError as error:
             if error.unfinished:  # the guard has since started those servers, and ended the restore there
                 error.what = f"The restore did not finish: {', '.join(error.unfinished)} failed, and is open again."
-            error.next_step = "the same again, or another backup: sim backup --list"
+            error.next_step = "the same command again, or another backup: sim backup --list"
             raise
         return recoveries
 
@@ -148,7 +150,7 @@ class _Restore:
         if servers:
             stack, clock = self.target.id, SystemClock()
             copy = back_up(servers, self.place, self.key, clock, stack=stack, progress=self.progress, warn=say)
-            say(f"What is there now is backed up as {copy.id}")
+            say(f"The current data is backed up as {copy.id}")
 
 
 def _unix_s(text: str) -> int:

@@ -88,7 +88,7 @@ _WORKER = "sim.cli.worker"
     type=click.IntRange(min=1),
     metavar="N",
     help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves."
-    " Default: one, and others beside it for long waits (alerts, certificates) as far as the memory allows.",
+    " Default: one, plus more for long waits (alerts, certificates) as far as the memory allows.",
 )
 @click.option(
     "--shard",
@@ -96,7 +96,7 @@ _WORKER = "sim.cli.worker"
     help="Run only part I of N, split by the scenarios' durations, for N machines; sim judge merges their folders.",
 )
 @click.option("--serial", is_flag=True, help="One scenario at a time on a stack, also those that could run together.")
-@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="Repeat a run's random choices.")
+@click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a run.")
 @click.option(
     "--runtime",
     type=click.Choice(runtimes()),
@@ -104,7 +104,9 @@ _WORKER = "sim.cli.worker"
     show_default=True,
     help="Real servers in containers, or models in memory, which prove nothing about servers.",
 )
-@click.option("--strict", is_flag=True, help="Count what these images cannot show, and known contradictions.")
+@click.option(
+    "--strict", is_flag=True, help="Also count known contradictions, and results that these images cannot prove."
+)
 @click.option(
     "--report",
     "reports",
@@ -148,20 +150,20 @@ def run(
     strict: bool,
     reports: Path,
 ) -> None:
-    """Run the scenarios that match (all by default), judge what was observed and write a report."""
+    """Run the scenarios that match (all by default), evaluate the results and write a report."""
     context_options.refuse_misuse(context_name, _NOT_ON_A_CONTEXT)
     _reject_conflicting_options(
         reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
     )
     if on == "kubernetes" and (runtime != "docker" or project is not None):
         other = f"--runtime {runtime}" if project is None else "--compose"
-        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"leave out {other} or --on")
+        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"omit {other} or --on")
     _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
 
     def choose(topology: Topology) -> Sequence[Scenario]:
         chosen = select(known_scenarios(topology), patterns, essential_only=essential)
         if not chosen:
-            raise BadInput("None of the matching scenarios is essential.", next_step="leave out --essential")
+            raise BadInput("None of the matching scenarios is essential.", next_step="omit --essential")
         return lasting(chosen, minutes)
 
     request = RunRequest(
@@ -232,12 +234,12 @@ def _reject_conflicting_options(*, reuse: bool, stack: str | None, fake: bool, c
     if stack and not reuse:
         raise BadInput("--stack names a stack that is up.", next_step="add --reuse")
     if reuse and fake:
-        raise BadInput("A run in memory always uses a new stack.", next_step="leave out --reuse or --runtime fake")
+        raise BadInput("A run in memory always uses a new stack.", next_step="omit --reuse or --runtime fake")
     if reuse and jobs > 1:
-        raise BadInput("--jobs starts stacks of its own, and --reuse has one.", next_step="leave out --jobs or --reuse")
+        raise BadInput("--jobs starts stacks of its own, and --reuse has one.", next_step="omit --jobs or --reuse")
     if compose and (reuse or fake or jobs > 1):
         other = "--reuse" if reuse else "--runtime fake" if fake else "--jobs"
-        raise BadInput("--compose names the one platform to run on.", next_step=f"leave out {other}")
+        raise BadInput("--compose names the one platform to run on.", next_step=f"omit {other}")
 
 
 def _reject_unused_options(context: click.Context, *, reuse: bool, fake: bool, compose: bool) -> None:
@@ -250,4 +252,4 @@ def _reject_unused_options(context: click.Context, *, reuse: bool, fake: bool, c
             option = _OPTION_NAMES.get(name, f"--{name}")
             why = "the project that is up decides it" if compose else "the stack that is up decides it"
             why = _IN_MEMORY[name] if fake else why
-            raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"leave out {option}")
+            raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"omit {option}")

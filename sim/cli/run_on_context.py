@@ -42,7 +42,7 @@ def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
         "",
         "Runs these scenarios, in this order",
         *(f"  {each.name}: {_does(each)}" for batch in chosen.batches for each in batch.scenarios),
-        *(["", f"Leaves out {len(chosen.left_out)} scenarios"] if reasons else ()),
+        *(["", f"Skips {len(chosen.left_out)} scenarios"] if reasons else ()),
         *(f"  {count}: {reason}" for reason, count in reasons.items()),
     ]
     click.echo("\n".join(lines))

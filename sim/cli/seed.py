@@ -41,9 +41,13 @@ class GatewayLogin:
 
 @click.command()
 @options.stack_option
-@click.option("--url", metavar="URL", help="A gateway that is not of a stack here, such as http://127.0.0.1:8100.")
+@click.option("--url", metavar="URL", help="The URL of an external gateway, such as http://127.0.0.1:8100.")
 @click.option(
-    "--seed", type=click.IntRange(0, _LARGEST_SEED), default=1, show_default=True, help="The same seed, the same shop."
+    "--seed",
+    type=click.IntRange(0, _LARGEST_SEED),
+    default=1,
+    show_default=True,
+    help="The random seed; the same seed gives the same data.",
 )
 @click.option(
     "--products",
@@ -51,7 +55,7 @@ class GatewayLogin:
     default=60,
     show_default=True,
     metavar="N",
-    help="How many products; more of a seed are the same ones and some more.",
+    help="Number of products; a higher number adds to those of the same seed.",
 )
 @click.option("--email", envvar="SIM_ADMIN_EMAIL", metavar="ADDRESS", help="The administrator. Also SIM_ADMIN_EMAIL.")
 @click.option(
@@ -73,17 +77,17 @@ def seed(
 ) -> None:
     """Fill the platform with a shop: catalogue, pictures, stock, FAQ, newsletters, sites, customers.
 
-    What is there stays as it is: a second run changes nothing, and one cut short is completed.
+    It is idempotent: existing data is not changed, and an interrupted run is completed.
     """
     if url and stack:
-        raise BadInput("A gateway is either a stack's or at a URL.", next_step="one of --stack and --url")
+        raise BadInput("--stack and --url are mutually exclusive.", next_step="one of --stack and --url")
     entrance = _at_url(url, email, password) if url else _of_stack(stack, email, password)
     check_gateway(entrance.url)
     with new_session() as session:
         gateway = ShopClient(entrance.url, session, SystemClock())
         services = served(gateway, SERVICES) if entrance.services is None else entrance.services
         if AUTH not in services:
-            raise BadInput(f"{entrance.url} has no auth service to sign in at, and a shop is filled by its staff.")
+            raise BadInput(f"{entrance.url} has no auth service, which seeding needs to sign in as an administrator.")
         shop, left_out = part_for(generate(seed, products), services)
         with _progress(quiet=as_json) as progress:
             outcome = fill(gateway, entrance.email, entrance.password, shop, progress)
@@ -111,14 +115,14 @@ def _of_stack(stack: str | None, email: str | None, password: str | None) -> Gat
     running = [server for server in gateways if states[server.name] == "running"]
     if not running:
         raise BadInput(
-            f"Stack {found.id} has no gateway that runs.",
+            f"Stack {found.id} has no running gateway.",
             evidence=", ".join(f"{server.name}: {states[server.name]}" for server in gateways),
             next_step="sim up without --only, or --url",
         )
     facts = next((server.facts for server in found.plan.servers if "admin_email" in server.facts), {})
     secret = found.secrets.get(facts.get("admin_password_secret", ""), "")
     if not (password or secret):
-        raise BadInput(f"Stack {found.id} has no auth service to sign in at.", next_step="sim up without --only")
+        raise BadInput(f"Stack {found.id} has no auth service.", next_step="sim up without --only")
     return GatewayLogin(
         f"http://{found.engine.endpoint(running[0].name, 'http')}",
         email or facts.get("admin_email", _DEFAULT_EMAIL),
@@ -159,7 +163,7 @@ def _print(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) -> No
     if outcome.there:
         click.echo(_listed("there already" if outcome.changed else "nothing to change", outcome.there))
     if left_out:
-        click.echo(_wrapped(f"left out, as this shop has no service for them: {', '.join(left_out)}"))
+        click.echo(_wrapped(f"skipped, as this shop has no service for them: {', '.join(left_out)}"))
     for customer in outcome.customers:
         click.echo(f"customer {customer['email']}  password {customer['password']}")
     for email in outcome.changed_passwords:

@@ -24,13 +24,13 @@ def client_command(
     if terminal:
         return terminal(server, secrets, administrator)
     if administrator:
-        raise BadInput(f"{server.name} has no separate administrator account.", next_step="leave out --administrator")
+        raise BadInput(f"{server.name} has no separate administrator account.", next_step="omit --administrator")
     return ("sh",), {}
 
 
 @click.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
 @options.stack_option
-@click.option("--administrator", is_flag=True, help="As root of a MySQL server instead of its service's user.")
+@click.option("--administrator", is_flag=True, help="Log in to MySQL as root instead of the service's user.")
 @click.argument("name", metavar="NAME")
 @click.argument("arguments", nargs=-1, metavar="[ARGUMENT]…", type=click.UNPROCESSED)
 @click.pass_context

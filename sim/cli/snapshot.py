@@ -37,7 +37,7 @@ def snapshot() -> None:
 def save(*, file: Path, stack: str | None) -> None:
     """Write a stack that is up into FILE: databases, queues with their messages, cache, objects, passwords.
 
-    The stack is paused while it is copied, and goes on afterwards.
+    The stack is paused while it is copied, and resumes afterwards.
     """
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
@@ -54,7 +54,7 @@ def save(*, file: Path, stack: str | None) -> None:
     click.echo(f"{file}: stack {found.id}, {file.stat().st_size / _MIB:.0f} MiB; it was paused for {paused_s:.1f} s")
     click.echo("The file holds the stack's passwords: only you can read it (mode 0600).")
     for vault in found.plan.of_kind("vault"):
-        click.echo(f"Not in it    what you wrote to {vault.name}: a new stack has only the entries that sim makes")
+        click.echo(f"Not in it    what you wrote to {vault.name}: a new stack has only the entries that sim creates")
     click.echo(f"Restore it   sim snapshot restore {shlex.quote(str(file))}")
 
 

@@ -61,13 +61,13 @@ def remove_stack(backend: Backend, name: str) -> None:
     """Removes a stack or a cluster, and prints how much that was."""
     with spinner(f"removing {backend.noun} {name}"):
         removed = backend.remove(name)
-    click.echo(f"{backend.noun} {name} is gone: {removed}")
+    click.echo(f"{backend.noun} {name} removed: {removed}")
 
 
 @click.command()
 @click.option("--all", "everything", is_flag=True, help="Also stacks that were kept or are in use.")
 def sweep(*, everything: bool) -> None:
-    """Remove what killed sim processes left behind: whatever has the label sim.stack and no owner."""
+    """Remove what killed sim processes left behind: everything with the label sim.stack and no running owner."""
     from sim.backends.containers import state  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.stack import heal_if_unowned  # noqa: PLC0415

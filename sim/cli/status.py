@@ -63,7 +63,7 @@ def _warnings(stack_id: str) -> list[str]:
 
     heal = f"sim fault heal --all --stack {stack_id}"
     lines = [
-        f"sim dev stopped {', '.join(fault.targets)} for your program. Ctrl-C there ends that; if it was killed: {heal}"
+        f"sim dev stopped {', '.join(fault.targets)} for your application. End it with Ctrl-C; if it was killed: {heal}"
         if fault.fault == active_faults.DEV
         else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
         for fault in active_faults.load(stack_id)

@@ -61,6 +61,6 @@ def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[
     for hint in hints:
         click.echo(hint)
     named = f" --stack {stack.id}"
-    click.echo("Ports        on 127.0.0.1 alone")
+    click.echo("Ports        on 127.0.0.1 only")
     click.echo(f"Credentials  sim status{named} --secrets")
     click.echo(f"Remove it    sim down{named}")

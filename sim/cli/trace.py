@@ -30,7 +30,7 @@ _SEARCHED: Final = 200
 def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
     """Show a request's trace through all services: its spans, their durations, and what failed.
 
-    The ID stands in the response header x-trace-id and in the body of every error; a whole traceparent will do. Without
+    The ID is in the x-trace-id response header and in the body of every error; a full traceparent also works. Without
     one, the newest, the slowest and the failed traces are listed. sim logs --trace ID has the same request's log lines.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415
@@ -74,7 +74,7 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
 def _checked(text: str) -> str:
     match = _TRACE_ID.fullmatch(text.strip().lower())
     if match is None:
-        raise BadInput(f"{text[:80]!r} is no trace id.", next_step="32 hexadecimal digits, or a whole traceparent")
+        raise BadInput(f"{text[:80]!r} is not a trace ID.", next_step="32 hexadecimal digits, or a whole traceparent")
     return match[1]
 
 
@@ -104,7 +104,7 @@ def _print_signals(stack: LiveStack, failed: Trace) -> None:
     red = [f"{panel.board}: {panel.panel['title']}" for panel in seen.panels if panel.red]
     for what, command, found in (
         ("Alerts", options.hint("sim alerts"), alerts),
-        ("Red on the boards", options.hint("sim dashboard"), red),
+        ("Red dashboard panels", options.hint("sim dashboard"), red),
     ):
         click.echo(f"{what} meanwhile: {command}" if found else f"{what} meanwhile: none yet")
         for line in found:

@@ -46,7 +46,9 @@ _READY_AGAIN_S = 10.0
 @options.image_option
 @options.policies_option
 @click.option(
-    "--audit", is_flag=True, help="Close nothing, and count what the policies would deny: see 'sim policy denied'."
+    "--audit",
+    is_flag=True,
+    help="Audit mode: block nothing, and count what the policies would deny: see 'sim policy denied'.",
 )
 @click.option("--only", multiple=True, metavar="NAME,…", help="Just what these services or servers need.")
 @click.option(
@@ -54,7 +56,7 @@ _READY_AGAIN_S = 10.0
     "also",
     multiple=True,
     metavar="NAME,…",
-    help=f"Also servers on request: {', '.join(name for name, kind in KINDS.items() if kind.on_request)}.",
+    help=f"Also start optional servers: {', '.join(name for name, kind in KINDS.items() if kind.on_request)}.",
 )
 @options.new_stack_option
 @options.port_option
@@ -88,7 +90,7 @@ def up(
     options.check_stack_name(name)
     if audit and no_policies:
         raise BadInput(
-            "--audit counts what policies deny, and --no-policies takes them away.", next_step="leave one out"
+            "--audit counts what policies deny, and --no-policies disables them.", next_step="omit one of them"
         )
     project = find_project()
     document = read_topology_file(topology_path, say)
@@ -135,7 +137,7 @@ def up(
         ):
             stack.keep = True
     if audit:
-        say(f"policies: audited, nothing is closed; what they would deny: sim policy denied --stack {stack.id}")
+        say(f"policies: audit mode, nothing is blocked; what they would deny: sim policy denied --stack {stack.id}")
     context.exit(print_started(stack, as_json=as_json))
 
 

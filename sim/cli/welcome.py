@@ -109,7 +109,7 @@ class Welcome:
             shown.append(f"RabbitMQ     {self.broker}  ({login.user} {secrets[login.secret]})")
         shown += [f"{name.capitalize():<12} {url}" for name, url in self.consoles.items()]
         if self.gateway and self.has_goods:
-            shown.append(f"Goods        sim seed --stack {self.stack}")
+            shown.append(f"Sample data  sim seed --stack {self.stack}")
         return shown
 
     def brief(self) -> list[str]:

@@ -64,13 +64,13 @@ def verdict(forecast: Forecast, p99_bound_s: float) -> str:
     if forecast.overrun:
         most = min(forecast.sustained_per_s, forecast.ceiling_per_s)
         return (
-            f"Not carried: {forecast.bottleneck} saturates at {rate(forecast.ceiling_per_s)}/s"
+            f"Over capacity: {forecast.bottleneck} saturates at {rate(forecast.ceiling_per_s)}/s"
             f" ({rate(most)}/s within {milliseconds(p99_bound_s)})."
         )
     if forecast.latency.p99_s > p99_bound_s:
         took = milliseconds(forecast.latency.p99_s)
-        return f"Carried, but too slow: p99 {took}, objective {milliseconds(p99_bound_s)}."
-    return f"Carried within {milliseconds(p99_bound_s)}, as up to {rate(forecast.sustained_per_s)} requests/s would be."
+        return f"Within capacity, but too slow: p99 {took}, objective {milliseconds(p99_bound_s)}."
+    return f"Within capacity and {milliseconds(p99_bound_s)}, up to {rate(forecast.sustained_per_s)} requests/s."
 
 
 def sources(calibration: Calibration) -> str:

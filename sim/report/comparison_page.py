@@ -55,7 +55,7 @@ def forest(found: Sequence[Row], must_see: float) -> Markup:
     for number, row in enumerate(found):
         y = _TOP + _ROW * (number + 0.5)
         parts.append(_interval_mark(row, y, x))
-    return drawing(_WIDTH, bottom + 30, f"Change of {len(found)} figures with their intervals", *parts)
+    return drawing(_WIDTH, bottom + 30, f"Change of {len(found)} metrics with their intervals", *parts)
 
 
 def _reach(row: Row) -> float:

@@ -36,7 +36,7 @@ _REPEATED = frozenset(
 """Log fields that the page leaves out: it shows them elsewhere, or they do not help there."""
 _BAD = at_least("warning")
 _NOTHING_RED = (
-    "No panel of the boards turned red: Prometheus looks every half minute, and a short failure is over by then. The"
+    "No dashboard panel turned red: Prometheus scrapes every 30 s, and a short failure is over by then. The"
     " panel for failed requests:"
 )
 
@@ -97,7 +97,7 @@ def failure_views(observations: Iterable[Observation]) -> Mapping[str, FailuresV
     """By scenario."""
     observed = tuple(observations)
     signals = read_signals(observed)
-    unknown = "the run ended before it looked"
+    unknown = "the run ended before they were queried"
     return {
         scenario: _view(found, signals.get(scenario, Signals(scenario, missing=unknown)))
         for scenario, found in read_failures(observed).items()
@@ -124,7 +124,7 @@ def _view(found: FailedRequests, signals: Signals) -> FailuresView:
         summary=_summary(found),
         requests=tuple(map(_request, found.kept)),
         alerts=tuple(map(_alert, signals.alerts)),
-        boards="Panels of the boards that turned red meanwhile:" if turned_red else _NOTHING_RED,
+        boards="Dashboard panels that turned red meanwhile:" if turned_red else _NOTHING_RED,
         panels=tuple((_panel(seen, signals), seen.red) for seen in signals.panels),
         missing=signals.missing,
     )

@@ -87,14 +87,14 @@ def render_html(
     departures = run_details.departures(record)
     seen = _by_scenario(record, observations)
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
-    bad_title = "What failed" if record.verdict is Status.FAIL else "What is undecided"
+    bad_title = "What failed" if record.verdict is Status.FAIL else "What is UNKNOWN"
     sections = [
         ("unshown", bad_title, bool(bad)),
         ("logs", "Logs", bool(logs)),
         *((f"group-{anchor(name)}", name.capitalize(), True) for name in groups),
         ("known", "Known contradictions", bool(known)),
         ("apart", "Not provable here", bool(apart)),
-        ("left-out", "Left out", bool(record.left_out)),
+        ("left-out", "Skipped", bool(record.left_out)),
         ("run", "How it was run", True),
         ("topology", "Topology", topology is not None),
         ("servers", "Servers", bool(record.servers)),

@@ -43,7 +43,7 @@ def resets(observations: Iterable[Observation]) -> tuple[ResetRow, ...]:
 def _row(whole: Observation, parts: Sequence[Observation]) -> ResetRow:
     detail = whole.detail
     left = [f"{part.target}: {what}" for part in parts for what in part.detail["left"]]
-    unseen = [f"{part}: what was put there to be found was not seen" for part in detail.get("unseen", ())]
+    unseen = [f"{part}: its canary was not found" for part in detail.get("unseen", ())]
     problem = str(detail.get("message", "")) or "; ".join([*left, *unseen])
     return ResetRow(
         after=str(detail.get("after", "")),
@@ -52,7 +52,7 @@ def _row(whole: Observation, parts: Sequence[Observation]) -> ResetRow:
         removed=sum(int(part.detail["removed"]) for part in parts),
         returned=sum(int(part.detail["returned"]) for part in parts),
         where=_where(parts),
-        problem=problem or ("" if whole.outcome is Outcome.OK else "the stack was not fresh"),
+        problem=problem or ("" if whole.outcome is Outcome.OK else "the reset was incomplete"),
     )
 
 

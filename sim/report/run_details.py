@@ -16,7 +16,7 @@ _SERVERS_NAMED = 3
 
 def images_summary(record: Record) -> str:
     """A summary such as ``2 documented, 3 same software, 1 stand-in, 4 the rig's own``."""
-    words = [fidelity_word(record, i.fidelity) if i.documented else "the rig's own" for i in record.images]
+    words = [fidelity_word(record, i.fidelity) if i.documented else "sim's own" for i in record.images]
     return ", ".join(f"{words.count(word)} {word}" for word in dict.fromkeys(words))
 
 

@@ -12,23 +12,23 @@ from sim.topology.model import Broker
 
 # Both by how the name of a fault begins.
 _ANY_SERVER = {
-    "kill": "A dead pod is started again by its controller: watch that it gets ready; do not delete its volume.",
-    "SIGTERM": "A stopped pod comes back by itself.",
+    "kill": "Kubernetes restarts or replaces the pod: check that it becomes Ready, and do not delete its PVC.",
+    "SIGTERM": "Kubernetes restarts a stopped pod automatically.",
     "power loss": "Each server recovers from its log when it starts: give it time, do not kill it again, and do not"
     " delete its volume or lock files. Writes that got no answer may or may not be stored.",
-    "pause": "A hanging pod does more harm than a stopped one: if it does not respond, delete it.",
-    "partition": "Find the network fault first (policies, nodes, links).",
+    "pause": "A hung pod does more harm than a stopped one: if it does not respond, delete it.",
+    "partition": "Find the network fault first (NetworkPolicies, nodes, links).",
     "packet loss": "Look for the failing link; TCP hides loss as latency.",
-    "zone loss": "Nothing moves while the zone is down: databases are pinned to it. Restore the zone, or its"
+    "zone loss": "The databases are pinned to the zone and cannot be rescheduled. Restore the zone, or its"
     " databases from backup elsewhere.",
-    "drain": "A disruption budget blocks a drain that hangs (C18): add replicas, do not force it.",
+    "drain": "If a drain hangs, a PodDisruptionBudget is blocking eviction (C18): add replicas, do not force it.",
     "CPU squeeze": "Check CPU throttling before you add nodes: raise the limit.",
-    "memory squeeze": "A pod killed for memory (137) restarts; find what used it before you raise the limit.",
+    "memory squeeze": "An OOMKilled container restarts; find what used the memory before you raise the limit.",
     "crash loop": "Read the log of the previous container: kubectl logs --previous. Rolling back is quicker.",
     "restart": "Nothing to do once it is ready again.",
 }
 _BROKER = {
-    "kill": "Watch that the node rejoins its cluster.",
+    "kill": "Check that the node rejoins its cluster.",
     "SIGTERM": "Before you stop a node, check that it is not quorum critical.",
     "partition": "With quorum queues the majority continues; do not restart it. Auto-heal restarts the losers when the"
     " partition ends (C9).",

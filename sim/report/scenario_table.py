@@ -11,8 +11,8 @@ HEADER = """\
 # Scenarios
 
 Rendered by `sim render scenarios scenarios`; edit the scenarios, not this page. The number in brackets is the section
-of the document that makes the claim. ◐ marks a claim about the product itself, which a stand-in cannot prove; ▣ what
-measures the machine as well and has it to itself, also under `--jobs`.
+of the document that the scenario verifies. ◐ marks an assertion about the product itself, which a stand-in cannot
+prove. ▣ marks a scenario that is sensitive to machine load and runs alone, even with `--jobs`.
 """
 
 
@@ -22,7 +22,7 @@ def render_scenarios(scenarios: Mapping[str, Scenario]) -> str:
     for group, members in groupby(scenarios.values(), key=lambda scenario: scenario.group):
         rows = [_row(scenario) for scenario in members]
         parts.append(
-            f"\n## {group} ({len(rows)})\n\n| scenario | claim | needs |\n| --- | --- | --- |\n" + "".join(rows)
+            f"\n## {group} ({len(rows)})\n\n| scenario | assertion | needs |\n| --- | --- | --- |\n" + "".join(rows)
         )
     return "".join(parts)
 

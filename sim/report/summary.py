@@ -16,11 +16,13 @@ GROUPS = ("conformance", "isolation", "failover", "limits", "throughput")
 _NAMED = 3
 _IN_MEMORY_RUNTIME = "fake"
 _USUAL_ENVIRONMENT = "development"
-_ONLY_KNOWN = "Every claim that ran is a known contradiction in the document, so there is no verdict on the platform."
+_ONLY_KNOWN = (
+    "Every scenario that ran hit a known contradiction in the document, so there is no verdict on the platform."
+)
 _ON_SERVERS = "on the servers that ran"
 
 _EXIT_MEANINGS = {
-    Status.PASS: "exit 0: every claim that these images can prove holds",
+    Status.PASS: "exit 0: every scenario that these images can prove passed",
     Status.FAIL: "exit 1: the platform failed",
     Status.UNKNOWN: "exit 3: unknown, because the evidence is incomplete",
 }
@@ -69,7 +71,7 @@ class Counts:
             words += f", {self.known} known contradiction{'' if self.known == 1 else 's'}"
         if self.beyond:
             words += f", {self.beyond} not provable on these images"
-        return f"{words}, {self.untried} left out" if self.untried else words
+        return f"{words}, {self.untried} skipped" if self.untried else words
 
 
 def count(record: Record) -> Counts:
@@ -102,9 +104,9 @@ def by_cause(record: Record) -> dict[str, tuple[ScenarioResult, ...]]:
 
 
 def effect_of_cause(results: Sequence[ScenarioResult]) -> str:
-    """Such as ``3 claims fail``."""
-    verbs = ("fails", "fail") if results[0].verdict is Status.FAIL else ("is undecided", "are undecided")
-    return f"1 claim {verbs[0]}" if len(results) == 1 else f"{len(results)} claims {verbs[1]}"
+    """Such as ``3 scenarios fail``."""
+    verbs = ("fails", "fail") if results[0].verdict is Status.FAIL else ("is UNKNOWN", "are UNKNOWN")
+    return f"1 scenario {verbs[0]}" if len(results) == 1 else f"{len(results)} scenarios {verbs[1]}"
 
 
 def has_fidelity(result: ScenarioResult) -> bool:
@@ -144,20 +146,19 @@ def _sentence(record: Record) -> str:
     if not record.scenarios:
         return "No scenario ran, so there is no verdict on the platform."
     if not tally.judged:
-        return _ONLY_KNOWN if tally.known else "These images cannot prove any of the claims."
-    claims = "claim" if tally.judged == 1 else "claims"
+        return _ONLY_KNOWN if tally.known else "These images cannot prove any of the scenarios."
+    scenarios = "scenario" if tally.judged == 1 else "scenarios"
     if record.verdict is Status.FAIL:
         names = _names(r for r in not_passed(record) if r.verdict is Status.FAIL)
-        verb = "does" if tally.failed == 1 else "do"
-        return f"{tally.failed} of {tally.judged} {claims} {verb} not hold: {names}."
+        return f"{tally.failed} of {tally.judged} {scenarios} failed: {names}."
     if tally.unknown:
         names = _names(r for r in not_passed(record) if r.verdict is Status.UNKNOWN)
         verb = "is" if tally.unknown == 1 else "are"
-        return f"{tally.unknown} of {tally.judged} {claims} {verb} undecided: {names}."
+        return f"{tally.unknown} of {tally.judged} {scenarios} {verb} UNKNOWN: {names}."
     where = "in memory, without servers, which proves nothing about the platform" if in_memory(record) else _ON_SERVERS
     if tally.judged == 1:
-        return f"The one claim judged holds {where}."
-    return f"All {tally.judged} claims judged hold {where}."
+        return f"The scenario passed {where}."
+    return f"All {tally.judged} evaluated scenarios passed {where}."
 
 
 def exit_meaning(record: Record) -> str:

@@ -79,7 +79,7 @@ def print_record(console: Console, record: Record, report: Path | None = None) -
             _detail(console, result, ())
     if record.left_out:
         _line(console, Text())
-        _line(console, Text("Left out", style="bold"))
+        _line(console, Text("Skipped", style="bold"))
     for reason, names_left in left_out(record).items():
         _wrapped(console, Text(f"- {_fit(console, one_line(reason))}: {', '.join(names_left)}"), indent=2)
     causes = by_cause(record)

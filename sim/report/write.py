@@ -105,7 +105,7 @@ def point_latest(reports_dir: Path, run_dir: Path) -> None:
         beside.unlink(missing_ok=True)
         raise RigError(
             f"{pointer} could not be pointed to {run_dir.name} ({error.strerror}).",
-            next_step=f"remove {pointer}: it is for the rig to make",
+            next_step=f"remove {pointer}: sim creates this link itself",
         ) from error
 
 

@@ -173,7 +173,7 @@ def _usable_jobs(place: Place, scenarios: Sequence[Scenario], division: Division
     if division.jobs == 1:
         return 1
     if place.backend.one_at_a_time:
-        raise BadInput(f"A run has one {place.backend.noun} at a time.", next_step="leave out --jobs")
+        raise BadInput(f"A run has one {place.backend.noun} at a time.", next_step="omit --jobs")
     together = [scenario for scenario in scenarios if not scenario.exclusive]
     used = max(1, min(division.jobs, len(together)))
     if used == 1:
@@ -181,7 +181,7 @@ def _usable_jobs(place: Place, scenarios: Sequence[Scenario], division: Division
     elif division.keep.policy != "never" and len(together) < len(scenarios):
         raise BadInput(
             "A stack that is kept would disturb the scenarios that need the machine to themselves.",
-            next_step="leave out --keep, or run them (sim list) by themselves",
+            next_step="omit --keep, or run them (sim list) by themselves",
         )
     return used
 
@@ -208,7 +208,7 @@ def _without_kinds(
     if not kept:
         raise next(iter(missing.values()))
     for kind, error in missing.items():
-        say(f"The scenarios that need {kind} are left out, or run without it. To get it: {error.next_step}")
+        say(f"The scenarios that need {kind} are skipped, or run without it. To get it: {error.next_step}")
     return kept, [LeftOut(s.name, s.claim, s.section, lacking[s.name].what) for s in scenarios if s.name in lacking]
 
 

@@ -114,7 +114,7 @@ def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assi
             left_out.append(LeftOut(scenario.name, scenario.claim, scenario.section, reasons[capable]))
     if not any(taken):
         raise BadInput(
-            f"None of the matching scenarios can be tried on this {asked.noun}.",
+            f"None of the matching scenarios can run on this {asked.noun}.",
             evidence="; ".join(dict.fromkeys(one.reason for one in left_out)),
             next_step=f"other scenarios (sim list), or a {asked.noun} that has what they need",
         )

@@ -26,7 +26,7 @@ def given_policies(
     if directory is None:
         return None
     if none:
-        raise BadInput("--policies and --no-policies exclude each other.", next_step="leave one out")
+        raise BadInput("--policies and --no-policies are mutually exclusive.", next_step="omit one of them")
     from sim.manifests.read.policies import load_manifests  # noqa: PLC0415 - most commands read no manifest
 
     manifests = load_manifests(directory)
@@ -77,7 +77,7 @@ def _why(cluster: Cluster) -> str:
     namespaces = list(dict.fromkeys(pod.namespace for pod in cluster.pods if pod != DNS_POD))
     first = next((policy for policy in cluster.policies if policy.namespace in namespaces), None)
     if first is not None:
-        return f"{first.full_name} selects {first.pod_selector}, which none there has"
+        return f"{first.full_name} selects {first.pod_selector}, which no pod there has"
     theirs: dict[str, list[str]] = {}
     for policy in cluster.policies:
         theirs.setdefault(policy.namespace, []).append(policy.name)

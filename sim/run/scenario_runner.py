@@ -95,7 +95,7 @@ class ScenarioRunner:
             canaries=done.canaries,
             unseen=list(done.unseen),
         )
-        return f"the stack was not fresh after {changed_by}: {done.problem}" if done.problem else ""
+        return f"the reset was incomplete after {changed_by}: {done.problem}" if done.problem else ""
 
     def _reset_unrecorded(self) -> str:
         """For a scenario that resets again and again, and records the results itself."""

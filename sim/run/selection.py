@@ -52,7 +52,7 @@ def lasting(scenarios: Sequence[Scenario], minutes: float | None) -> tuple[Scena
     if not any(_MINUTES in scenario.parameters for scenario in scenarios):
         raise BadInput(
             "None of the matching scenarios has an adjustable duration.",
-            next_step="leave out --minutes, or run failover/game-day",
+            next_step="omit --minutes, or run failover/game-day",
         )
     return tuple(
         replace(scenario, parameters={**scenario.parameters, _MINUTES: minutes})
@@ -96,7 +96,7 @@ def applicable(
     if not kept:
         reasons = dict.fromkeys(one.reason for one in left_out)
         raise BadInput(
-            f"None of the matching scenarios can be tried on this {platform}.",
+            f"None of the matching scenarios can run on this {platform}.",
             evidence="; ".join(reasons),
             next_step=f"other scenarios (sim list), or a {platform} that has what they need",
         )

@@ -109,8 +109,10 @@ class Clustering:
     """Why a partition of sim's build would say nothing about this image."""
     membership: Callable[[Command], Membership] | None = None
     """For a server whose members are equals. Raises SimError."""
-    split_fix: str = "Have a pod that starts, or that has lost its peers, ask which one is the primary, and follow it."
-    fencing_fix: str = "Have the primary acknowledge a write only once a replica has it."
+    split_fix: str = (
+        "Make each pod look up the current primary and replicate from it, at startup and after a partition."
+    )
+    fencing_fix: str = "Make the primary acknowledge a write only once a replica has it."
 
     waits_for_peers: Callable[[Container, str], bool] = lambda _container, _text: False
     """Whether a member that restarts does not become Ready before its peers run."""

@@ -47,7 +47,9 @@ def download(file: str, sha256: str, folder: Path) -> Path:
     found = sha256_of(target)
     if found != sha256:
         target.unlink()
-        raise RigError(f"{file} from {CHANNEL} is not the locked file.", evidence=f"sha256 {found}, locked {sha256}")
+        raise RigError(
+            f"{file} from {CHANNEL} does not match its locked checksum.", evidence=f"sha256 {found}, locked {sha256}"
+        )
     return target
 
 
@@ -57,7 +59,9 @@ def download_unpacked(file: str, sha256: str | None, folder: Path) -> None:
 
     found = _transfer(file, lambda client, url: download_and_extract(client, url, folder))[0].hex()
     if sha256 not in {None, found}:
-        raise RigError(f"{file} from {CHANNEL} is not the locked file.", evidence=f"sha256 {found}, locked {sha256}")
+        raise RigError(
+            f"{file} from {CHANNEL} does not match its locked checksum.", evidence=f"sha256 {found}, locked {sha256}"
+        )
 
 
 def _transfer(file: str, start: Callable[[Any, str], Awaitable[T]]) -> T:

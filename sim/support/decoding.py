@@ -93,7 +93,7 @@ def _decode_declared(content: bytes, encoding: str) -> str:
     except UnicodeDecodeError:
         return text
     message = f"its first lines name {encoding}, but it is UTF-8"
-    raise UndecodableError(1, 1, message, "take that mark out, or save the file as it says")
+    raise UndecodableError(1, 1, message, "remove that declaration, or save the file as it says")
 
 
 def _undecodable(content: bytes, error: UnicodeDecodeError, encoding: str) -> UndecodableError:

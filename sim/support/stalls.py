@@ -62,5 +62,7 @@ def wait_while_advancing(
         now_s = clock.now_s()
         stall.see([evidence], now_s)
         if stall.stalled(now_s):
-            raise RigError(f"{what}: not so after {now_s - began_s:.0f} s.", evidence=evidence, next_step="sim status")
+            raise RigError(
+                f"{what}: timed out after {now_s - began_s:.0f} s.", evidence=evidence, next_step="sim status"
+            )
         clock.sleep_s(poll_s)

@@ -56,5 +56,5 @@ def wait_until(
     evidence = poll(condition, clock, deadline_s=deadline_s, satisfied=lambda found: found is None, poll_s=poll_s)
     waited_s = clock.now_s() - began_s
     if evidence is not None:
-        raise RigError(f"{what}: not so after {waited_s:.0f} s.", evidence=evidence, next_step=next_step)
+        raise RigError(f"{what}: timed out after {waited_s:.0f} s.", evidence=evidence, next_step=next_step)
     return waited_s

@@ -76,7 +76,7 @@ class Faults:
         from sim.clock import SystemClock
 
         if not kind_of(name).stays:
-            raise BadInput(f"{name} ends by itself.", next_step="one that stays active, such as kill or pause")
+            raise BadInput(f"{name} heals by itself.", next_step="one that stays active, such as kill or pause")
         if not targets:
             known = ", ".join(server.name for server in self._stack.plan.servers)
             raise BadInput(f"{name} of which server?", next_step=f"one of {known}")

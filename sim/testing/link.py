@@ -41,7 +41,7 @@ class Link:
     def call(self, operation: str, *arguments: object, say: Callable[[str], None] | None = None) -> Any:
         """The result of a method of :class:`.operations.Operations`. Raises what that raises, or RigError."""
         if self._closed:
-            raise RigError("The servers are no longer there.", next_step="use them inside the with block or the test")
+            raise RigError("The servers have been stopped.", next_step="use them inside the with block or the test")
         agent = self._agents.get(posix.getpid())
         if agent is None:
             agent = self._agents.setdefault(posix.getpid(), _Agent(self._python, self._environment))
@@ -157,9 +157,9 @@ class _Agent:
 
     def _gone(self) -> RigError:
         return RigError(
-            "The process that does sim's work for this one has ended.",
+            "sim's helper process has exited.",
             evidence=self._output.decode(errors="replace"),
-            next_step="run it again; a test that ends all its child processes ends that one too",
+            next_step="run it again; a test that kills all its child processes also kills the helper",
         )
 
 

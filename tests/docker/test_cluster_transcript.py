@@ -103,4 +103,4 @@ def test_the_production_overlay_sells_survives_a_drain_scales_and_refuses_a_priv
     assert "New size: 2; reason: cpu resource utilization (percentage of request) above target" in scaled, scaled
 
     assert re.search(r'Forbidden.*violates PodSecurity "restricted:latest": privileged', refused), refused
-    assert "is gone" in removed
+    assert "removed:" in removed

@@ -87,7 +87,7 @@ def test_engine_is_started_whatever_its_predecessor_left_behind(blank: Path) -> 
     for removed in ("docker.pid", "containerd.pid", "containerd.sock"):
         assert f"{removed}: " in done.stderr
     assert done.stderr.count("starting the engine: dockerd") == 1
-    assert done.stdout.count("fit for a stack") == 2
+    assert done.stdout.count("this machine can run a stack") == 2
 
 
 @pytest.mark.skipif(Path("/run/systemd/system").is_dir(), reason="systemd starts the engine here")
@@ -101,7 +101,7 @@ def test_engine_that_died_is_told_and_started_again(blank: Path) -> None:
         while kill -0 "$(cat /run/docker.pid)" 2>/dev/null; do sleep 0.05; done
         code=0; sim doctor > /run/told || code=$?
         test $code = 3
-        grep 'the engine has died' /run/told
+        grep 'the engine has stopped' /run/told
         sim doctor --provision
         """,
     )

@@ -68,7 +68,7 @@ def test_file_that_was_cut_short_is_refused_and_nothing_is_loaded(
     with target.open("rb+") as file:
         file.truncate(min(int(size * share), size - 2048))
     client.api.remove_image(image.name)
-    with pytest.raises(BadInput, match="cut short"):
+    with pytest.raises(BadInput, match="is truncated"):
         import_images(client, target)
     assert image.name not in local_images(client).by_tag
 
@@ -103,7 +103,7 @@ def test_foreign_tar_is_refused(client: docker.DockerClient, tmp_path: Path, mem
             info = tarfile.TarInfo(name)
             info.size = len(content)
             tar.addfile(info, io.BytesIO(content))
-    with pytest.raises(BadInput, match="no file of sim images export"):
+    with pytest.raises(BadInput, match="not a file from sim images export"):
         import_images(client, target)
 
 

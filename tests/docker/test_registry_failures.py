@@ -189,7 +189,7 @@ def test_a_pull_that_breaks_off_leaves_nothing_and_works_the_next_time(
         if fault == "stalled":
             patch.setattr("sim.backends.images.registry.STALL_TIMEOUT_S", 3.0)
         error = _refusal(engine, registry)
-    assert "the pull broke off" in error.what
+    assert "the pull was interrupted" in error.what
     assert error.next_step.startswith("check the connection")
     registry.fault = ""
     assert _is_pulled(engine, registry)

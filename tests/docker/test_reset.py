@@ -162,7 +162,7 @@ def test_what_an_earlier_sim_did_not_write_down_is_unknown() -> None:
         memory.write_text(written)
     assert done.returncode == EXIT_PASS, done.stderr + done.stdout
     assert "Settings   unknown" in done.stdout
-    assert "as it was when it came up" not in done.stdout
+    assert "reset to its initial state" not in done.stdout
     assert (told["fresh"], told["unknown"]) == (None, [DATABASE, "redis", "the broker"])
 
 
@@ -268,7 +268,7 @@ def test_a_reset_of_a_fresh_stack_changes_nothing_and_says_so(stack: LiveStack, 
     """Twice is once. Within a terminal's width."""
     done = sim("reset", "--stack", STACK)
     assert done.returncode == EXIT_PASS, done.stderr
-    assert f"stack {STACK} is as it was when it came up" in done.stdout
+    assert f"stack {STACK} is reset to its initial state" in done.stdout
     assert "all seen, none left" in done.stdout
     assert max(map(len, done.stdout.splitlines())) <= 80
     assert_fresh(stack, before)

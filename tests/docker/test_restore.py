@@ -119,7 +119,7 @@ def test_a_backup_whose_reader_is_killed_fails_and_is_not_listed(server: Server,
     container.exec_run(["timeout", "120", "bash", "-c", _KILL_AFTER_5_MB], detach=True)
     assert "exit code 137" in server.sim("backup", "orders", "--to", str(tmp_path), code=3).stderr
     assert "No backups yet" in server.sim("backup", "--list", "--to", str(tmp_path)).stdout
-    assert "view a.stale is left out" in server.sim("backup", "orders", "--to", str(tmp_path)).stderr
+    assert "view a.stale is skipped" in server.sim("backup", "orders", "--to", str(tmp_path)).stderr
 
 
 def test_logs_are_replayed_into_a_server_without_mysqlbinlog(server: Server, tmp_path: Path) -> None:
@@ -159,7 +159,7 @@ def test_when_one_server_fails_all_get_back_what_they_had(server: Server, tmp_pa
     found = server.contents(), second.contents()
     with_dump(backup, _SECOND, (END, b"\nDO SLEEP(5); not SQL;" + END + b"\n"))
     told = server.sim("restore", str(backup), "--no-copy", code=3).stderr
-    assert "Every database is as it was" in told
+    assert "Every database was rolled back" in told
     assert "not SQL" in told
     assert (server.contents(), second.contents()) == found
 

@@ -85,7 +85,7 @@ def _start_raises(platform: FakePlatform) -> None:
     [
         (_kill_without_effect, "no observed effect"),
         (_kill_raises, "no observed effect"),
-        (_control_loses_nothing, "cannot detect loss"),
+        (_control_loses_nothing, "cannot detect lost writes"),
     ],
 )
 def test_failed_kill_or_control_without_loss_is_unknown(sabotage: Sabotage, reason: str) -> None:

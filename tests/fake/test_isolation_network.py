@@ -174,7 +174,7 @@ def test_policies_that_the_rig_applied_too_slowly_are_unknown(drills: Mapping[st
     ]
     result = judged(BY_NAME[name], slow)
     assert result.verdict is Status.UNKNOWN
-    assert any("the rig took 7.4 s" in line for line in result.evidence), result.evidence
+    assert any("sim took 7.4 s" in line for line in result.evidence), result.evidence
 
 
 @pytest.mark.parametrize("name", ["isolation/policy-expressions", "isolation/broker-ports"])

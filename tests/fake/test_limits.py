@@ -48,7 +48,7 @@ def test_server_that_needs_more_memory_than_development_allows_fails(name: str) 
     result = run.execute()
     assert result.verdict is Status.FAIL
     assert "under development's 256Mi" in result.reason
-    assert "OOM-killed" in result.reason
+    assert "OOMKilled" in result.reason
     assert not any("staging" in line and "killed" in line for line in result.evidence)
 
 

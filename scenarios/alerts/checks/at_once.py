@@ -28,7 +28,7 @@ def judge_each(judges: Mapping[str, Callable[[Evidence], Verdict]]) -> Callable[
         if status is not Status.PASS:
             return Verdict(status, next(v.reason for v in verdicts.values() if v.status is status), lines, numbers)
         fired = (f"{alert} after {v.numbers['fired_after_ms'] / 1000:.0f} s" for alert, v in verdicts.items())
-        return Verdict(status, f"each alert fired and was told once: {', '.join(fired)}", lines, numbers)
+        return Verdict(status, f"each alert fired and was notified once: {', '.join(fired)}", lines, numbers)
 
     return judge
 
@@ -37,7 +37,7 @@ def short_of_memory(seen: Sequence[Observation], findings: Findings) -> None:
     """Checks that a server really used more than the threshold of its limit until the fault was healed."""
     measured = [o for o in only(seen, ops.MEMORY) if o.outcome is Outcome.OK]
     if not measured:
-        findings.inconclusive.append("nobody measured the memory of the server that was to be short of it")
+        findings.inconclusive.append("the memory usage of the memory-limited server was not measured")
         return
     used = measured[-1]
     percent = 100 * float(used.detail["used_bytes"]) / float(used.detail["limit_bytes"])

@@ -35,7 +35,7 @@ def judge_calm(evidence: Evidence) -> Verdict:
     untested = dict.fromkeys(alert for value in seen.values() for alert in value["untested"])
     findings.notes += [f"no scenario triggers {alert}" for alert in untested]
     if not silent:
-        findings.inconclusive.append("no alert was seen at rest")
+        findings.inconclusive.append("no alert was observed on the idle platform")
     findings.numbers["silent"] = float(len(silent))
     watched_s = min((value.get("watched_s", 0) for value in seen.values()), default=0)
     period = f", nor did they in {watched_s / 60:g} minutes" if watched_s else ""
@@ -48,7 +48,7 @@ def _check(name: str, value: Mapping[str, Any], rules: Sequence[str], findings: 
     findings.inconclusive += [f"{name} did not evaluate {rule}" for rule in rules if rule not in value["evaluated"]]
     for alert, state in value["active"]:
         if value["disturbed"]:
-            findings.notes.append(f"{name}: {alert} is {state} after something was broken")
+            findings.notes.append(f"{name}: {alert} is {state} after a fault was injected")
         else:
             found = findings.failures if state == FIRING else findings.inconclusive
-            found.append(f"{name}: {alert} is {state} though nothing was broken")
+            found.append(f"{name}: {alert} is {state} though no fault was injected")

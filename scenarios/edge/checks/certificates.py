@@ -42,9 +42,7 @@ def judge_issued(evidence: Evidence) -> Verdict:
             findings.failures.append(f"the certificate is for {', '.join(shown['names'])}, not for {host}")
         findings.numbers["valid_for_ms"] = shown["valid_for_s"] * 1000.0
     if OUTSIDER in seen and not seen[OUTSIDER].detail["refused_by"]:
-        findings.inconclusive.append(
-            "a client that trusts no authority accepted the certificate, too: it checks nothing"
-        )
+        findings.inconclusive.append("a client that trusts no CA accepted the certificate, too: it checks nothing")
     return findings.verdict(lambda n: f"{host} has a certificate by ACME, valid for {lasted(n['valid_for_ms'])} more")
 
 
@@ -110,7 +108,9 @@ def _check_renewal(evidence: Evidence, findings: Findings, before: str, phase: s
     if refused is not None:
         findings.failures.append(f"the {refused.detail['refused_by']} refused: {refused.detail['reason']}")
     elif new is None:
-        findings.failures.append(f"not renewed: {left_s:.0f} s before its end, the old certificate is still presented")
+        findings.failures.append(
+            f"not renewed: {left_s:.0f} s before it expires, the old certificate is still presented"
+        )
     return new
 
 

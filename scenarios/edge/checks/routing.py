@@ -49,9 +49,7 @@ def judge_certificate(evidence: Evidence) -> Verdict:
             findings.failures.append(f"the certificate is for {', '.join(shown['names'])}, {shown['valid_for_s']} s on")
         findings.numbers["valid_for_days"] = round(shown["valid_for_s"] / _DAY_S, 1)
     if OUTSIDER in seen and not seen[OUTSIDER].detail["refused_by"]:
-        findings.inconclusive.append(
-            "a client that trusts no authority accepted the certificate, too: it checks nothing"
-        )
+        findings.inconclusive.append("a client that trusts no CA accepted the certificate, too: it checks nothing")
     return findings.verdict(
         lambda n: f"{host} presents its own certificate, valid for {n['valid_for_days']:.0f} days more"
     )

@@ -136,7 +136,7 @@ def _pass_reason(tally: Ledger, found: Sequence[Outage], promise: Promise, numbe
         return f"{said}; nothing was confirmed without a majority, and confirms resumed after {names} was healed"
     rto_ms = numbers.get("rto_ms", 0.0)
     under = ", under a new leader" if promise.elects else ""
-    return f"{said}; service was back {lasted(rto_ms)} after {names}{under}"
+    return f"{said}; service recovered {lasted(rto_ms)} after {names}{under}"
 
 
 def _rate(seen: Sequence[Observation]) -> float:
@@ -289,14 +289,14 @@ def _check_control(seen: Sequence[Observation], lossy: str, findings: Findings) 
     findings.numbers["control_lost"] = float(len(tally.lost))
     drained = any(o.outcome is Outcome.OK for o in only(seen, ops.CONTROL_DRAIN))
     if not tally.acknowledged or not drained:
-        findings.inconclusive.append("the control was not completed: nothing shows that the ledger can detect loss")
+        findings.inconclusive.append("the control was not completed: nothing shows that sim can detect lost writes")
     elif not tally.lost:
         findings.inconclusive.append(
-            "the ledger cannot detect loss: all of the control's messages survived, and should not have"
+            "sim cannot detect lost writes: all of the control's messages survived, and should not have"
         )
     else:
         findings.notes.append(
-            f"control: of {len(tally.acknowledged)} messages {lossy} the ledger saw {len(tally.lost)} lost"
+            f"control: of {len(tally.acknowledged)} messages {lossy} sim detected {len(tally.lost)} lost"
         )
 
 

@@ -41,7 +41,7 @@ def judge_round(evidence: Evidence) -> Verdict:
     for o in only(seen, ops.GAME):
         if o.outcome is not Outcome.OK:
             problems = findings.failures if o.detail.get("refused") else findings.inconclusive
-            problems.insert(0, f"the round broke off: {o.detail['message']}")
+            problems.insert(0, f"the round was aborted: {o.detail['message']}")
     for o in only(seen, ops.CLUSTER_COMPLETE):
         if o.detail["phase"] == AFTER:
             check_rejoined(o, findings)

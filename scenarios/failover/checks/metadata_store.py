@@ -25,7 +25,7 @@ def of_mnesia(judge: Callable[[Evidence], Verdict]) -> Callable[[Evidence], Verd
         verdict = judge(evidence)
         if verdict.status is not Status.PASS or stores(evidence.observations) != {KHEPRI}:
             return verdict
-        why = "nothing was lost, but this broker keeps its metadata in Khepri, where auto-heal does not apply (C9)"
+        why = "nothing was lost, but this broker keeps its metadata in Khepri, where autoheal does not apply (C9)"
         return replace(verdict, status=Status.UNKNOWN, reason=why, beyond_fidelity=True)
 
     return judged
@@ -39,7 +39,7 @@ def judge_minority_declare(evidence: Evidence) -> Verdict:
     if kept_in == {MNESIA}:
         return Verdict(
             Status.UNKNOWN,
-            "this broker keeps its metadata in Mnesia, where the document's auto-heal applies (C9)",
+            "this broker keeps its metadata in Mnesia, where the document's autoheal applies (C9)",
             beyond_fidelity=True,
         )
     found = outages(seen, findings, wanted=1)
@@ -58,5 +58,5 @@ def judge_minority_declare(evidence: Evidence) -> Verdict:
     ]
     check_membership(seen, findings)
     acted = [o.target for o in only(seen, ops.RECONCILED) if o.detail.get("acted")]
-    findings.failures += [f"auto-heal acted on {node} although Khepri needs none" for node in acted]
-    return findings.verdict(lambda _: "the minority declared nothing, and auto-heal had nothing to do (C9)")
+    findings.failures += [f"autoheal acted on {node} although Khepri needs none" for node in acted]
+    return findings.verdict(lambda _: "the minority declared nothing, and autoheal had nothing to do (C9)")

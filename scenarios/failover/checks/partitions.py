@@ -73,16 +73,16 @@ def auto_healed(*, wanted: bool) -> Check:
         if not reconciled or not asked:
             findings.inconclusive.append("whether the nodes reconciled was not observed")
         elif wanted and not acted and KHEPRI in stores(seen):
-            findings.notes.append("the broker keeps its metadata in Khepri, where nodes rejoin without auto-heal")
+            findings.notes.append("the broker keeps its metadata in Khepri, where nodes rejoin without autoheal")
         elif wanted and not acted:
             findings.failures.append("a partition longer than the net tick ended and no node auto-healed (section 6)")
         elif not wanted and acted:
             findings.failures.append(
-                f"auto-heal restarted nodes after a partition shorter than the net tick: {acted[0]}"
+                f"autoheal restarted nodes after a partition shorter than the net tick: {acted[0]}"
             )
         else:
             findings.notes.append(
-                f"auto-heal acted on {', '.join(acted)}" if acted else "auto-heal had no reason to act, and did not"
+                f"autoheal acted on {', '.join(acted)}" if acted else "autoheal had no reason to act, and did not"
             )
         check_membership(seen, findings)
 
@@ -129,7 +129,7 @@ def confirmed_before_heal(seen: Sequence[Observation], findings: Findings) -> No
             )
         else:
             findings.notes.append(
-                f"C9: {len(confirmed)} messages were confirmed before the partition ended, when auto-heal could not "
+                f"C9: {len(confirmed)} messages were confirmed before the partition ended, when autoheal could not "
                 "have acted: quorum queues do not need it"
             )
 

@@ -49,7 +49,7 @@ def judge_unroutable(evidence: Evidence) -> Verdict:
     else:
         findings.inconclusive.append("the queue was not fully drained")
     findings.notes.append(
-        f"a ledger based on confirms alone would have counted {len(returned)} as acknowledged and then lost"
+        f"a count based on confirms alone would have counted {len(returned)} as acknowledged and then lost"
     )
     return findings.verdict(
         lambda _: f"{len(returned)} of {len(unroutable)} unroutable messages returned, all {len(routable)} others kept"

@@ -31,7 +31,7 @@ def check_blast_radius(seen: Sequence[Observation], findings: Findings) -> None:
         for o in standing
         if o.outcome is not Outcome.OK
     ]
-    findings.failures += [f"{o.target} did not come back" for o in returned if o.outcome is not Outcome.OK]
+    findings.failures += [f"{o.target} did not recover" for o in returned if o.outcome is not Outcome.OK]
 
 
 def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
@@ -43,9 +43,9 @@ def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
         if not evictions:
             findings.inconclusive.append("no eviction was requested")
         if not any(o.detail.get("app") in budgets for o in evictions):
-            findings.inconclusive.append("no pod with a disruption budget was on the drained node")
+            findings.inconclusive.append("no pod with a PDB was on the drained node")
         if not serving:
-            findings.inconclusive.append("the application with the budget was not probed while the node was drained")
+            findings.inconclusive.append("the application with the PDB was not probed while the node was drained")
         findings.numbers["evicted"] = float(sum(o.outcome is Outcome.OK for o in evictions))
         findings.numbers["refused"] = float(sum(o.outcome is not Outcome.OK for o in evictions))
         for o in evictions:
@@ -54,15 +54,15 @@ def budgets_kept(budgets: Mapping[str, DisruptionBudget]) -> Check:
             if o.outcome is not Outcome.OK:
                 what = "" if ready else ", though it is not ready"
                 findings.notes.append(
-                    f"C18: {o.target} cannot be evicted{what}: {o.detail['available']} available, the budget requires "
+                    f"C18: {o.target} cannot be evicted{what}: {o.detail['available']} available, the PDB requires "
                     f"{o.detail['least']} after it; this node is never fully drained"
                 )
                 if allowed:
                     findings.inconclusive.append(
-                        f"{o.target} was not evicted although its budget allows it: the rig's drain was faulty"
+                        f"{o.target} was not evicted although its PDB allows it: sim's drain was faulty"
                     )
             elif not allowed:
-                findings.inconclusive.append(f"{o.target} was evicted against its budget: the rig's drain was faulty")
+                findings.inconclusive.append(f"{o.target} was evicted in violation of its PDB: sim's drain was faulty")
         silent = [o for o in serving if o.outcome is not Outcome.OK]
         findings.failures += [f"{o.target} did not serve while the node was drained" for o in silent]
 

@@ -133,7 +133,7 @@ def judge_edges(claim: Claim, evidence: Evidence) -> Verdict:
         **_speed(evidence.observations),
     }
     if not (findings.allowed and findings.denied):
-        findings.doubts.insert(0, "the claim covers no allowed edge, or no denied one")
+        findings.doubts.insert(0, "the scenario covers no allowed edge, or no denied one")
     return findings.verdict(
         f"all {len(expected)} edges match the policies: {findings.allowed} allowed, {findings.denied} denied",
         [*why_not_enforced(policed, cluster, enforced=enforced), *find_control_problems(evidence.observations)],
@@ -214,7 +214,7 @@ def lost_policies(policed: frozenset[str], cluster: Cluster, among: Collection[s
     """Pods that the policies select but where none was in force."""
     oracle = oracle_of(cluster)
     return [
-        f"{pod.full_name}: policies select it, but none is in force there"
+        f"{pod.full_name}: policies select it, but none is enforced there"
         for pod in places(cluster)
         if pod.full_name in among and pod.full_name not in policed
         if any(oracle.isolated_by(pod.full_name, direction) for direction in Direction)
@@ -231,7 +231,7 @@ def why_not_enforced(policed: frozenset[str], cluster: Cluster, *, enforced: boo
         return ["no network policy is enforced on this stack (--no-policies), so none was tried"]
     lost = [pod.full_name for pod in places(cluster) if pod.full_name not in policed]
     if enforced is None and lost:
-        return [f"no policy is in force in {', '.join(lost[:SHOWN])}, though the rig should have applied them"]
+        return [f"no policy is enforced in {', '.join(lost[:SHOWN])}, though sim should have applied them"]
     return []
 
 

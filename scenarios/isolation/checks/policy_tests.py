@@ -53,7 +53,7 @@ def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
         expected = expected_edges(cluster, asked)
         wrong = list(_contradictions(expected, step.open, step.closed))
         if wrong:
-            return unknown(f"the rig's oracle is wrong: {wrong[0]}", *wrong[1:])
+            return unknown(f"sim's policy evaluator is wrong: {wrong[0]}", *wrong[1:])
         _judge_step(findings, case, number, cluster=cluster, expected=expected, observations=observations)
     _judge_refused(findings, case, observations)
     edges = findings.allowed + findings.denied
@@ -104,7 +104,7 @@ def _judge_step(
     elif max(spent) > CHANGE_BOUND_S:
         # The rig applies the policies, so a delay says nothing about the platform.
         findings.doubts.append(
-            f"{step}the rig took {max(spent):.1f} s to apply the policies, more than {CHANGE_BOUND_S:g} s: "
+            f"{step}sim took {max(spent):.1f} s to apply the policies, more than {CHANGE_BOUND_S:g} s: "
             "the machine may be overloaded"
         )
     if "first packets" in case.extras:
@@ -188,7 +188,7 @@ def _judge_loopback(findings: Findings, step: str, cluster: Cluster, own: tuple[
     own_reach = sorted({str(o.detail["own"]) for o in seen.values()})
     if own_reach:
         findings.notes.append(
-            f"{step}a pod to itself by its own address: {', '.join(own_reach)} (reported, not judged)"
+            f"{step}a pod to itself by its own address: {', '.join(own_reach)} (reported, not evaluated)"
         )
 
 

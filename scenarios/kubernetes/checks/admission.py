@@ -58,7 +58,7 @@ def _check_namespace(
         if admitted and case in forbidden:
             findings.failures.append(f"{where} admits {o.target}, {case}")
         elif not admitted and refuser not in message:
-            findings.inconclusive.append(f"{where} refuses {o.target}, {case}, for another reason: {message}")
+            findings.inconclusive.append(f"{where} rejects {o.target}, {case}, for another reason: {message}")
         elif not admitted and case not in forbidden:
             findings.failures.append(f"{where} refuses {o.target}, {case}: {message}")
     for number, counted in (
@@ -109,7 +109,7 @@ def _check_quotas(evidence: Evidence, findings: Findings) -> None:
 
 
 def _holds(refused: str, numbers: Mapping[str, float]) -> str:
-    return f"{numbers['rendered_admitted']:.0f} rendered pods admitted, and {numbers['refused']:.0f} {refused} refused"
+    return f"{numbers['rendered_admitted']:.0f} rendered pods admitted, and {numbers['refused']:.0f} {refused} rejected"
 
 
 judge_pod_security = with_controls(_check_pod_security, (NO_LABELS,), lambda n: _holds("that break their level", n))

@@ -39,11 +39,11 @@ def _model(seen: Observation, requests_milli: Mapping[str, int], usage_milli: Ma
 def _check_step(step: Observation, findings: Findings) -> None:
     current, desired, percents = step.detail["current"], step.detail["desired"], step.detail["percents"]
     if percents.keys() != step.detail["targets"].keys():
-        findings.inconclusive.append(f"the autoscaler lacked a metric: {step.detail['message']}")
+        findings.inconclusive.append(f"the HPA lacked a metric: {step.detail['message']}")
         return
     usage = {resource: [percent] * current for resource, percent in percents.items()}
     wanted = _model(step, dict.fromkeys(percents, 100), usage).desired
-    seen = f"at {percents[CPU]} % CPU the autoscaler went from {current} to {desired} pods, and the model to {wanted}"
+    seen = f"at {percents[CPU]} % CPU the HPA went from {current} to {desired} pods, and the model to {wanted}"
     if desired != wanted:
         findings.failures.append(seen)
     elif desired <= current:

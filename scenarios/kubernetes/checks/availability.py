@@ -30,14 +30,14 @@ def _check_drains(evidence: Evidence, findings: Findings) -> None:
         least, fewest = o.detail["min_available"], o.detail["fewest_ready"]
         seen = f"drained {how}, {o.target} went from {o.detail['ready_before']} ready pods down to {fewest}"
         if o.detail["ready_before"] <= least or (fewest == o.detail["ready_before"] and how == AT_ONCE):
-            findings.inconclusive.append(f"{seen}: no pod was evicted under a budget of {least}")
+            findings.inconclusive.append(f"{seen}: no pod was evicted under a PDB of {least}")
         elif fewest < least:
             findings.failures.append(f"{seen}, below {least}")
         elif how == IN_TURN and not o.detail["emptied"]:
             findings.failures.append(f"a node could not be drained: {o.detail['message']}")
         elif how == AT_ONCE and not o.detail["refusals"]:
-            findings.inconclusive.append(f"{seen}, but not the budget stopped it: {o.detail['message']}")
-        findings.notes.append(f"{seen}; the budget refused {o.detail['refusals']} evictions")
+            findings.inconclusive.append(f"{seen}, but it was not the PDB that blocked it: {o.detail['message']}")
+        findings.notes.append(f"{seen}; the PDB blocked {o.detail['refusals']} evictions")
         findings.numbers["fewest_ready"] = min(fewest, findings.numbers.get("fewest_ready", fewest))
 
 
@@ -45,8 +45,8 @@ judge_drains = with_controls(
     _check_drains,
     (NO_BUDGET,),
     lambda numbers: (
-        f"never fewer than {numbers['fewest_ready']:.0f} ready pods: drains {IN_TURN} end, and the budget stops one "
-        f"of {AT_ONCE}"
+        f"never fewer than {numbers['fewest_ready']:.0f} ready pods: drains {IN_TURN} finish, "
+        f"and the PDB blocks a drain of {AT_ONCE}"
     ),
 )
 
@@ -97,8 +97,8 @@ judge_loss = with_controls(
     _check_loss,
     (DEFAULT_TOLERATION,),
     lambda numbers: (
-        f"{numbers['survivors']:.0f} pods went on; the loss was noticed after {numbers['noticed_s']:.0f} s and all "
-        f"were ready {numbers['replaced_s']:.0f} s later, with this cluster's toleration of "
+        f"{numbers['survivors']:.0f} pods kept running; the loss was detected after {numbers['noticed_s']:.0f} s and "
+        f"all were ready {numbers['replaced_s']:.0f} s later, with this cluster's toleration of "
         f"{numbers['toleration_s']:.0f} s"
     ),
 )

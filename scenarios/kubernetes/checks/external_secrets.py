@@ -29,5 +29,5 @@ def _check(evidence: Evidence, findings: Findings) -> None:
 judge_external_secrets = with_controls(
     _check,
     (BAD_TEMPLATE,),
-    lambda n: f"{n['synced']:.0f} Secrets are as their templates say, and {n['rotated']:.0f} followed a rotation",
+    lambda n: f"{n['synced']:.0f} Secrets match their templates, and {n['rotated']:.0f} followed a rotation",
 )

@@ -132,7 +132,7 @@ def _judge(
 
 judge_sync = _judge(every_policy, _syncing, OTHER_POLICY, "commits are deployed as documented")
 judge_prune = _judge(every_policy, _pruning, OTHER_POLICY, "removed objects are deleted or kept as documented")
-judge_self_heal = _judge(every_policy, _healing, OTHER_POLICY, "edits by hand are undone or kept as documented")
+judge_self_heal = _judge(every_policy, _healing, OTHER_POLICY, "manual edits are reverted or kept as documented")
 judge_rollback = _judge(automated_policies, _rolling_back, OTHER_BRANCH, "a revert restores the release")
 
 
@@ -148,7 +148,7 @@ def judge_approval(evidence: Evidence) -> Verdict:
     else:
         findings.notes.append(f"{WITHOUT_SELF_HEAL} shows the edit, and keeps it until somebody syncs")
     if any(o.detail["step"] == DRIFTED_COMMITTED and o.detail["release"] != EDITED for o in variant):
-        findings.notes.append("but any later commit undoes it without an approval; only a manual policy always waits")
-    verdict = findings.verdict(lambda _: "an edit by hand stays until somebody syncs")
+        findings.notes.append("but any later commit reverts it without an approval; only a manual policy always waits")
+    verdict = findings.verdict(lambda _: "a manual edit stays until somebody syncs")
     only_unapproved = all(f"after {DRIFTED}:" in failure for failure in findings.failures)
     return as_known_contradiction(verdict, evidence.topology, _CONTRADICTION) if only_unapproved else verdict

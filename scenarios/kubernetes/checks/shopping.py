@@ -59,12 +59,12 @@ def _check_phase(evidence: Evidence, name: str, findings: Findings) -> Observati
     _check_ledger(of_control(evidence.observations, ""), findings)
     calm, phase = _phase(evidence, CALM), _phase(evidence, name)
     if calm is None or phase is None or not calm.detail["sells_after"]:
-        findings.inconclusive.append(f"no {name} was seen in a shop that sold before it")
+        findings.inconclusive.append(f"no {name} was observed while checkouts were succeeding")
         return None
     if phase.detail["gap"]:
         findings.failures.append(f"after the {name}: {phase.detail['gap']}")
     if not phase.detail["sells_after"]:
-        findings.failures.append(f"the shop did not sell after the {name}")
+        findings.failures.append(f"no checkout succeeded after the {name}")
     findings.numbers["checkouts_in_phase"] = len(_checkouts(evidence, phase))
     findings.numbers["phase_s"] = round(phase.t_s - phase.detail["began_s"], 1)
     return phase
@@ -115,7 +115,7 @@ def _check_failed_rollout(evidence: Evidence) -> Findings:
 
 def _undone(numbers: Mapping[str, float]) -> str:
     checkouts = numbers["checkouts_in_phase"]
-    return f"the rollout stalled and was undone; none of {checkouts:.0f} checkouts failed, and no order is lost"
+    return f"the rollout stalled and was rolled back; none of {checkouts:.0f} checkouts failed, and no order is lost"
 
 
 def judge_failed_rollout(evidence: Evidence) -> Verdict:

@@ -94,7 +94,7 @@ def _check(kind: str, environment: str, found: tuple[str, Mapping[str, Any]], fi
     if ready_s is not None:
         findings.numbers[f"{key}_ready_s"] = float(ready_s)
     if detail.get("oom_killed"):
-        findings.failures.append(f"{who}: OOM-killed")
+        findings.failures.append(f"{who}: OOMKilled")
     elif detail.get("state") != "running":
         findings.failures.append(f"{who}: exited with code {detail.get('exit_code')}")
     elif ready_s is None:

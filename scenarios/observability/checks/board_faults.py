@@ -43,7 +43,7 @@ def _why(asked: Observation | None) -> str:
 def _compare(before: Observation, during: Observation, findings: Findings) -> None:
     if before.detail["red"]:
         named = ", ".join(before.detail["red"])
-        findings.inconclusive.append(f"{before.target}: {named} was red before anything broke")
+        findings.inconclusive.append(f"{before.target}: {named} was red before the fault")
     elif not during.detail["red"]:
         waited_s = float(during.detail["after_s"])
         findings.failures.append(f"{during.target}: nothing turned red within {waited_s:.0f} s of the fault")

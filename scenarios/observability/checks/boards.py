@@ -42,7 +42,7 @@ def _check(name: str, asked: Observation | None, findings: Findings) -> None:
     elif asked.outcome is Outcome.INDETERMINATE:
         findings.inconclusive.append(f"{name}: no answer: {asked.detail['message']}")
     elif asked.outcome is Outcome.FAILED:
-        findings.failures.append(f"{name}: Prometheus refuses its query: {asked.detail['message']}")
+        findings.failures.append(f"{name}: Prometheus rejects its query: {asked.detail['message']}")
     elif asked.detail["value"]:
         findings.failures.append(f"{name}: no data for {asked.detail['value']}")
     else:

@@ -69,7 +69,7 @@ class NumberedLines:
         if self.gap and not any(one.detail["written"] for one in gaps):
             findings.inconclusive.append("nothing was looked for while it could not have been collected")
         findings.inconclusive += [
-            f"{one.target}: {len(one.detail['numbers'])} lines were found that nobody can have collected"
+            f"{one.target}: {len(one.detail['numbers'])} lines were found that cannot have been collected"
             for one in gaps
             if one.detail["numbers"]
         ]

@@ -50,7 +50,7 @@ def _compare(phase: str, compared: Observation, findings: Findings) -> None:
         return
     engine, reported = compared.detail["engine"], compared.detail["reported"]
     if not reported:
-        findings.inconclusive.append(f"{compared.target} knows no pods; are the host's control groups visible?")
+        findings.inconclusive.append(f"{compared.target} knows no pods; are the host's cgroups visible?")
         return
     findings.failures += [
         f"{series} {phase} the change: reported {reported.get(series, 'nothing')}, "

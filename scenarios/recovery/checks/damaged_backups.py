@@ -27,7 +27,7 @@ def judge_damages(evidence: Evidence) -> Verdict:
     if not only(seen, ops.BACKUP):
         findings.inconclusive.append("no backup was made")
     if len(tried) < _LEAST:
-        findings.inconclusive.append(f"{len(tried)} of at least {_LEAST} damages were tried")
+        findings.inconclusive.append(f"{len(tried)} of at least {_LEAST} kinds of corruption were tested")
     if not any(o.outcome is Outcome.OK and o.detail["overwritten"] for o in control):
         said = next((str(o.detail["message"]) for o in control), "it was not tried")
         findings.inconclusive.append(f"the undamaged backup was not restored either: {said}")

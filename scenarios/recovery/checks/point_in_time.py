@@ -225,5 +225,5 @@ def _check_dumps(found: Mapping[str, _Restored], findings: Findings) -> None:
             findings.notes.append(f"control: without its binary logs, {server} would lack {len(missed)} rows")
         else:
             findings.inconclusive.append(
-                f"the ledger cannot detect loss: {server} lacks nothing without its binary logs"
+                f"sim cannot detect lost writes: {server} lacks nothing without its binary logs"
             )

@@ -57,7 +57,7 @@ def documented_row(topology: Topology, service: str) -> Autoscaler:
     """Raises ValueError when the document has no autoscaler for the service."""
     row = row_of(topology, service)
     if row is None:
-        raise ValueError(f"the document has no autoscaler for {service}")
+        raise ValueError(f"the document has no HPA for {service}")
     return row
 
 
@@ -71,7 +71,7 @@ def judge_autoscaling(evidence: Evidence) -> Verdict:
     conditions = next((o.detail for o in only(evidence.observations, ops.CONDITIONS)), None)
     syncs = [o.detail for o in only(evidence.observations, ops.SYNC)]
     if conditions is None or not syncs:
-        return unknown("no decision of the autoscaler is on record")
+        return unknown("no HPA decision was recorded")
     findings = Findings()
     try:
         _check_decisions(evidence, conditions, syncs, findings)
@@ -105,11 +105,11 @@ def _check_decisions(
         again: Decision = controller.sync(float(sync["at_s"]), int(sync["current"]), pods, usage)
         if again.desired != int(sync["desired"]):
             findings.inconclusive.append(
-                f"sync {number}: the rig scaled to {sync['desired']}, the algorithm says {again.desired}"
+                f"sync {number}: sim scaled to {sync['desired']}, the algorithm says {again.desired}"
             )
             return
         if number and int(sync["current"]) != int(syncs[number - 1]["desired"]):
-            findings.inconclusive.append(f"sync {number}: the rig had not applied the previous decision")
+            findings.inconclusive.append(f"sync {number}: sim had not applied the previous decision")
             return
 
 
@@ -133,7 +133,7 @@ def _check_replicas_over_time(
     )
     outside = [d for d in desired if not row.min_replicas <= d <= row.max_replicas]
     if outside:
-        findings.inconclusive.append(f"the rig scaled to {outside[0]} replicas, outside the table's bounds")
+        findings.inconclusive.append(f"sim scaled to {outside[0]} replicas, outside the table's bounds")
     if peak <= row.min_replicas:
         findings.inconclusive.append(f"the load never needed more than the minimum of {row.min_replicas} replicas")
     elif last > row.min_replicas:
@@ -162,7 +162,7 @@ def _check_pods(changes: Sequence[Observation], syncs: Sequence[Mapping[str, Any
     ready = {o.target: float(o.detail["after_s"]) for o in changes if o.detail.get("what") == "ready"}
     refused = [o for o in changes if o.outcome is Outcome.FAILED]
     if refused:
-        findings.inconclusive.append(f"the rig could not {refused[0].detail.get('what')} {refused[0].target}")
+        findings.inconclusive.append(f"sim could not {refused[0].detail.get('what')} {refused[0].target}")
     created = [o.target for o in changes if o.detail.get("what") == "created"]
     if not created:
         findings.inconclusive.append("no pod creation is on record")

@@ -56,7 +56,7 @@ def judge_throughput(evidence: Evidence) -> Verdict:
 def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
         f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} messages a second confirmed without error; "
-        f"99 % within {numbers['p99_ms']:.1f} ms of when they were due"
+        f"99 % within {numbers['p99_ms']:.1f} ms of their scheduled time"
     )
 
 

@@ -88,7 +88,7 @@ def _fault(observations: tuple[Observation, ...], findings: Findings) -> Observa
         findings.inconclusive.append(f"the fault had no observed effect: {evidence}")
         return None
     if healed is None:
-        findings.inconclusive.append(f"{injected.target} did not come back")
+        findings.inconclusive.append(f"{injected.target} did not recover")
     else:
         check_came_back(healed, findings)
     findings.notes.append(f"{injected.detail.get('name')} of {injected.target}: {injected.detail.get('evidence')}")

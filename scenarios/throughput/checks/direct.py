@@ -94,7 +94,7 @@ def _pass_reason(what: str) -> Callable[[Mapping[str, float]], str]:
     def said(numbers: Mapping[str, float]) -> str:
         return (
             f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} {what} a second, "
-            f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.1f} ms of when they were due"
+            f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.1f} ms of their scheduled time"
         )
 
     return said

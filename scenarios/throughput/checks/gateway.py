@@ -40,5 +40,5 @@ def judge_gateway(evidence: Evidence) -> Verdict:
 def _pass_reason(numbers: Mapping[str, float]) -> str:
     return (
         f"{numbers['achieved_per_s']:.1f} of {numbers['offered_per_s']:.1f} requests a second succeeded, "
-        f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.0f} ms of when they were due"
+        f"{numbers['errors']:.0f} errors; 99 % within {numbers['p99_ms']:.0f} ms of their scheduled time"
     )

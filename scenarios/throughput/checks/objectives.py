@@ -89,7 +89,7 @@ def _check_errors(load: Load, seen: tuple[int, int], promise: Promise, findings:
     said = note_errors(load, errors, findings)
     bound = f"{100 * promise.error_share:g} %"
     if comparison.status is Status.FAIL:
-        findings.failures.append(f"{errors} of {count} requests failed, surely more than {bound}: {said}")
+        findings.failures.append(f"{errors} of {count} requests failed, significantly more than {bound}: {said}")
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(
             f"inconclusive: {errors} errors of {count}, {bound} allowed; {_needed(comparison)}"

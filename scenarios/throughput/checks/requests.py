@@ -55,7 +55,7 @@ def judge_requests(evidence: Evidence) -> Verdict:
     _note_stretches(only(seen, ops.STRETCH), findings)
     return findings.verdict(
         lambda numbers: (
-            f"{len(everything)} requests answered; half within {numbers['p50_ms']:.1f} ms, 95 % surely within "
+            f"{len(everything)} requests answered; half within {numbers['p50_ms']:.1f} ms, 95 % (upper bound) within "
             f"{numbers['p95_upper_ms']:.0f} ms; one costs {numbers['cpu_ms_per_request']:.2f} ms of CPU"
         )
     )
@@ -81,7 +81,7 @@ def _check_errors(asked: Sequence[Observation], allowed: float, findings: Findin
     said = f"{bad[0].detail.get('route')} answered {bad[0].detail.get('status') or 'nothing'}" if bad else ""
     if comparison.status is Status.FAIL:
         findings.failures.append(
-            f"{len(bad)} of {len(asked)} requests failed, surely more than {100 * allowed:g} %: {said}"
+            f"{len(bad)} of {len(asked)} requests failed, significantly more than {100 * allowed:g} %: {said}"
         )
     elif comparison.status is Status.UNKNOWN:
         findings.inconclusive.append(

@@ -118,7 +118,10 @@ class _Backup:
             server.now_s, self.clock, deadline_s=_CLOCK_DEADLINE_S, satisfied=lambda now_s: now_s >= instant_s
         )
         if logged_until_s < instant_s:
-            raise RigError(f"The clock of {server.name} is seconds behind the others'.", next_step="set them by NTP")
+            raise RigError(
+                f"The clock of {server.name} is seconds behind the others'.",
+                next_step="synchronise the clocks with NTP",
+            )
         server.rotate_log()
         closed = server.binary_logs()[:-1]
         first = self._first_unsaved(server, done, [log_number(log) for log in closed])

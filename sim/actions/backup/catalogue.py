@@ -81,8 +81,8 @@ class Catalogue:
             return Recovery(one.server, one.dump)
         if one.position is None:
             raise BadInput(
-                f"{one.server} kept no binary log when it was backed up, so there is only the backup's own instant.",
-                next_step="leave out --at. For the future, in the topology: backups.binaryLog: true (C6)",
+                f"{one.server} kept no binary log when it was backed up, so point-in-time recovery is not possible.",
+                next_step="omit --at. For the future, in the topology: backups.binaryLog: true (C6)",
             )
         if before_s < one.dumped_s:
             raise BadInput(

@@ -45,7 +45,7 @@ def read(place: Place, key: BackupKey, content: Content) -> Iterator[bytes]:
             yield zlib.decompress(key.decrypt(encrypted, name))
         except (DamagedError, zlib.error) as error:
             raise BadInput(
-                f"The backup is damaged: {name} was altered or cut short.", evidence=place.name, next_step=_NEXT
+                f"The backup is damaged: {name} was modified or truncated.", evidence=place.name, next_step=_NEXT
             ) from error
 
 

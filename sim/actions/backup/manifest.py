@@ -98,10 +98,10 @@ def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
     if manifest.key != key.name:
         raise WrongKeyError(
             f"Wrong key: backup {backup_id} was encrypted with key {manifest.key}, not with {key.name}.",
-            next_step="--key FILE with the key of whoever made it",
+            next_step="--key FILE with the key that it was encrypted with",
         )
     if manifest.id != backup_id or not hmac.compare_digest(str(signature), key.sign(_canonical(told))):
-        raise _altered(place, backup_id, "its signature does not fit")
+        raise _altered(place, backup_id, "its signature does not match")
     return manifest
 
 
@@ -111,7 +111,7 @@ def _canonical(told: Mapping[str, Any]) -> bytes:
 
 def _altered(place: Place, backup_id: str, why: str) -> BadInput:
     return BadInput(
-        f"The backup is damaged: {backup_id}{_FILE} in {place.name} was altered or cut short.",
+        f"The backup is damaged: {backup_id}{_FILE} in {place.name} was modified or truncated.",
         evidence=why,
         next_step="another backup (sim backup --list), or a copy of this one",
     )

@@ -111,7 +111,9 @@ class FolderPlace:
             yield
         except OSError as error:
             raise RigError(
-                f"{self._folder} cannot be used for backups.", evidence=str(error), next_step="another folder, or space"
+                f"{self._folder} cannot be used for backups.",
+                evidence=str(error),
+                next_step="another folder, or free some disk space",
             ) from error
 
 

@@ -26,7 +26,7 @@ class RestoreFailedError(RigError):
         self.cause = cause
         self.unfinished = tuple(name for name, end in ends.items() if isinstance(end, SimError))
         if all(end == RestoreEnd(replaced=False) for end in ends.values()):
-            told = "Every database is as it was"
+            told = "Every database was rolled back"
         else:
             told = "; ".join(f"{name}: {_state(end)}" for name, end in ends.items())
         evidence = f"{cause.what} {cause.evidence}" if isinstance(cause, SimError) else str(cause)
@@ -85,7 +85,7 @@ def all_or_nothing(
     restore_id = int(1000 * max(next(iter(servers)).now_s(), logs_end_s))
 
     def begin(server: DumpClient) -> None:
-        progress(Step(server.name, "closing to clients"))
+        progress(Step(server.name, "locking out clients"))
         server.begin_restore(restore_id)
         progress(Step(server.name, ""))
 
@@ -94,12 +94,12 @@ def all_or_nothing(
         yield
         at_once(lambda server: server.commit_restore(restore_id), tuple(servers), Event())
     except BaseException as cause:
-        ends = _ended(servers, progress, "putting back what was there")
+        ends = _ended(servers, progress, "rolling back")
         untouched = all(end == RestoreEnd(replaced=False) for end in ends.values())
         if not isinstance(cause, SimError | KeyboardInterrupt) or (untouched and isinstance(cause, BadInput)):
             raise
         raise RestoreFailedError(ends, cause) from cause
-    ends = _ended(servers, progress, "dropping what was there")
+    ends = _ended(servers, progress, "dropping the old tables")
     if error := next((end for end in ends.values() if isinstance(end, SimError)), None):
         raise RestoreFailedError(ends, error) from error
 
@@ -128,7 +128,7 @@ def load_and_replay(
         def reading(content: Content) -> Iterator[bytes]:
             return until_stopped(read(place, key, content), stop)
 
-        progress(Step(name, "setting aside what is there"))
+        progress(Step(name, "setting aside the old tables"))
         server.load(counted(reading(recovery.dump), progress, Step(name, "loading", 0, recovery.dump.size_bytes)))
         loaded(name)
         if recovery.position and recovery.logs:

@@ -33,7 +33,7 @@ _ARRIVAL_S: Final = 2.0
 _LOOK_AGAIN_S: Final = 0.5
 _GATHERED_S: Final = 0.2
 """Servers buffer their log lines, so a request's first line may be older than its computed start."""
-_NO_STORE: Final = "this stack has no store of traces"
+_NO_STORE: Final = "this stack has no trace store"
 _NOT_SAMPLED: Final = "it was not sampled: under load only some requests are traced"
 
 

@@ -39,7 +39,7 @@ class CpuSqueeze:
             held = control.usage(self.target).throttled_periods - (throttled[0] if throttled else 0)
             return EffectCheck(
                 now == before if before else now != self.cores,
-                f"limited to {now:g} cores again; held back in {held} periods meanwhile",
+                f"limited to {now:g} cores again; throttled in {held} periods meanwhile",
                 {"throttled_periods": held},
             )
 

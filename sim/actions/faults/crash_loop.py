@@ -55,7 +55,7 @@ class CrashLoop:
             loop.thread.start()
 
         def look(_: Control) -> EffectCheck:
-            evidence = loop.failure or f"{loop.crashes} deaths by SIGKILL so far"
+            evidence = loop.failure or f"{loop.crashes} kills by SIGKILL so far"
             return EffectCheck(loop.crashes >= (self.deaths or _ENOUGH) and not loop.failure, evidence)
 
         def end(control: Control) -> None:
@@ -66,7 +66,7 @@ class CrashLoop:
 
         def back(control: Control) -> EffectCheck:
             check = heal.check(control)
-            evidence = f"{check.evidence} after {loop.crashes} deaths"
+            evidence = f"{check.evidence} after {loop.crashes} kills"
             return replace(check, evidence=evidence, detail={"crashes": loop.crashes})
 
         return fault_handle(

@@ -46,7 +46,7 @@ class DiskFull:
             sets.append(control.logs(self.target).count(_ALARM_SET))
             code, output = control.execute(self.target, (*limit, _EXABYTE))
             if code != 0:
-                raise RigError(f"{self.target} took no disk limit.", evidence=output[-300:])
+                raise RigError(f"{self.target} did not accept the disk limit.", evidence=output[-300:])
 
         def alarmed(control: Control) -> EffectCheck:
             logs = control.logs(self.target)
@@ -93,5 +93,5 @@ class DiskFull:
         code, output = control.execute(self.target, ("df", "-Pk", path))
         fields = output.splitlines()[-1].split() if output else []
         if code != 0 or len(fields) < 4 or not fields[1].isdigit():
-            raise RigError(f"{self.target} does not say how much room it has.", evidence=output[-200:])
+            raise RigError(f"{self.target} does not report its free disk space.", evidence=output[-200:])
         return int(fields[1]), int(fields[3])

@@ -141,7 +141,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         if not mended.seen:
             waited_s = self._context.clock.now_s() - began_s
             raise RigError(
-                f"{self._target} did not come back within {waited_s:.0f} s after {self._name}.",
+                f"{self._target} did not recover within {waited_s:.0f} s after {self._name}.",
                 evidence=mended.evidence,
                 next_step=f"sim logs {self._target.partition(',')[0]}",
             )

@@ -84,7 +84,7 @@ class Latency:
             argv = ("python3", "-", "hold", str(number), str(self.delay_s), str(self.jitter_s), server, *peers)
             code, output = control.in_network(server, argv, _SOURCE)
             if code != 0 or "ready" not in output:
-                raise RigError(f"The kernel holds no packets of {server} back.", evidence=output[-300:])
+                raise RigError(f"The kernel does not delay the packets of {server}.", evidence=output[-300:])
 
     def _slow(self, context: ScenarioContext, control: Control, number: int) -> EffectCheck:
         """Check on every pod that a new connection from a peer takes at least the expected delay."""

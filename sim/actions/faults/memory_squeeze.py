@@ -52,7 +52,7 @@ class MemorySqueeze:
             state = control.state(self.target)
             back = state.memory_limit_bytes == before if before else state.memory_limit_bytes not in wanted[:1]
             seen = serving(control, self.target, self.ready)
-            killed = ", killed for want of memory meanwhile" if state.oom_killed else ""
+            killed = ", OOMKilled meanwhile" if state.oom_killed else ""
             return EffectCheck(
                 back and seen.seen,
                 f"limited to {state.memory_limit_bytes} bytes again, {seen.evidence}{killed}",

@@ -75,7 +75,7 @@ def apply_script(control: Control, server: str, script: str) -> None:
     """Apply an nft script in the server's pod. Raises RigError with nft's output."""
     code, output = control.in_network(server, ("nft", "-f", "-"), script)
     if code != 0:
-        raise RigError(f"nft did not take the rules for {server}.", evidence=output[-300:], next_step="sim doctor")
+        raise RigError(f"nft rejected the rules for {server}.", evidence=output[-300:], next_step="sim doctor")
 
 
 def undo_step(server: str, name: str) -> UndoStep:
@@ -99,7 +99,7 @@ def counted_packets(server: str, output: str) -> int:
         counters = [part["counter"] for rule in rules for part in rule["expr"] if "counter" in part]
         return sum(int(counter["packets"]) for counter in counters)
     except (ValueError, KeyError, TypeError) as error:
-        raise RigError(f"nft's list of {server} is not understood.", evidence=output[:200]) from error
+        raise RigError(f"nft's output for {server} cannot be parsed.", evidence=output[:200]) from error
 
 
 def send_datagrams(control: Control, server: str, address: str, *, datagrams: int = 1, size_bytes: int = 8) -> None:

@@ -89,12 +89,12 @@ class Rolling:
         began_s = context.clock.now_s()
         check = partial(serving, target=server, ready=partial(self.ready, server))
         if not (found := wait_for_effect(context, check, self.deadline_s)).seen:
-            what = f"{server} serves again: not so after {context.clock.now_s() - began_s:.0f} s."
+            what = f"{server} serves again: timed out after {context.clock.now_s() - began_s:.0f} s."
             raise RigError(what, evidence=found.evidence, next_step=f"sim logs {server}")
 
     def _rolled(self, control: Control) -> EffectCheck:
         fresh = [server for server in self.servers if self._is_new(control, server)]
-        kind = "on another image" if self.change_image else "started anew"
+        kind = "on another image" if self.change_image else "restarted"
         return EffectCheck(len(fresh) == len(self.servers), f"{len(fresh)} of {len(self.servers)} {kind}")
 
     def _is_new(self, control: Control, server: str) -> bool:

@@ -72,7 +72,9 @@ def _each(make: Callable[[str, Callable[[], bool]], Fault]) -> Callable[[FaultRe
 def _partition(ask: FaultRequest, plan: Plan, _topology: Topology, _ready: Ready) -> Fault:
     others = ask.against or tuple(s.name for s in plan.pods if s.name not in ask.targets)
     if not others:
-        raise BadInput("Nobody is left to be cut off from.", next_step="name fewer targets, or --against some")
+        raise BadInput(
+            "No pod is left on the other side of the partition.", next_step="name fewer targets, or --against some"
+        )
     return Partition(ask.targets, others, one_way=bool(ask.options["one_way"]))
 
 
@@ -96,17 +98,17 @@ def budgets(topology: Topology) -> Mapping[str, DisruptionBudget]:
 
 FAULTS: Mapping[str, FaultKind] = {
     "kill": FaultKind("kill -9 the process", _each(Kill)),
-    "stop": FaultKind("end it by SIGTERM", _each(Terminate)),
-    "restart": FaultKind("end it by SIGTERM and start it at once", _each(Restart), stays=False),
+    "stop": FaultKind("stop it with SIGTERM", _each(Terminate)),
+    "restart": FaultKind("stop it with SIGTERM and restart it immediately", _each(Restart), stays=False),
     "pause": FaultKind("freeze its processes", _each(lambda target, _: Pause(target))),
-    "crash-loop": FaultKind("kill it each time it is up again", _each(CrashLoop), stays=False),
+    "crash-loop": FaultKind("kill it after every restart", _each(CrashLoop), stays=False),
     "zone-loss": FaultKind("kill every pod of a zone", _zone_loss, of_zone=True),
-    "drain": FaultKind("evict a zone's pods as far as disruption budgets allow", _drain, of_zone=True),
+    "drain": FaultKind("evict a zone's pods as far as their PDBs allow", _drain, of_zone=True),
     "rolling-restart": FaultKind(
-        "restart one after another", lambda ask, _p, _t, ready: Rolling(ask.targets, ready), stays=False
+        "restart the pods one by one", lambda ask, _p, _t, ready: Rolling(ask.targets, ready), stays=False
     ),
     "image-change": FaultKind(
-        "put one after another on another image",
+        "change the pods' image one by one",
         lambda ask, _p, _t, ready: Rolling(ask.targets, ready, change_image=True, name="rolling image change"),
     ),
     "partition": FaultKind("drop packets between pods", _partition, {"one_way": 0.0}, takes_peers=True),
@@ -116,26 +118,26 @@ FAULTS: Mapping[str, FaultKind] = {
         {"percent": 5.0},
         takes_peers=True,
     ),
-    "latency": FaultKind("delay what arrives", _latency, {"delay_s": 0.2, "jitter_s": 0.0}, takes_peers=True),
+    "latency": FaultKind("delay incoming packets", _latency, {"delay_s": 0.2, "jitter_s": 0.0}, takes_peers=True),
     "bandwidth": FaultKind(
-        "drop what exceeds a rate",
+        "drop packets above a rate",
         lambda ask, _p, _t, _r: Bandwidth(ask.targets, round(ask.options["rate_bytes_per_s"]), ask.against),
         {"rate_bytes_per_s": 100_000.0},
         takes_peers=True,
     ),
     "cpu": FaultKind(
-        "squeeze its CPU limit",
+        "lower its CPU limit",
         lambda ask, _p, _t, _r: _together(ask, [CpuSqueeze(t, ask.options["cores"]) for t in ask.targets]),
         {"cores": 0.05},
     ),
     "memory": FaultKind(
-        "squeeze its memory limit to little more than it holds",
+        "lower its memory limit to just above its usage",
         lambda ask, _p, _t, ready: _together(
             ask, [MemorySqueeze(t, partial(ready, t), ask.options["share"]) for t in ask.targets]
         ),
         {"share": 1.05},
     ),
-    "disk-full": FaultKind("leave its volume without room", _each(lambda target, _: DiskFull(target))),
+    "disk-full": FaultKind("fill its volume", _each(lambda target, _: DiskFull(target))),
 }
 
 
@@ -148,11 +150,9 @@ def make_fault(ask: FaultRequest, plan: Plan, topology: Topology, ready: Ready) 
     kind = kind_of(ask.fault)
     for name in ask.options:
         if name not in kind.options:
-            raise BadInput(
-                f"{_spelt(name)} would change nothing about {ask.fault}.", next_step=f"leave out {_spelt(name)}"
-            )
+            raise BadInput(f"{_spelt(name)} would change nothing about {ask.fault}.", next_step=f"omit {_spelt(name)}")
     if ask.against and not kind.takes_peers:
-        raise BadInput(f"--against would change nothing about {ask.fault}.", next_step="leave out --against")
+        raise BadInput(f"--against would change nothing about {ask.fault}.", next_step="omit --against")
     chosen = FaultRequest(
         ask.fault,
         _zone(ask, plan, topology) if kind.of_zone else servers(ask.targets, plan),

@@ -138,7 +138,7 @@ def _die(
     context: ScenarioContext, spec: ConsumerSpec, consumer: Consumer, actor: str, in_hand: Sequence[ReceivedMessage]
 ) -> None:
     """Records the death as a fault of our own, with the ``held`` messages."""
-    evidence = f"{len(in_hand)} messages in hand, connection cut without a word"
+    evidence = f"{len(in_hand)} messages unacknowledged, connection dropped"
     fault = {"name": f"death ({spec.op})", "evidence": evidence}
     held = [id_of(taken.body) for taken in in_hand]
     context.record(FAULT, spec.queue, Outcome.OK, actor=actor, phase="inject", held=held, **fault)

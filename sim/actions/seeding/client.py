@@ -102,9 +102,9 @@ class ShopClient:
                 pause_s = max(pause_s, min(retry_after_s, _LONGEST_PAUSE_S))
             if self._clock.now_s() + pause_s > deadline_s:
                 raise Unreachable(
-                    f"{method} {path} got no good answer from {self.url} for {_RETRY_FOR_S:.0f} s.",
+                    f"{method} {path} got no successful response from {self.url} for {_RETRY_FOR_S:.0f} s.",
                     evidence=evidence,
-                    next_step="sim status, then sim seed again: it goes on where it stopped",
+                    next_step="sim status, then sim seed again: it resumes where it stopped",
                 )
             self._clock.sleep_s(pause_s)
 
@@ -151,7 +151,7 @@ def checked_url(text: str) -> str:
     except ValueError:
         valid = False
     if not valid or parts.query or parts.fragment or parts.username:
-        raise BadInput(f"{text!r} is no gateway's URL.", next_step="--url http://127.0.0.1:8100")
+        raise BadInput(f"{text!r} is not a gateway URL.", next_step="--url http://127.0.0.1:8100")
     return url
 
 
@@ -189,9 +189,9 @@ def _other_scheme(url: str, error: requests.RequestException) -> str:
     """The next step to suggest: the other URL scheme if something listens but does not speak this one."""
     scheme, _, rest = url.partition("://")
     if isinstance(error, requests.exceptions.SSLError):
-        return f"--url http://{rest}, if it speaks no TLS"
+        return f"--url http://{rest}, if it does not use TLS"
     refused = isinstance(error, requests.exceptions.ConnectTimeout) or "Connection aborted" not in str(error)
-    return "sim status" if refused or scheme == "https" else f"--url https://{rest}, if it speaks TLS"
+    return "sim status" if refused or scheme == "https" else f"--url https://{rest}, if it uses TLS"
 
 
 def served(gateway: ShopClient, services: Iterable[str]) -> frozenset[str]:

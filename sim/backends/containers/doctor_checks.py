@@ -94,7 +94,7 @@ def _engine(facts: Facts) -> Check:
     if facts.product.startswith(PODMAN):
         return Check("engine", Level.PROBLEM, f"{found}: {PODMAN_LIMITS}", "install Docker and start it")
     if facts.rootless:
-        why = "rootless: no cluster can run, and stacks are untried"
+        why = "rootless: no cluster can run, and stacks are untested"
         return Check("engine", Level.WARNING, f"{found}, {why}", "use an engine that runs as root")
     return Check("engine", Level.OK, found)
 
@@ -107,7 +107,7 @@ def _api(facts: Facts) -> Check:
     return Check(
         "API version",
         Level.PROBLEM,
-        f"{facts.api_version}, {oldest} is needed",
+        f"{facts.api_version}, {oldest} is required",
         "install Docker 20.10 or later",
     )
 
@@ -120,7 +120,7 @@ def _locality(facts: Facts) -> Check:
     return Check(
         "place",
         Level.WARNING,
-        "in a virtual machine or container of its own: no cluster can run, and stacks are untried",
+        "in a virtual machine or container of its own: no cluster can run, and stacks are untested",
         "run sim inside that Linux machine",
     )
 
@@ -129,7 +129,10 @@ def _cpus(facts: Facts) -> Check:
     if facts.cpus >= _WANTED_CPUS:
         return Check("CPUs", Level.OK, str(facts.cpus))
     return Check(
-        "CPUs", Level.WARNING, f"{facts.cpus}, {_WANTED_CPUS} are wanted", "expect slow starts; sim up --only NAME,…"
+        "CPUs",
+        Level.WARNING,
+        f"{facts.cpus}, {_WANTED_CPUS} are recommended",
+        "expect slow starts; sim up --only NAME,…",
     )
 
 
@@ -141,7 +144,7 @@ def _memory(facts: Facts) -> Check:
         return Check(
             "memory",
             Level.WARNING,
-            f"{found}; all servers together want {_gib(_WANTED_MEMORY_BYTES)}",
+            f"{found}; all servers together need {_gib(_WANTED_MEMORY_BYTES)}",
             "sim up --only NAME,… for a part, or stop other containers",
         )
     return Check(
@@ -162,7 +165,7 @@ def _disk(facts: Facts) -> Check:
         return Check("disk", Level.OK, found)
     advice = "docker system prune (asks first) removes what no container uses"
     if facts.disk_free_bytes >= _LEAST_DISK_BYTES:
-        return Check("disk", Level.WARNING, f"{found}; {_gib(_WANTED_DISK_BYTES)} are wanted", advice)
+        return Check("disk", Level.WARNING, f"{found}; {_gib(_WANTED_DISK_BYTES)} are recommended", advice)
     return Check("disk", Level.PROBLEM, f"{found}; at least {_gib(_LEAST_DISK_BYTES)} are needed", advice)
 
 
@@ -187,7 +190,7 @@ def _storage(facts: Facts) -> Check:
 
 def _leftovers(facts: Facts) -> Check:
     if facts.orphan_stacks:
-        return Check("leftovers", Level.WARNING, f"nobody owns {', '.join(facts.orphan_stacks)}", "sim sweep")
+        return Check("leftovers", Level.WARNING, f"orphaned: {', '.join(facts.orphan_stacks)}", "sim sweep")
     if facts.kept_stacks:
         return Check("leftovers", Level.OK, f"none; up: {', '.join(facts.kept_stacks)}")
     return Check("leftovers", Level.OK, "none")
@@ -201,7 +204,7 @@ def _foreign(facts: Facts) -> Check:
     if not crowded:
         return Check("other containers", Level.OK, found)
     return Check(
-        "other containers", Level.WARNING, f"{found}; memory is short", "docker ps shows them: stop what is idle"
+        "other containers", Level.WARNING, f"{found}; memory is low", "docker ps shows them: stop what is idle"
     )
 
 
@@ -213,7 +216,7 @@ def _netem(facts: Facts) -> Check:
             # Not a warning: the faults have other ways to lose and delay packets, and few cloud kernels include netem.
             return Check("netem", Level.OK, "not in this kernel: loss by nftables, delay by a proxy instead")
         case None:
-            return Check("netem", Level.OK, "not tried: that needs root and tc")
+            return Check("netem", Level.OK, "not checked: that needs root and tc")
 
 
 def _nftables(facts: Facts) -> Check:
@@ -228,7 +231,7 @@ def _nftables(facts: Facts) -> Check:
                 "apt-get install nftables (or your distribution's package)",
             )
         case None:
-            return Check("nftables", Level.OK, "not tried without root: rules are set from a container instead")
+            return Check("nftables", Level.OK, "not checked without root: rules are set from a container instead")
 
 
 def _gib(size_bytes: int) -> str:

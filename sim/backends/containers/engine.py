@@ -215,7 +215,7 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     elif any(r.address.found_by.startswith(("DOCKER_HOST", "docker context")) for r in refusals):
         step = "start that engine, or unset DOCKER_HOST / docker context use default to use the local one"
     elif "connection refused" in reasons:
-        step = "the engine has died: start it again (sim doctor --provision does, on Debian and Ubuntu as root)"
+        step = "the engine has stopped: start it again (sim doctor --provision does, on Debian and Ubuntu as root)"
     else:
         step = "sim doctor --provision (Debian or Ubuntu, as root), or install Docker and start it"
     return RigError("No container engine answers.", evidence=evidence, next_step=step)

@@ -40,7 +40,7 @@ def _instances(limits: HostLimits) -> Check:
     if most is None or most >= (_INSTANCES_A_POD * _MOST_PODS if limits.cgroup_v2 else _LEAST_INSTANCES_V1):
         return Check(name, Level.OK, _shown(most))
     enough = f"about {most // _INSTANCES_A_POD} pods in all" if limits.cgroup_v2 else "few nodes"
-    found = f"{most}, enough for {enough}: beyond that OOM kills go unseen, and nodes fail with 'too many open files'"
+    found = f"{most}, enough for {enough}: beyond that OOM kills are missed, and nodes fail with 'too many open files'"
     return Check(name, Level.WARNING, found, _sysctl("max_user_instances", _RAISED_INSTANCES))
 
 
@@ -65,7 +65,7 @@ def _engine_files(limits: HostLimits) -> Check:
     return Check(
         name,
         Level.WARNING,
-        f"at most {most}, and a server wants {OPEN_FILES}: it takes fewer clients; Compose needs OPEN_FILES={most}",
+        f"at most {most}, and a server needs {OPEN_FILES}: it serves fewer clients; Compose needs OPEN_FILES={most}",
         f"sudo systemctl edit docker containerd, add LimitNOFILE={_RAISED_OPEN_FILES} under [Service], restart both",
     )
 
@@ -77,7 +77,7 @@ def _own_files(limits: HostLimits) -> Check:
     return Check(
         name,
         Level.WARNING,
-        f"at most {most}, {OPEN_FILES} are wanted: load tests can run out of sockets",
+        f"at most {most}, {OPEN_FILES} are recommended: load tests can run out of sockets",
         f"sudo prlimit --pid $$ --nofile=:{_RAISED_OPEN_FILES} (for this shell; /etc/security/limits.d keeps it)",
     )
 

@@ -87,7 +87,7 @@ class LocalProgram:
     def _has_started(self) -> bool:
         listens = self._listens()
         if not listens and self.exit_code is not None:
-            raise BadInput(f"The command ended with code {self.exit_code}, before it listened on {self._port}.")
+            raise BadInput(f"The command exited with code {self.exit_code}, before it listened on {self._port}.")
         return listens
 
     def _listens(self) -> bool:
@@ -111,14 +111,14 @@ class LocalProgram:
             now = _changes(source)
             if now != before:
                 before, told = now, False
-                say("changed: starting it again")
+                say("changed: restarting")
                 self.stop()
                 self.start()
             elif self.exit_code is not None and not told:
                 if source is None:
                     return self.exit_code
                 told = True
-                say(f"ended with code {self.exit_code}: starts again after the next change")
+                say(f"exited with code {self.exit_code}: restarts after the next change")
 
 
 def _changes(source: Path | None) -> frozenset[tuple[str, int]]:

@@ -36,7 +36,7 @@ def migrate(containers: PodContainers, server: ServerSpec, cancelled: Event) -> 
             container.reload()
         state = container.attrs["State"]
         if container.status != "exited":
-            how = f"did not end within {server.ready_timeout_s:g} s"
+            how = f"did not finish within {server.ready_timeout_s:g} s"
         elif state["ExitCode"]:
             how = f"ended with {state['ExitCode']}{', out of memory' if state['OOMKilled'] else ''}"
         else:
@@ -51,5 +51,5 @@ def _failed(server: ServerSpec, command: tuple[str, ...], how: str, output: str)
     return RigError(
         f"The migration of {server.app} ({shlex.join(command)}) {how}.",
         evidence=output,
-        next_step="correct it, or its `migration` in the topology; `migration: []` leaves it out",
+        next_step="correct it, or its `migration` in the topology; `migration: []` skips it",
     )

@@ -130,7 +130,9 @@ class NetworkNamespaces:
                 check=False,
             )
         except (OSError, subprocess.TimeoutExpired) as error:
-            raise RigError(f"No program ran in the network of {server}.", evidence=str(error)[:300]) from error
+            raise RigError(
+                f"No command could be run in the network namespace of {server}.", evidence=str(error)[:300]
+            ) from error
         return done.returncode, done.stdout
 
     def _tools(self) -> str:
@@ -168,7 +170,9 @@ class NetworkNamespaces:
                     api.remove_container(made, force=True)
         except (DockerException, RequestException) as error:
             raise RigError(
-                f"No program ran in the network of {server}.", evidence=str(error)[:300], next_step="sim doctor"
+                f"No command could be run in the network namespace of {server}.",
+                evidence=str(error)[:300],
+                next_step="sim doctor",
             ) from error
         return code, output.decode(errors="replace")
 

@@ -32,7 +32,7 @@ def terminate(container: Container, server: ServerSpec, patience_s: float = LONG
             raise
     except (ReadTimeout, Dropped) as error:
         raise RigError(
-            f"{server.name} has not ended {patience_s:g} s after its stop signal.",
+            f"{server.name} has not exited {patience_s:g} s after its stop signal.",
             evidence=f"Kubernetes would wait {server.stop_grace_s:g} s before it kills the pod",
             next_step=f"sim logs {server.name}",
         ) from error

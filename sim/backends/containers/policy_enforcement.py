@@ -174,7 +174,7 @@ def difference(expected: str, found: str) -> str:
         return MISSING
     wanted, there = _rules(expected), _rules(found)
     gone, new = sum((wanted - there).values()), sum((there - wanted).values())
-    return f"its rules were changed since they were put in force ({gone} gone, {new} new)"
+    return f"its rules were changed since they were applied ({gone} gone, {new} new)"
 
 
 def _rules(table: str) -> Counter[str]:

@@ -135,7 +135,7 @@ def _apt(arguments: list[str]) -> None:
             check=False,
         )
     except subprocess.TimeoutExpired as error:
-        raise RigError(f"{' '.join(command)} did not end within {_APT_DEADLINE_S} s.") from error
+        raise RigError(f"{' '.join(command)} did not finish within {_APT_DEADLINE_S} s.") from error
     except OSError as error:
         raise RigError("apt-get cannot be run.", evidence=str(error)) from error
     if done.returncode:

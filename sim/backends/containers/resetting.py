@@ -158,7 +158,7 @@ class Resetter:
                 (self.engine.unpause if state == "paused" else self.engine.start)(name)
                 found.append(f"{name} was {state}")
         rules = [what for one in pool.map(self._rules, self.plan.pods) for what in one]
-        left = tuple(f"{p.fault} of {', '.join(p.targets)} is in force" for p in active_faults.load(self.stack_id))
+        left = tuple(f"{p.fault} of {', '.join(p.targets)} is active" for p in active_faults.load(self.stack_id))
         return Restored(FAULTS, FAULTS, (*found, *rules), left, removed=len(found) + len(rules))
 
     def _await_servers(self, pool: ThreadPoolExecutor, healed: Restored) -> Restored:

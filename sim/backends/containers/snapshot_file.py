@@ -172,7 +172,7 @@ def _member(server: str) -> str:
 
 def _refused(source: Path, why: str) -> BadInput:
     return BadInput(
-        f"{source} is no file of sim snapshot save, or was cut short.",
+        f"{source} is not a file from sim snapshot save, or is truncated.",
         evidence=why,
         next_step="copy it again, or sim snapshot save FILE on a stack that is up",
     )

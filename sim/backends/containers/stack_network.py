@@ -22,7 +22,7 @@ from sim.topology.policy.denials import Denial
 from sim.topology.policy.objects import Pod
 
 _TRIAL = "a trial of network policies"
-_UNWANTED = "policies are in force, though this stack has none"
+_UNWANTED = "policies are enforced, though this stack has none"
 
 
 @dataclass(slots=True)

@@ -71,7 +71,7 @@ class _StartingServer:
     start_s: float = 0.0
     probe: Probe | None = None
     stall: LogStall | None = None
-    last: str = "created, not asked yet"
+    last: str = "created, not probed yet"
     next_probe_s: float = 0.0
     restarted: bool = False
     set_up: Future[None] | None = None
@@ -258,13 +258,15 @@ class Starter:
         if state.exit_code is not None:
             words += f", code {state.exit_code}"
         if state.oom_killed:
-            words += ", killed for want of memory (OOM)"
+            words += ", OOMKilled"
         if state.state == "running" and starting.stall is not None:
             words += f", no progress for {elapsed_s - starting.stall.advanced_s:.0f} s"
         refused = rejected_alert_rule(log) if starting.server.kind == "prometheus" else None
         if refused is not None:
             rule, said = refused
-            return BadInput(f"Prometheus refuses the alert {rule}: {said}.", next_step="monitoring.prometheus.rules")
+            return BadInput(
+                f"Prometheus rejects the alert rule {rule}: {said}.", next_step="monitoring.prometheus.rules"
+            )
         return NotReady(
             name,
             elapsed_s - starting.start_s,

@@ -139,7 +139,7 @@ def _require_complete(file: IO[bytes]) -> None:
             names = " ".join(image["RepoTags"] or ())
             raise RigError(
                 f"The engine can run {names or 'an image'}, but has not kept all of its layers to export.",
-                evidence=f"docker save left out {min(missing)}",
+                evidence=f"docker save omitted {min(missing)}",
                 next_step="remove it and the images that share its layers (docker image rm), then sim images ensure",
             )
 
@@ -225,7 +225,7 @@ def _check_arrival(client: docker.DockerClient, listed: tuple[ArchivedImage, ...
 
 def _foreign(source: Path, why: str) -> BadInput:
     return BadInput(
-        f"{source} is no file of sim images export, or was cut short.",
+        f"{source} is not a file from sim images export, or is truncated.",
         evidence=why,
         next_step="sim images export FILE on a machine that has the images",
     )

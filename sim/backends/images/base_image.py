@@ -120,7 +120,7 @@ class BaseImage:
                 except (DockerException, RequestException) as error:
                     tar.kill()
                     raise ImageUnavailableError(
-                        f"the engine did not take the bootstrapped system: {error}"[:300]
+                        f"the engine rejected the bootstrapped system: {error}"[:300]
                     ) from error
             if tar.returncode:
                 raise ImageUnavailableError(f"packing the bootstrapped system failed (exit {tar.returncode})")
@@ -136,7 +136,7 @@ class BaseImage:
                     process.kill()
                     process.wait()
                     raise ImageUnavailableError(
-                        f"{_bootstrapper()} did not end within {_BOOTSTRAP_DEADLINE_S:.0f} s, or was interrupted"
+                        f"{_bootstrapper()} did not finish within {_BOOTSTRAP_DEADLINE_S:.0f} s, or was interrupted"
                     )
                 self.builder.stop.wait(_POLL_S)
             log.seek(0)

@@ -95,5 +95,7 @@ def _verified(program: Path, package: str, sha256: str | None) -> Path:
         raise ImageUnavailableError(f"{package} has no program {name!r}")
     found = sha256_of(program)
     if found != sha256:
-        raise ImageUnavailableError(f"{name} of {package} is not the locked file", f"sha256 {found}, locked {sha256}")
+        raise ImageUnavailableError(
+            f"{name} of {package} does not match its locked checksum", f"sha256 {found}, locked {sha256}"
+        )
     return program

@@ -46,7 +46,7 @@ def resolve_custom(
     name = reference.strip()
     if not (_is_reference(name) or _CONTENT_ID.fullmatch(name)):
         raise BadInput(
-            f"{reference!r} is no image reference for {deployment}.",
+            f"{reference!r} is not a valid image reference for {deployment}.",
             next_step=f"{deployment}=registry/repository:tag, …@sha256:…, or the id of an image that is here",
         )
     found = _inspected(client, name) or _pulled(client, deployment, name, offline=offline, say=say)
@@ -58,7 +58,7 @@ def resolve_custom(
         software=deployment,
         version=_version(found, name),
         fidelity=Fidelity.DOCUMENTED,
-        reason="named by its user",
+        reason="specified by the user",
     )
 
 
@@ -101,7 +101,7 @@ def _unavailable(deployment: str, name: str, reason: str, evidence: str = "", ne
         f"No image {name} for {deployment}: {reason}.",
         evidence=evidence,
         next_step=f"{next_step or 'reach its registry'}; or name one that is here (docker images), "
-        "or leave it out to run the stand-in",
+        "or omit it to run the stand-in",
     )
 
 

@@ -217,7 +217,7 @@ class _Supply:
             if candidate.component not in self.given:
                 raise
             raise BadInput(
-                f"{self.given[candidate.component]} is no image of {candidate.software}: {error.reason}.",
+                f"{self.given[candidate.component]} is not an image of {candidate.software}: {error.reason}.",
                 evidence=error.evidence,
                 next_step=f"another image for {candidate.component} in the topology",
             ) from error

@@ -61,7 +61,7 @@ def build_own(client: docker.DockerClient, program: Gateway | Service, say: Call
         software=program.name,
         version=tag_of(reference),
         fidelity=Fidelity.DOCUMENTED,
-        reason="built from its user's Dockerfile",
+        reason="built from your Dockerfile",
     )
 
 

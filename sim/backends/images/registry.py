@@ -188,7 +188,9 @@ class Registries:
         except RequestException as error:
             if "timed out" in str(error).lower():
                 raise stalled from error
-            raise ImageUnavailableError(f"{BROKE_OFF.cause}: the engine hung up", next_step="sim doctor") from error
+            raise ImageUnavailableError(
+                f"{BROKE_OFF.cause}: the engine closed the connection", next_step="sim doctor"
+            ) from error
         return ""
 
     def _require(self, reference: str) -> None:
@@ -204,12 +206,14 @@ class Registries:
             if given and (login := AuthConfig.load_config(None, given).resolve_authconfig(host)):
                 return dict(login)
         except UNREADABLE_LOGIN:
-            self.say(f"the login for {host} cannot be read from DOCKER_AUTH_CONFIG: going on without")
+            self.say(f"the login for {host} cannot be read from DOCKER_AUTH_CONFIG: continuing without it")
         try:
             return load_config().resolve_authconfig(host) or {}
         except UNREADABLE_LOGIN:
             # A configuration that names a missing helper is common, and public images need no login.
-            self.say(f"the login for {host} cannot be read (see credsStore in Docker's config.json): going on without")
+            self.say(
+                f"the login for {host} cannot be read (see credsStore in Docker's config.json): continuing without it"
+            )
             return {}
 
     def _failed(self, reference: str, error: str, login: Mapping[str, Any]) -> ImageUnavailableError:

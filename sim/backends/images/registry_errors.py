@@ -49,7 +49,7 @@ class PullFailure:
     for_the_run: bool = False
 
 
-BROKE_OFF = PullFailure("the pull broke off", "check the connection to the registry")
+BROKE_OFF = PullFailure("the pull was interrupted", "check the connection to the registry")
 UNREACHABLE = PullFailure("registry cannot be reached any more", "check the engine's network", for_the_run=True)
 UNREACHABLE_FOR_ONE = PullFailure(
     "the engine cannot connect for this image, though it can for another", "check its proxy and its registry mirrors"

@@ -37,7 +37,9 @@ def download_wheel(wheel: str, folder: Path, *, sha256: str | None) -> Path:
         raise ImageUnavailableError(f"pip gave {len(wheels)} wheels for {wheel}")
     found = sha256_of(wheels[0])
     if sha256 is not None and found != sha256:
-        raise ImageUnavailableError(f"{wheels[0].name} is not the locked file", f"sha256 {found}, locked {sha256}")
+        raise ImageUnavailableError(
+            f"{wheels[0].name} does not match its locked checksum", f"sha256 {found}, locked {sha256}"
+        )
     return wheels[0]
 
 

@@ -218,7 +218,7 @@ class KubernetesApi:
                 preload_content=False,
             )
             if answer.status >= HTTPStatus.MULTIPLE_CHOICES:
-                raise Rejected(f"The API server refused {method} {path}.", answer.status, answer.data, answer.headers)
+                raise Rejected(f"The API server rejected {method} {path}.", answer.status, answer.data, answer.headers)
             return answer
 
         return self.persisting(send, timeout_s)

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     import docker
 
 _STAND_INS = {
-    "operators": ("the operators", "their images cannot be had"),
-    "argocd": ("Argo CD", "its image cannot be had"),
+    "operators": ("the operators", "their images are not available"),
+    "argocd": ("Argo CD", "its image is not available"),
     "gatekeeper": ("Gatekeeper", "it is built on request: sim images ensure gatekeeper"),
     "external-secrets": ("the External Secrets Operator", "it is built on request: sim images ensure external-secrets"),
 }

@@ -45,7 +45,7 @@ class Channels:
                 if code := getattr(error, "status_code", None):
                     body = getattr(error, "resp_body", None) or str(error).encode()
                     headers = getattr(error, "resp_headers", None) or {}
-                    raise Rejected(f"The API server refused {verb} for {self._pod}.", code, body, headers) from error
+                    raise Rejected(f"The API server rejected {verb} for {self._pod}.", code, body, headers) from error
                 raise Unreachable(f"No stream to {self._pod} was opened.", evidence=str(error)[:300]) from error
 
         self._socket = api.persisting(connect)
@@ -55,7 +55,7 @@ class Channels:
         try:
             self._socket.send_binary(bytes([channel]) + data)
         except Exception as error:  # as above
-            raise Unreachable(f"The stream to {self._pod} broke off.", evidence=str(error)[:300]) from error
+            raise Unreachable(f"The stream to {self._pod} was interrupted.", evidence=str(error)[:300]) from error
 
     def require_closable_input(self) -> None:
         if self._socket.getheaders().get("sec-websocket-protocol") != _CLOSES_INPUT:
@@ -73,7 +73,7 @@ class Channels:
         except Exception as error:  # as above
             if not self._socket.connected:
                 return None
-            raise Unreachable(f"The stream from {self._pod} broke off.", evidence=str(error)[:300]) from error
+            raise Unreachable(f"The stream from {self._pod} was interrupted.", evidence=str(error)[:300]) from error
         return (message[0], message[1:]) if message else None
 
     def close(self) -> None:

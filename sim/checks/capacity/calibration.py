@@ -16,7 +16,7 @@ from sim.record import plain, read_text
 
 SCHEMA = 1
 DEFAULT_FILE = "measured.json"
-_AGAIN = "sim capacity --calibrate measures anew"
+_AGAIN = "sim capacity --calibrate measures the costs again"
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,10 +120,10 @@ def _inconsistency(found: Calibration) -> str:
         return "no visits with a weight"
     for name, visit in found.visits.items():
         if visit.requests < 1 or visit.weight < 0 or visit.think_s < 0:
-            return f"visits.{name}: requests, weight or think_s below what is possible"
+            return f"visits.{name}: requests, weight or think_s is too low"
         if any(not 0 <= cost < 3600 for cost in visit.cpu_s.values()):
-            return f"visits.{name}.cpu_s: a cost that none can be"
-    return "" if any(found.cpu_s().values()) else "nothing costs anything"
+            return f"visits.{name}.cpu_s: not a valid cost"
+    return "" if any(found.cpu_s().values()) else "all costs are zero"
 
 
 def read_calibration(path: Path) -> Calibration:

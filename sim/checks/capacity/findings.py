@@ -81,8 +81,8 @@ def _limits(platform: Platform, forecast: Forecast, p99_bound_s: float) -> list[
         return []
     slow = sorted((r for r in forecast.rows if r.deployment.pod_cores < 1), key=lambda r: r.deployment.pod_cores)
     names = tuple(r.deployment.name for r in slow[:3])
-    promised = f"{1000 * p99_bound_s:.0f} ms are promised"
-    text = f"a lone request takes {1000 * alone.p99_s:.0f} ms (p99) under these CPU limits; {promised}"
+    promised = f"{1000 * p99_bound_s:.0f} ms is the objective"
+    text = f"a single request takes {1000 * alone.p99_s:.0f} ms (p99) under these CPU limits; {promised}"
     return [Finding(Kind.LIMIT, names, text)]
 
 
@@ -131,9 +131,9 @@ def _memory(platform: Platform) -> list[Finding]:
         used, limit = platform.calibration.memory_bytes.get(name, 0), deployment.limit_memory_bytes
         requested = deployment.request_memory_bytes
         if limit and used > limit:
-            text = f"takes {used / 2**20:.0f} MiB at rest, {limit / 2**20:.0f} MiB are allowed: it is killed"
+            text = f"uses {used / 2**20:.0f} MiB when idle, {limit / 2**20:.0f} MiB is the limit: it is OOMKilled"
             found.append(Finding(Kind.MEMORY, (name,), text))
         elif requested and platform.pods_at(name, 0.0) > deployment.pods:
-            text = f"uses {100 * used / requested:.0f} % of its memory at rest: it scales to its maximum without load"
+            text = f"uses {100 * used / requested:.0f} % of its memory when idle: it scales to its maximum without load"
             found.append(Finding(Kind.MEMORY, (name,), text))
     return found

@@ -47,8 +47,8 @@ def compare(before: Build, after: Build, question: Question) -> Comparison:
     figures = [(name, metric) for name in names for metric in _metrics(before, after, name, question)]
     if question.metrics and not figures:
         raise BadInput(
-            f"No scenario has a number called {', '.join(question.metrics)}.",
-            next_step=f"one of {', '.join(_numbers(before, names)) or 'none: no scenario has a number'}",
+            f"No scenario has a metric called {', '.join(question.metrics)}.",
+            next_step=f"one of {', '.join(_numbers(before, names)) or 'none: no scenario has a metric'}",
         )
     confidence = 1.0 - (1.0 - FAMILY_CONFIDENCE) / max(1, len(figures))
     sides = _Sides(before, after, question, confidence, differing_conditions(before, after))

@@ -104,5 +104,5 @@ class Comparison:
             also = f"; {better} got better" if better else ""
             return f"None of {len(calls)} got worse by {100 * self.question.must_see:g} % or more{also}."
         if not calls:
-            return "Nothing to compare: no figure of merit in common."
+            return "Nothing to compare: no metric in common."
         return f"{calls.count(Call.INCONCLUSIVE)} of {len(calls)} are inconclusive."

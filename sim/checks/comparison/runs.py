@@ -31,8 +31,8 @@ class Repeat:
             return datetime.fromisoformat(self.record.started_at)
         except ValueError as error:
             raise BadInput(
-                f"{self.directory / RECORD_FILE}: started_at is no time ({self.record.started_at!r}).",
-                next_step="run the scenarios again; a record is never edited by hand",
+                f"{self.directory / RECORD_FILE}: started_at is not a time ({self.record.started_at!r}).",
+                next_step="run the scenarios again; do not edit the record by hand",
             ) from error
 
     def result(self, scenario: str) -> ScenarioResult | None:
@@ -57,7 +57,9 @@ def read_build(path: Path) -> Build:
     """Raises BadInput when there is no run, or one cannot be read."""
     found = path.resolve()
     if not found.is_dir():
-        raise BadInput(f"{path} is no folder.", next_step="a run's folder, such as reports/latest, or a folder of runs")
+        raise BadInput(
+            f"{path} is not a folder.", next_step="a run's folder, such as reports/latest, or a folder of runs"
+        )
     folders = [found] if (found / RECORD_FILE).is_file() else run_folders(found)
     if not folders:
         raise BadInput(

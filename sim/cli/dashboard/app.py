@@ -71,7 +71,7 @@ class Dashboard:
     async def _protect(self, request: Request, call_next: RequestResponseEndpoint) -> Response:
         own = f"http://{request.headers.get('host')}"
         if request.method not in {"GET", "HEAD"} and request.headers.get("origin") != own:
-            return PlainTextResponse("This request comes from another page.\n", 403)
+            return PlainTextResponse("Cross-origin requests are not allowed.\n", 403)
         response = await call_next(request)
         report = request.url.path.startswith(f"{self.path}/reports/")
         response.headers["content-security-policy"] = _REPORT_POLICY if report else _POLICY

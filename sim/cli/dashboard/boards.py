@@ -27,7 +27,7 @@ def any_prometheus(stack: LiveStack, ask: Callable[[PrometheusServer], _T]) -> _
             return ask(stack.servers.prometheus(server.name))
         except Unreachable as error:
             silence = error.what
-    raise RigError("No Prometheus answers.", evidence=silence, next_step="sim restart prometheus")
+    raise RigError("Prometheus is not reachable.", evidence=silence, next_step="sim restart prometheus")
 
 
 def values(stack: LiveStack, board: Mapping[str, Any]) -> tuple[str, tuple[str, ...]]:

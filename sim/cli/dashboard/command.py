@@ -21,10 +21,10 @@ from sim.cli import options
     help="The folder whose last runs are listed.",
 )
 def dashboard(*, stack: str | None, port: int | None, reports: Path) -> None:
-    """Show a stack on one live page: servers, logs, queues, alerts, boards and the last runs, until Ctrl-C.
+    """Serve a live dashboard until Ctrl-C: servers, logs, queues, alerts, Grafana panels and recent runs.
 
     Its buttons restart servers, inject and heal faults, run scenarios and reset the stack, by the commands of the same
-    names. It is on 127.0.0.1, below a secret path that is new each time.
+    names. It listens on 127.0.0.1, under a random secret path.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -35,7 +35,7 @@ def dashboard(*, stack: str | None, port: int | None, reports: Path) -> None:
     found = open_stack(connect(), resolve_stack_id(stack))
     with listen(port or 0) as listener, opened(found, reports) as shown:
         click.echo(f"Dashboard  http://127.0.0.1:{listener.getsockname()[1]}{shown.path}/")
-        click.echo("Ctrl-C ends it; the stack stays up.")
+        click.echo("Ctrl-C stops it; the stack stays up.")
         serve(shown, listener)
         if shown.commands.running:
             click.echo(f"waiting for: {shown.commands.running}")

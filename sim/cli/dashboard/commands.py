@@ -42,7 +42,7 @@ class Commands:
     def start(self, *words: str) -> None:
         """Raises BadInput while another command runs."""
         if self.running:
-            raise BadInput(f"{self.running} still runs.", next_step="try again when it has ended")
+            raise BadInput(f"{self.running} is still running.", next_step="try again when it has ended")
         arguments = (*words, "--stack", self._stack)
         output = tempfile.TemporaryFile()  # noqa: SIM115 - read until the next command starts
         process = subprocess.Popen(

@@ -39,7 +39,7 @@ def listen(port: int) -> socket.socket:
     except OSError as error:
         raise BadInput(
             f"Port {port} of {_LOOPBACK} cannot be used ({os.strerror(error.errno or 0)}).",
-            next_step="another --port, or none for any that is free",
+            next_step="another --port, or omit it to use a free port",
         ) from error
 
 

@@ -200,7 +200,7 @@ def summary(questions: Iterable[AccessResult]) -> str:
     every = tuple(questions)
     differing = [question for question in every if question.state in DIFFERENCES]
     inconclusive = sum(question.state is State.INCONCLUSIVE for question in every)
-    said = f"{len(every) - len(differing) - inconclusive} of {len(every)} questions answered as "
+    said = f"{len(every) - len(differing) - inconclusive} of {len(every)} checks answered as "
     said += every[0].basis if every else "documented"
     said += f", {inconclusive} without a clear answer" if inconclusive else ""
     return f"{said}; {len(differing)} differ." if differing else f"{said}."

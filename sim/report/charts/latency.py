@@ -59,7 +59,7 @@ def summary(seen: Latencies, what: str = "confirmed") -> str:
         f"p{share * 100:g} {number_text(_ms(percentile(seen.reported_s, share)))} ms" for share in (0.5, 0.95, 0.99)
     )
     since = "due" if seen.from_due_s else "sent"
-    return f"{percentiles}, of {number_text(len(seen.reported_s))} {what}, counted from when each was {since}."
+    return f"{percentiles}, of {number_text(len(seen.reported_s))} {what}, measured from when each was {since}."
 
 
 def latency_percentiles(seen: Latencies) -> Markup:

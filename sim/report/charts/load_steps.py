@@ -19,7 +19,7 @@ _TIMES = (206.0, 330.0)
 def summary(found: Climb) -> str:
     """Up to which rate the objectives were met, as in the verdict."""
     if found.knee is None:
-        return "The objectives are missed at the lowest rate." if found.broken else "No rate could be judged."
+        return "The objectives are missed at the lowest rate." if found.broken else "No rate could be evaluated."
     met = f"Objectives met up to {number_text(found.knee.rate_per_s)} requests a second"
     if found.broken is not None:
         return f"{met}, missed at {number_text(found.broken.rate_per_s)}."

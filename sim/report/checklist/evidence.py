@@ -62,7 +62,7 @@ def tick(box: Box, evidence: Evidence) -> Ticked:
             state, why = _by_manifests(wanted, evidence.manifests)
             if evidence.rendered:
                 state = State.OPEN if state is State.SHOWN else state
-                why = f"only sim's own rendering was judged ({why}); for yours: sim checklist --manifests DIR"
+                why = f"only sim's own rendering was checked ({why}); for yours: sim checklist --manifests DIR"
         case ByHand(who, how):
             state, why = State.BY_HAND, f"{who}: {how}"
     return Ticked(box, state, why)
@@ -72,7 +72,7 @@ def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
     """The latest result of each scenario counts; one failure fails the box."""
     wanted = evidence.scenarios(patterns)
     if not wanted:
-        return State.OPEN, "this topology has nothing to try it on"
+        return State.OPEN, "this topology has nothing to test it on"
     latest = _latest(evidence)
     found = {scenario.name: latest.get(scenario.name) for scenario in wanted}
     passed = [each for each in found.values() if each is not None and each[0].verdict is Status.PASS]
@@ -85,13 +85,13 @@ def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
         return State.BROKEN, f"{result.name} failed on {began:%Y-%m-%d}: {result.reason}"
     if not passed or len({each[0].name for each in (*passed, *apart)}) < len(wanted):
         command = shlex.join((*patterns, *evidence.run_options(wanted)))
-        return State.OPEN, f"{len(passed)} of {len(wanted)} claims shown: sim run {command}"
+        return State.OPEN, f"{len(passed)} of {len(wanted)} scenarios passed: sim run {command}"
     oldest = min(began for _, began in passed)
     stated = {scenario.name: scenario.about for scenario in wanted}
     subjects = Counter(result.about or stated[result.name] for result, _ in passed)
     about = ", ".join(f"{SUBJECT_WORDS[subject]} ({subjects[subject]})" for subject in Subject if subjects[subject])
     aside = f"; {len(wanted) - len(passed)} listed apart in the report" if len(passed) < len(wanted) else ""
-    return State.SHOWN, f"{len(passed)} claims passed, since {oldest:%Y-%m-%d}{aside}; about {about}"
+    return State.SHOWN, f"{len(passed)} scenarios passed, since {oldest:%Y-%m-%d}{aside}; about {about}"
 
 
 def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]:

@@ -14,7 +14,7 @@ TITLES = {
     Phase.DEPLOYMENT: "At the deployment",
     Phase.POST_DEPLOYMENT: "After the deployment",
 }
-LEGEND = "✓ shown   ✗ not so   ? no evidence yet   ☐ for people to tick"
+LEGEND = "✓ met   ✗ not met   ? no evidence yet   ☐ manual check"
 _INDENT = " " * 6
 
 
@@ -23,7 +23,7 @@ def checklist_text(ticked: Sequence[Ticked]) -> str:
     for phase in dict.fromkeys(each.box.phase for each in ticked):
         members = [each for each in ticked if each.box.phase is phase]
         shown = sum(each.state is State.SHOWN for each in members)
-        lines += [f"{TITLES[phase]}: {shown} of {len(members)} shown"]
+        lines += [f"{TITLES[phase]}: {shown} of {len(members)} met"]
         for each in members:
             lines += [f"  {SYMBOLS[each.state]} {each.box.text}", wrapped(each.why, _INDENT, _INDENT)]
         lines.append("")

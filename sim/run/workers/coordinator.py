@@ -164,8 +164,8 @@ class Coordinator:
             self._shut_down([worker], interrupted=False)
 
     def _retire(self, worker: Worker, condition: StackCondition) -> None:
-        why = "its process is gone" if condition is StackCondition.GONE else "servers of it did not come back"
-        self.say(f"{worker.label} takes no more scenarios: {why}")
+        why = "its process is gone" if condition is StackCondition.GONE else "some of its servers did not recover"
+        self.say(f"{worker.label} runs no more scenarios: {why}")
 
     def _record_faults(self, left: Sequence[Step], message: str, origin_s: float) -> None:
         if left:

@@ -116,7 +116,7 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
     except KeyboardInterrupt:
         send(CommandFailed(EXIT_UNKNOWN, f"Stack {assignment.stack} was interrupted."))
     except Exception as error:  # noqa: BLE001 - last resort: the parent reports it to the user
-        send(CommandFailed(EXIT_UNKNOWN, f"A mistake of sim's own on stack {assignment.stack}: {_text_of(error)}"))
+        send(CommandFailed(EXIT_UNKNOWN, f"Internal error in sim on stack {assignment.stack}: {_text_of(error)}"))
     finally:
         ears.join()  # the interpreter must not end while a thread still reads; the parent closes its end
 
@@ -160,7 +160,7 @@ class _Worker:
             except SimError as error:
                 self.send(CommandFailed.of(error))
             except Exception as error:  # noqa: BLE001 - the parent decides how the run continues
-                self.send(CommandFailed(EXIT_UNKNOWN, f"A mistake of sim's own: {_text_of(error)}"))
+                self.send(CommandFailed(EXIT_UNKNOWN, f"Internal error in sim: {_text_of(error)}"))
         if self.session is not None:
             self.session.runner.history.close()
         self.new.keep = command is not None and command.keep

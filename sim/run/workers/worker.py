@@ -172,13 +172,13 @@ class Worker:
         if isinstance(answer, CommandFailed):
             raise answer.error()
         if not isinstance(answer, reply):
-            raise RigError(f"Stack {self.stack} answered {type(answer).__name__} where {reply.__name__} was due.")
+            raise RigError(f"Stack {self.stack} answered {type(answer).__name__} where {reply.__name__} was expected.")
         return answer
 
     def _end(self) -> str:
         with suppress(subprocess.TimeoutExpired):
             code = self.process.wait(timeout=_EXIT_TIMEOUT_S)
-            return f"was killed (signal {-code})" if code < 0 else f"ended by itself (exit code {code})"
+            return f"was killed (signal {-code})" if code < 0 else f"exited unexpectedly (exit code {code})"
         return "no longer answers"
 
     def _record_fault(self, scenario: Scenario, message: str, origin_s: float) -> None:

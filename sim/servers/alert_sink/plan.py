@@ -22,7 +22,7 @@ def plan_alert_sink(draft: Draft) -> tuple[ServerSpec, ...]:
         draft.add_deviation(
             SINK,
             "it exports the restarts of containers in place of kube-state-metrics",
-            "that server runs on request only (sim up --with kube-state-metrics)",
+            "that server is optional (sim up --with kube-state-metrics)",
             "9",
         )
     return (

@@ -99,7 +99,7 @@ def read_answer(url: str, asked: str, reply: HttpReply, expected: Expected[Answe
     try:
         document: Any = msgspec.json.decode(reply.body)
     except (msgspec.DecodeError, UnicodeDecodeError):
-        raise _stranger(url, asked, f"{_came(reply)} that is no JSON", expected) from None
+        raise _stranger(url, asked, f"{_came(reply)} that is not JSON", expected) from None
     return understood(url, asked, document, expected)
 
 

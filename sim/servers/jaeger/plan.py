@@ -26,7 +26,7 @@ def plan_jaeger(draft: Draft) -> tuple[ServerSpec, ...]:
         draft.add_deviation(
             documented.name,
             f"{image.software} {image.version} receives and shows traces in place of Jaeger",
-            image.reason or "no Jaeger image could be had",
+            image.reason or "no Jaeger image is available",
             documented.section,
         )
     own = ("python3", "-m", "sim.services.trace_store", str(OTLP_PORT), str(port))

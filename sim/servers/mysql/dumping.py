@@ -94,7 +94,7 @@ class MySqlDumpClient:
 
         stale = map(".".join, schemas.stale_views)
         return Dump(
-            position, chunks(), tuple(f"view {v} is left out: it names a dropped table or column" for v in stale)
+            position, chunks(), tuple(f"view {v} is skipped: it references a dropped table or column" for v in stale)
         )
 
     def is_complete(self, dump: Iterable[bytes]) -> bool:

@@ -183,5 +183,5 @@ def _create_definitions(run: Run, script: bytes) -> list[str]:
     output = b"".join(run(_SWALLOWS_ERRORS, (script, f"SELECT '{_END}';\n".encode()))).decode(errors="replace")
     errors = _ERROR.findall(output)
     if _END not in output.splitlines() or any(number.startswith("2") for number, _ in errors):
-        raise RigError("The views, triggers and routines could not be put back.", evidence=output[-300:])
-    return [f"a definition that is refused now: {message}" for _, message in errors]
+        raise RigError("The views, triggers and routines could not be restored.", evidence=output[-300:])
+    return [f"a definition that is now rejected: {message}" for _, message in errors]

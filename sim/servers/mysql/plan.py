@@ -84,10 +84,10 @@ def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
     for flag in shape.args:
         if flag not in arguments_in(draft.topology, draft.environment_name):
             told = f"{flag} is not passed"
-            draft.add_deviation("mysql", told, "recovery to a point in time needs the binary log (C6)", shape.section)
+            draft.add_deviation("mysql", told, "point-in-time recovery needs the binary log (C6)", shape.section)
     draft.add_deviation(
         "mysql",
-        f"rig settings {' '.join(RIG_FLAGS)}",
+        f"sim's settings {' '.join(RIG_FLAGS)}",
         "they keep eleven servers small; durability stays at its safe defaults",
         shape.section,
     )

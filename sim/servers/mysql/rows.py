@@ -72,7 +72,7 @@ def with_rows(definitions: bytes, tables: Collection[Name], rows: Callable[[Name
             yield from rows(name)
             copied = found.end()
     if missing:
-        raise RigError(f"mysqldump left out the table {'.'.join(min(missing))}.")
+        raise RigError(f"mysqldump omitted the table {'.'.join(min(missing))}.")
     yield definitions[copied:]
 
 

@@ -44,7 +44,7 @@ def plan_nodes(draft: Draft) -> tuple[ServerSpec, ...]:
         raise RigError(
             f"{APP} needs group replication, which MariaDB does not have.",
             evidence=f"the databases' image is {image.reference}",
-            next_step="get an image of MySQL (sim images ensure mysql), or leave the cluster out",
+            next_step="get an image of MySQL (sim images ensure mysql), or do not start the cluster",
         )
     _add_deviations(draft)
     addresses = {name: draft.next_address() for name in roles}

@@ -33,7 +33,7 @@ def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
         draft.add_deviation(
             store.name,
             f"{image.software} {image.version} serves S3 in place of MinIO",
-            image.reason or "no MinIO image could be had (C7)",
+            image.reason or "no MinIO image is available (C7)",
             store.section,
         )
         draft.add_deviation(

@@ -21,7 +21,7 @@ def requested_ports(given: Sequence[str]) -> Mapping[str, int]:
         if not name.strip() or not (number.isdecimal() and 0 < int(number) <= _LAST_PORT):
             raise BadInput(f"{pair!r} is not SERVER=PORT with a valid port.", next_step=_EXAMPLE)
         if name in found or int(number) in found.values():
-            raise BadInput(f"{pair}: that name or port was given before.", next_step="leave one of them out")
+            raise BadInput(f"{pair}: that name or port was given before.", next_step="omit one of them")
         found[name] = int(number)
     return found
 
@@ -35,7 +35,7 @@ def with_fixed_ports(plan: Plan, requested: Mapping[str, int]) -> Plan:
         server = server_called(server_name, plan)
         chosen = _port(server, port_name)
         if chosen.host_port is not None:
-            raise BadInput(f"{server.name}:{chosen.name} is given two ports.", next_step="leave one of them out")
+            raise BadInput(f"{server.name}:{chosen.name} is given two ports.", next_step="omit one of them")
         ports = tuple(replace(port, host_port=host_port) if port == chosen else port for port in server.ports)
         plan = replace(plan, servers=tuple(replace(s, ports=ports) if s == server else s for s in plan.servers))
     return plan

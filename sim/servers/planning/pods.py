@@ -150,4 +150,4 @@ def _unknown(topology: Topology, servers: Sequence[ServerSpec], given: str) -> B
     known = sorted({*topology.services, *(n for s in servers for n in (s.name, s.app, s.kind))})
     near = difflib.get_close_matches(given, known, n=3)
     hint = f"did you mean {', '.join(near)}?" if near else f"known: {', '.join(known)}"
-    return BadInput(f"Nothing in the document is called {given!r}.", next_step=hint)
+    return BadInput(f"No service or server is called {given!r}.", next_step=hint)

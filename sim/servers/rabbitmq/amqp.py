@@ -215,6 +215,6 @@ def dial(name: str, endpoint: Endpoint, login: AmqpLogin, timeout_s: float) -> A
     try:
         link = AmqpLink(name, IOLoop())
     except OSError as error:  # pika's loop connects a pair of sockets over loopback
-        raise Unreachable(f"This machine gave no socket for {name}.", evidence=str(error)) from error
+        raise Unreachable(f"No socket could be opened for {name}.", evidence=str(error)) from error
     link.connect(parameters, timeout_s)
     return link

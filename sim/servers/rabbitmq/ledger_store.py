@@ -48,7 +48,7 @@ class QueueLedgerStore:
         with self._link() as link:
             written = self.write(marker)
             if written.outcome is not Outcome.OK:
-                raise Unreachable(f"{link.name} takes no message for {self._queue}.", evidence=written.message)
+                raise Unreachable(f"{link.name} accepts no message for {self._queue}.", evidence=written.message)
             link.consume(self._queue, prefetch=_MOST_PREFETCH, timeout_s=_CALL_TIMEOUT_S)
 
             def is_complete() -> bool:

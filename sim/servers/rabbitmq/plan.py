@@ -73,7 +73,7 @@ def plan_rabbitmq(draft: Draft) -> tuple[ServerSpec, ...]:
     draft.add_deviation(
         broker.name,
         f"a user {APPLICATION_USER} beside those of the services",
-        "the rig's own probes; it may use every queue and exchange",
+        "sim's own probes; it may use every queue and exchange",
         broker.section,
     )
     draft.add_deviation(
@@ -280,7 +280,7 @@ def _refuse_long_patterns(draft: Draft, definitions: Mapping[str, Any]) -> None:
     for name, length in {**grants, **policies}.items():
         if length > _LONGEST_PATTERN:
             raise BadInput(
-                f"The topology has too many services for RabbitMQ {'.'.join(map(str, version))}: it takes patterns of"
+                f"The topology has too many services for RabbitMQ {'.'.join(map(str, version))}: it accepts patterns of"
                 f" {_LONGEST_PATTERN} characters, and the names in that of {name} need {length}.",
                 next_step="give the services shorter names, or run a release before 4.2.8",
             )

@@ -31,7 +31,7 @@ class QuorumQueues:
         """
         if (found := self._members_by_api(vhost, queue)) is not None:
             return found
-        unreachable = Unreachable(f"No node tells the members of {queue}.")
+        unreachable = Unreachable(f"No node reports the members of {queue}.")
         for node in self._nodes:
             command = ("rabbitmq-queues", "quorum_status", queue, "--vhost", vhost, "--formatter", "json")
             try:

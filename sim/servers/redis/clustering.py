@@ -68,8 +68,8 @@ CLUSTERING = Clustering(
     monitors=_monitors,
     monitor_sign=rf"sentinel|\b{SENTINEL_PORT}\b|MASTER_?(?:NAME|SET)=",
     split_fix=(
-        "Have a pod that starts ask Sentinel for the primary, and follow it. Give every pod masterauth and a"
-        " replica-announce-ip that outlasts it."
+        "At startup, make each pod ask Sentinel for the primary and replicate from it. "
+        "Give every pod masterauth and a stable replica-announce-ip."
     ),
     fencing_fix="Set min-replicas-to-write to 1, which ends such writes after min-replicas-max-lag.",
 )

@@ -95,7 +95,7 @@ def _add_call_deviation(draft: Draft, key: str, service: Service) -> None:
     callers = [one.name for name, one in programs.contract_services(draft.topology).items() if key in _asked(name)]
     if callers and not service.keeps_contract:
         what = f"what {', '.join(callers)} ask of it through the broker fails"
-        draft.add_deviation(service.name, what, "it does not keep the services' contract", service.section)
+        draft.add_deviation(service.name, what, "it does not implement the service contract", service.section)
 
 
 def _asked(key: str) -> set[str]:

@@ -53,7 +53,7 @@ def plan_vault(draft: Draft) -> tuple[ServerSpec, ...]:
         draft.add_deviation(
             name,
             f"{image.software} {image.version} keeps the secrets in place of Vault, whose API it has",
-            image.reason or "no Vault image could be had",
+            image.reason or "no Vault image is available",
             documented.section,
         )
     draft.add_deviation(

@@ -52,6 +52,6 @@ def test_a_failed_request_leads_to_its_trace_its_log_lines_and_the_boards(
     assert signals.panels
 
     shown = _printed("trace", "--stack", platform.id, kept.trace_id)
-    assert "Red on the boards meanwhile" in shown
+    assert "Red dashboard panels meanwhile" in shown
     assert max(map(len, shown.splitlines())) <= 80
     assert kept.trace_id in _printed("logs", "--stack", platform.id, "--trace", kept.trace_id)

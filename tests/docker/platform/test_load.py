@@ -111,5 +111,5 @@ def test_limits_are_applied_for_real(platform: LiveStack, name: str) -> None:
     if result.fidelity == "stand-in":
         pytest.skip("another database stands in here: how much memory it needs is not MySQL's")
     assert result.verdict is Status.FAIL, result.evidence
-    assert "under development's 256Mi and 100m: OOM-killed" in result.reason
+    assert "under development's 256Mi and 100m: OOMKilled" in result.reason
     assert len(result.evidence) >= 3

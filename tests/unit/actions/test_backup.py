@@ -168,7 +168,7 @@ def test_failed_restore_leaves_every_server_as_it_was(
     recoveries = read_catalogue(place, _KEY).recoveries(backup, backup.servers)
     clients: dict[str, Any] = _clients(platform)
     clients[_NAMES[1]] = _FailingClient(clients[_NAMES[1]], error)
-    with pytest.raises(RestoreFailedError, match="Every database is as it was") as failed:
+    with pytest.raises(RestoreFailedError, match="Every database was rolled back") as failed:
         restore(recoveries, clients, place, _KEY)
     assert failed.value.exit_code == code
     assert [_rows(client) for client in _clients(platform).values()] == [{"row", "newer"}] * 2
@@ -335,7 +335,7 @@ def test_schedule_outlasts_a_failure_and_ends_with_its_stack(platform: FakePlatf
     [
         (("--every", "5"), "with its unit"),
         (("--logs-every", "0s"), "between a second and a year"),
-        (("--schedule", "--logs"), "neither --logs nor --json"),
+        (("--schedule", "--logs"), "combined with --logs or --json"),
         (("--every", "1h", "--list"), "--list shows every backup"),
     ],
 )

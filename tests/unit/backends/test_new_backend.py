@@ -71,5 +71,5 @@ def test_its_stack_can_be_kept_listed_reused_and_removed(run: Callable[..., int]
     (listed,) = json.loads(CliRunner().invoke(stacks.list_stacks, ["--json"]).stdout)
     assert run("conformance/cache-version", "--reuse", "--stack", listed["stack"]) == 0
     removed = CliRunner().invoke(stacks.down, ["--stack", listed["stack"]])
-    assert removed.stdout == f"stack {listed['stack']} is gone: 1 models\n"
+    assert removed.stdout == f"stack {listed['stack']} removed: 1 models\n"
     assert not BACKENDS["read-only"].stacks()

@@ -133,7 +133,7 @@ def test_scenario_after_an_incomplete_reset_is_unknown() -> None:
     runner.run((WRITER, READER, third), allow_reset)
     (fault,) = history.of(READER.name)
     assert fault.op == RIG_FAULT
-    assert "not fresh after group/leaves: redis: values" in fault.detail["message"]
+    assert "reset was incomplete after group/leaves: redis: values" in fault.detail["message"]
     status, reason = _verdict(history, READER)
     assert status is Status.UNKNOWN
     assert "redis" in reason

@@ -108,7 +108,7 @@ def test_loss_of_all_entries_is_unknown_even_within_the_allowed_time() -> None:
         (without(_good(), "load"), "did not finish cleanly"),
         (without(_good(), "fault"), "no fault"),
         (without(_good(), UNFINISHED), "no write was in progress"),
-        (without(_good(), CONTROL_INVENTORY), "can detect loss"),
+        (without(_good(), CONTROL_INVENTORY), "can detect lost writes"),
         (
             [
                 o
@@ -116,7 +116,7 @@ def test_loss_of_all_entries_is_unknown_even_within_the_allowed_time() -> None:
                 else replace(o, detail={"whole": [f"c-{n}" for n in range(10)], "broken": []})
                 for o in _good()
             ],
-            "cannot detect loss",
+            "cannot detect lost writes",
         ),
         ([o if o.op != "fault" else replace(o, outcome=Outcome.FAILED) for o in _good()], "no observed effect"),
     ],

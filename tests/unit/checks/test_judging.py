@@ -79,7 +79,7 @@ def test_exception_in_a_judge_is_unknown_and_names_the_error(topology: Topology)
 
     result = _judge(topology, broken, _observation())
     assert result.verdict is Status.UNKNOWN
-    assert result.reason == "the rig's own judge failed: conformance/x: KeyError: 'orders'"
+    assert result.reason == "the scenario's judge function failed: conformance/x: KeyError: 'orders'"
 
 
 @pytest.mark.parametrize("number", [math.nan, math.inf])

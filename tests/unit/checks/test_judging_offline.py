@@ -89,7 +89,7 @@ def test_files_alone_give_pass_fail_judge_error_no_evidence_and_beyond_fidelity(
     again = {r.name: r for r in judge_run(run[0], SCENARIOS).scenarios}
     assert again["failover/clock"].verdict is Status.FAIL
     assert again["throughput/broker"].verdict is Status.PASS
-    assert again["conformance/broken"].reason.startswith("the rig's own judge failed")
+    assert again["conformance/broken"].reason.startswith("the scenario's judge function failed")
     assert again["conformance/silent"].reason.startswith("no evidence")
     assert again["conformance/product"].beyond_fidelity
 

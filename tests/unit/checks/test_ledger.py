@@ -180,14 +180,14 @@ def _with_fault(phase: str, outcome: Outcome) -> list[Observation]:
     [
         ([], "ever acknowledged"),
         (_with_fault("inject", Outcome.FAILED), "no observed effect"),
-        (_with_fault("heal", Outcome.FAILED), "did not come back"),
+        (_with_fault("heal", Outcome.FAILED), "did not recover"),
         (without(failover(), "fault"), "no fault"),
         (without(failover(), "drain"), "not fully drained"),
         (without(failover(), "load"), "did not finish cleanly"),
         (without(failover(), "leader"), "was killed, but the observed leader was none"),
         (without(failover(), "queue"), "not seen with all members online"),
-        (without(failover(), "control-drain"), "can detect loss"),
-        ([*failover(), *(seen(21, "control-consume", id=f"c-{n}") for n in range(20))], "cannot detect loss"),
+        (without(failover(), "control-drain"), "can detect lost writes"),
+        ([*failover(), *(seen(21, "control-consume", id=f"c-{n}") for n in range(20))], "cannot detect lost writes"),
         (
             [replace(o, detail={**o.detail, "attempted": 3}) if o.op == "load" else o for o in failover()],
             "did not finish cleanly",

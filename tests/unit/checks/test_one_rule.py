@@ -242,4 +242,4 @@ def test_a_server_that_does_not_come_back_after_its_crash(detail: dict, status: 
     heal = seen(12.0, ops.FAULT, "db", Outcome.FAILED, name="kill -9", phase="heal", evidence="down", **detail)
     result = _judged("failover/mysql-commits", [_KILL[0], heal])
     assert result.verdict is status
-    assert "db did not come back" in result.reason
+    assert "db did not recover" in result.reason

@@ -69,9 +69,9 @@ def test_slack_escapes_are_decoded_exactly_once(text: str, shown: str) -> None:
 def test_summary_names_firing_and_pending_alerts() -> None:
     assert (
         summary({"A": "firing", "B": "inactive", "C": "pending"})
-        == "A is firing. C is pending. 1 of 3 alerts do not fire."
+        == "A is firing. C is pending. 1 of 3 alerts are not firing."
     )
-    assert summary({"A": "inactive"}) == "1 of 1 alerts do not fire."
+    assert summary({"A": "inactive"}) == "1 of 1 alerts are not firing."
 
 
 def _slack_text(configuration: str) -> str:

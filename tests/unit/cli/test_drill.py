@@ -45,7 +45,7 @@ def test_new_leader_during_a_partition_is_taken_from_the_logs_and_shown_once() -
         seen(9.0, "leader", leader="a"),
         seen(9.2, "leader", leader="b", term=2),
     ]
-    assert [line for o in history for _, line in state.see(o)] == ["a leads", "b leads, a led before"]
+    assert [line for o in history for _, line in state.see(o)] == ["a leads", "b leads, previous leader a"]
 
 
 def test_plain_view_shows_faults_leader_changes_and_outages() -> None:
@@ -57,8 +57,8 @@ def test_plain_view_shows_faults_leader_changes_and_outages() -> None:
     words = [line.split(" s  ", 1)[1] for line in lines]
     assert next(w for w in words if w.startswith("FAULT ON")).endswith("container exited")
     assert any(w.startswith("FAULT OFF") and f"after {HEALED_S - KILLED_S:.1f} s" in w for w in words)
-    assert f"{OTHER} leads, {LEADER} led before" in words
-    assert sum(w.startswith("NO SERVICE") for w in words) <= 1
+    assert f"{OTHER} leads, previous leader {LEADER}" in words
+    assert sum(w.startswith("UNAVAILABLE") for w in words) <= 1
     assert all(len(line) < 200 for line in lines)
 
 
@@ -68,9 +68,9 @@ def test_outage_lasts_until_the_first_successful_operation() -> None:
     state.see(seen(1.0, "publish", id="a"))
     state.see(seen(1.1, "fault", LEADER, name="kill -9", phase="inject", evidence="gone"))
     lines_shown = state.see(seen(3.0, "leader", outcome=Outcome.INDETERMINATE))
-    assert lines_shown == [(0.0, "NO SERVICE for 2.00 s")]
+    assert lines_shown == [(0.0, "UNAVAILABLE for 2.00 s")]
     assert state.gap_s == 2.0
-    assert state.see(seen(4.0, "publish", id="b")) == [(3.0, "SERVICE BACK after 3.00 s")]
+    assert state.see(seen(4.0, "publish", id="b")) == [(3.0, "RECOVERED after 3.00 s")]
     assert state.longest_gap_s == 3.0
 
 
@@ -130,7 +130,7 @@ def test_runbook_describes_fault_impact_recovery_and_commands() -> None:
         "RTO observed",
         "Confirmed and lost: 0.",
         "kubectl -n e-commerce-messaging get pods",
-        "started again by its controller",
+        "Kubernetes restarts or replaces the pod",
     ):
         assert words in text, words
     page = as_html("Runbook: x", sections)
@@ -147,7 +147,7 @@ def test_runbook_of_a_killed_cache_has_its_commands_and_nothing_about_the_broker
     (advice,) = [section for section in sections if section.title == "What to do in production"]
     assert advice.commands == ("kubectl -n shop get pods -o wide", "kubectl -n shop logs deployment/redis --previous")
     (line,) = advice.lines
-    assert "started again by its controller" in line
+    assert "Kubernetes restarts or replaces the pod" in line
 
 
 def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:

@@ -62,7 +62,7 @@ def test_judging_a_passing_run_again_exits_0_without_differences(directory: Path
     for path in (directory, directory.parent / "latest"):
         result = CliRunner().invoke(judge, [str(path)])
         assert result.exit_code == 0, result.output
-        assert "PASS  The one claim judged holds" in result.output
+        assert "PASS  The scenario passed" in result.output
         assert "differ" not in result.output
 
 
@@ -127,7 +127,7 @@ def test_edited_history_with_the_same_verdict_is_named_apart_from_the_difference
     record = judge_run(directory, {s.name: s for s in (SCENARIO, PRODUCT_SCENARIO)})
     (directory / RECORD_FILE).write_text(record.to_json(), encoding="utf-8")
     assert json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)["reworded"] == []
-    assert "other words" not in CliRunner().invoke(judge, [str(directory)]).output
+    assert "different wording" not in CliRunner().invoke(judge, [str(directory)]).output
 
     history = directory / HISTORY_FILE
     history.write_text(history.read_text(encoding="utf-8").replace("auth-", "orders-", 1), encoding="utf-8")
@@ -137,4 +137,4 @@ def test_edited_history_with_the_same_verdict_is_named_apart_from_the_difference
         {"name": "conformance/ping", "recorded": "auth-service-mysql", "now": "orders-service-mysql"}
     ]
     text = " ".join(CliRunner().invoke(judge, [str(directory)]).output.split())
-    assert "other words than recorded: conformance/ping." in text
+    assert "different wording than recorded: conformance/ping." in text

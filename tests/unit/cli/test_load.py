@@ -73,7 +73,7 @@ def test_ctrl_c_exits_with_130_and_a_partial_summary() -> None:
             process.send_signal(signal.SIGINT)
             output, errors = process.communicate(timeout=30)
     assert process.returncode == 130, errors
-    assert "cut short" in output
+    assert "interrupted: the results" in output
     assert "Traceback" not in errors
 
 

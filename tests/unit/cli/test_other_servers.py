@@ -57,8 +57,8 @@ def _error(command: tuple[str, ...], url: str) -> SimError:
 @pytest.mark.parametrize(
     ("answer", "evidence"),
     [
-        ((200, {"Content-Type": "text/html"}, b"<html>hello</html>"), "gave 200 text/html that is no JSON"),
-        ((200, {}, b""), "gave 200 without a content type that is no JSON"),
+        ((200, {"Content-Type": "text/html"}, b"<html>hello</html>"), "gave 200 text/html that is not JSON"),
+        ((200, {}, b""), "gave 200 without a content type that is not JSON"),
         ((200, _JSON, b"[]"), "Expected `object`, got `array`"),
         ((200, _JSON, b'{"data":[]}'), "missing required field `items`"),
         ((200, _JSON, b'{"items":null}'), "got `null` - at `$.items`"),

@@ -60,7 +60,7 @@ def test_run_without_policies_is_unknown(sim: Program) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("--policies", "mine", "--no-policies"), "leave one out"),
+        (("--policies", "mine", "--no-policies"), "omit one of them"),
         (("--policies", "nowhere"), "nowhere"),
         (("--policies", "empty"), "empty"),
         (("--policies", "wrong"), "spec.policyTypes"),
@@ -84,7 +84,7 @@ _SHUT = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "spec": 
     ("namespace", "labels", "why"),
     [
         ("default", {}, "shut is of namespace default; the stack's are "),
-        ("e-commerce-dev", {"app": "redis2"}, "e-commerce-dev/shut selects app=redis2, which none there has"),
+        ("e-commerce-dev", {"app": "redis2"}, "e-commerce-dev/shut selects app=redis2, which no pod there has"),
     ],
 )
 def test_policies_that_select_no_pod_are_refused(

@@ -95,7 +95,7 @@ def test_a_missing_shard_is_unknown_with_its_scenarios_named(folders: list[Path]
 def test_a_shard_that_was_killed_before_its_report_is_missing(folders: list[Path]) -> None:
     (folders[1] / RECORD_FILE).unlink()
     result = _judge(*folders)
-    assert (result.exit_code, "shard2 is left out" in result.output, _junit_errors()) == (3, True, [_NAMES[1]])
+    assert (result.exit_code, "shard2 is skipped" in result.output, _junit_errors()) == (3, True, [_NAMES[1]])
 
 
 def test_the_only_shard_that_arrived_is_no_pass_and_neither_are_all_but_the_empty_one(folders: list[Path]) -> None:

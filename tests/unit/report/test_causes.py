@@ -28,7 +28,7 @@ from sim.verdict import Fidelity, Status, Subject
 from tests.unit.samples.drill_histories import seen, topology
 from tests.unit.samples.report_sample import sample_record
 
-_DOWN, _RIG = "jaeger is not running (its container is paused)", "the rig failed: the disk is full"
+_DOWN, _RIG = "jaeger is not running (its container is paused)", "sim failed: the disk is full"
 
 
 def _result(name: str, verdict: Status, about: Subject, cause: str = "") -> ScenarioResult:
@@ -53,7 +53,7 @@ def test_page_has_the_rig_first_then_each_cause_once_then_the_tiles(record: Reco
     assert "your manifests or images: <b>0</b>" in header
     assert main.index('id="failover-leader"') < main.index('id="observability-trace-0"') < main.index('id="overview"')
     assert main.count("<article") == 2
-    assert "For the same cause, 2 claims fail, too" in main
+    assert "For the same cause, 2 scenarios fail, too" in main
 
 
 def test_a_test_of_sims_own_machinery_is_not_called_documented(record: Record) -> None:
@@ -67,7 +67,7 @@ def test_terminal_ends_with_the_causes_and_counts_the_subjects(record: Record) -
     console = Console(file=(text := io.StringIO()), width=80)
     print_record(console, record)
     printed = text.getvalue()
-    assert printed.index(f"Cause: {_RIG}; 1 claim is undecided.") < printed.index(f"Cause: {_DOWN}; 3 claims fail.")
+    assert printed.index(f"Cause: {_RIG}; 1 scenario is UNKNOWN.") < printed.index(f"Cause: {_DOWN}; 3 scenarios fail.")
     assert printed.count("[section 9]") == 2
     assert "about: sim itself]" in next(line for line in printed.splitlines() if " isolation/filter: " in line)
     assert all(count in printed for count in ("your manifests or images: 0", "stand-ins: 3", "sim itself: 1"))

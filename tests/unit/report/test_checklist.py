@@ -87,7 +87,7 @@ def test_every_documented_box_refers_to_existing_scenarios_or_audit_rules() -> N
 def test_recent_run_on_real_servers_ticks_a_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
     _write_run(tmp_path)
     state, why = _read_box(tmp_path, *one_manifest)
-    assert (state, why.partition(",")[0]) == ("shown", "3 claims passed")
+    assert (state, why.partition(",")[0]) == ("shown", "3 scenarios passed")
     assert why.endswith("about the document's settings (3)")
 
 
@@ -149,19 +149,22 @@ def test_unsuitable_run_ticks_no_box(tmp_path: Path, one_manifest: tuple[str, st
 
 def test_box_without_any_run_stays_open(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
     state, why = _read_box(tmp_path / "none", *one_manifest)
-    assert (state, why.partition(":")[0]) == ("open", "0 of 3 claims shown")
+    assert (state, why.partition(":")[0]) == ("open", "0 of 3 scenarios passed")
 
 
 def test_manifests_tick_or_fail_a_box(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
     """Without ``--manifests``, sim's own rendering is judged, which ticks nothing."""
-    budgets = "Autoscalers and disruption budgets are configured"
+    budgets = "HPAs and PodDisruptionBudgets are configured"
     state, why = _read_box(tmp_path, text=budgets)
     assert state == "open"
-    assert why.startswith("only sim's own rendering was judged")
+    assert why.startswith("only sim's own rendering was checked")
     assert why.endswith("--manifests DIR")
     quota = tmp_path / "quota.yaml"
     quota.write_text("apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a}\nspec: {hard: {pods: 9}}\n")
-    assert _read_box(tmp_path, "--manifests", str(quota), text="Namespaces have quotas") == ("shown", "1 ResourceQuota")
+    assert _read_box(tmp_path, "--manifests", str(quota), text="Namespaces have ResourceQuotas") == (
+        "shown",
+        "1 ResourceQuota",
+    )
     state, why = _read_box(tmp_path, *one_manifest, text=budgets)
     assert (state, why) == ("broken", "the manifests have no HorizontalPodAutoscaler, no PodDisruptionBudget")
 

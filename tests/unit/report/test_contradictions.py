@@ -39,7 +39,7 @@ def test_known_contradiction_fails_only_a_strict_run(
     record = _record(strict=strict, only_known=only_known)
     assert record.verdict is status
     assert (count(record).failed, count(record).known) == (failed, 1 - failed)
-    assert "is a known contradiction in the document" in sentence(record) or not only_known
+    assert "hit a known contradiction in the document" in sentence(record) or not only_known
     assert ("limits/mysql-stock" in sentence(record)) is strict
 
 

@@ -126,7 +126,7 @@ def test_page_begins_with_the_verdict_and_lists_failures_before_passes(page: str
     text = Page(page).text
     order = [
         text.index("FAIL", text.index("staging")),
-        text.index("2 of 18 claims do not hold"),
+        text.index("2 of 18 scenarios failed"),
         text.index("Exit 1: the platform failed"),
         text.index("15 passed"),
         text.index("Nobody reads the support attachments"),
@@ -148,7 +148,7 @@ def test_page_has_all_claims_servers_contradictions_charts_and_the_log_link(page
         assert " ".join(row.what.split()) in parsed.text
     labels = [str(a.get("aria-label")) for tag, a in parsed.elements if tag in {"svg", "table"} and "aria-label" in a]
     for expected in (
-        "questions answered as documented",
+        "checks answered as documented",
         "Operations over time",
         "Latency by percentile",
         "servers ready",
@@ -225,7 +225,7 @@ def _page_text(record: Record, *results: ScenarioResult, verdict: Status) -> str
 def test_passing_run_shows_exit_0_and_no_failures(record: Record) -> None:
     results = tuple(r for r in record.scenarios if r.verdict is Status.PASS)
     text = _page_text(record, *results, verdict=Status.PASS)
-    assert f"All {len(results)} claims judged hold on the servers that ran." in text
+    assert f"All {len(results)} evaluated scenarios passed on the servers that ran." in text
     assert "Exit 0" in text
     assert "What failed" not in text
 
@@ -250,5 +250,5 @@ def test_strict_run_lists_unprovable_claims_as_undecided(record: Record) -> None
     run = replace(record, scenarios=beyond, verdict=Status.UNKNOWN, strict=True)
     text = Page(render_html(run, None, (), {}, {})).text
     assert "Not provable on these images" not in text
-    assert "What is undecided" in text
-    assert "1 of 1 claim is undecided" in text
+    assert "What is UNKNOWN" in text
+    assert "1 of 1 scenario is UNKNOWN" in text

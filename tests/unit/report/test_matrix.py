@@ -147,9 +147,9 @@ def test_keyboard_focus_skips_pairs_that_are_refused_as_documented() -> None:
         access_results([*table, _attempt("a", "s", "x", "", "0"), _attempt("b", "s", "x", "", "403")])
     )
     assert [b.get("aria-label") for b in _parsed(drawn).iter("button")] == [
-        "a: 1 of 1 questions answered as documented.",
+        "a: 1 of 1 checks answered as documented.",
         "a, s: allowed, as documented",
-        "b: 1 of 1 questions answered as documented.",
+        "b: 1 of 1 checks answered as documented.",
     ]
     assert len([t for t in _parsed(drawn).iter("span") if t.get("role") == "tooltip"]) == 4
 

@@ -181,7 +181,7 @@ def test_scenario_of_a_killed_worker_is_unknown_and_the_other_worker_goes_on(wor
     assert [worker_run.result(f"pings/{n}").verdict for n in range(6)] == [Status.PASS] * 6
     record = read_record(worker_run.directory / RECORD_FILE)
     assert {s.state for s in record.servers if s.stack == died.stack} == {"lost"}
-    assert any("takes no more scenarios" in line for line in worker_run.messages)
+    assert any("runs no more scenarios" in line for line in worker_run.messages)
 
 
 def test_remaining_scenarios_are_unknown_after_every_worker_was_killed(worker_run: WorkerRun) -> None:
@@ -199,8 +199,8 @@ def test_stack_whose_server_is_down_gets_no_more_scenarios(worker_run: WorkerRun
     assert (wrecked.verdict, stumbled.verdict) == (Status.UNKNOWN, Status.UNKNOWN)
     assert wrecked.stack != stumbled.stack
     assert {worker_run.result(f"pings/{n}").stack for n in range(6)} == {stumbled.stack}
-    assert [line for line in worker_run.messages if "takes no more scenarios" in line] == [
-        f"stack {wrecked.stack[-1]} takes no more scenarios: servers of it did not come back"
+    assert [line for line in worker_run.messages if "runs no more scenarios" in line] == [
+        f"stack {wrecked.stack[-1]} runs no more scenarios: some of its servers did not recover"
     ]
 
 

@@ -47,7 +47,7 @@ def _drains() -> Case:
         },
         [change({"control": availability.NO_BUDGET}, fewest_ready=2)],
         {
-            "not the budget stopped it": change(at_once, refusals=0),
+            "not the PDB that blocked it": change(at_once, refusals=0),
             "no pod was evicted": change(at_once, fewest_ready=3),
             "no drain was seen": change(in_turn, UNSURE),
         },
@@ -141,7 +141,7 @@ def _shopping(name: str, control: str, **done: Any) -> Case:
         ],
         {
             "no such order: 1": change({"op": ops.ORDERS}, items=lost),
-            "did not sell": change(phase, sells_after=False),
+            "no checkout succeeded": change(phase, sells_after=False),
             "0 ready": change(phase, gap="0 ready"),
             "1 of 3 checkouts failed (502)": change({"target": "at 13"}, UNSURE, status=502),
         },

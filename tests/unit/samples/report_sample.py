@@ -63,7 +63,7 @@ def sample_topology() -> Topology:
 
 
 def sample_record(topology: Topology) -> Record:
-    """A run in which two claims fail, one is unknown and one is beyond what a stand-in can show."""
+    """A run in which two scenarios fail, one is unknown and one is beyond what a stand-in can show."""
     servers = _servers(topology)
     results = (
         *(_passing(f"conformance/{name}", section, claim, kind) for name, section, claim, kind in _CONFORMANCE),

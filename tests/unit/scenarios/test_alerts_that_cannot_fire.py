@@ -123,6 +123,6 @@ def test_alert_that_no_scenario_triggers_is_reported() -> None:
     found = coverage(topology, [SCENARIOS[name] for name in _ALERTS[1:]])
     assert found is not None
     assert [one.name for one in found.left_out()] == ["HighMemoryUsage", "Mine"]
-    assert "by nobody: HighMemoryUsage, Mine" in str(found)
+    assert "by no scenario: HighMemoryUsage, Mine" in str(found)
     assert not all(required.is_met(topology) for required in SCENARIOS["alerts/at-once"].requires)
     assert all(required.is_met(packaged()) for required in SCENARIOS["alerts/at-once"].requires)

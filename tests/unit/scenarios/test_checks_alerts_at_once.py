@@ -84,13 +84,13 @@ def _history_without_fault(**changes: Any) -> list[Observation]:
         (
             _history_without_fault(active=[["CrashLoop", "firing"]]),
             Status.FAIL,
-            "CrashLoop is firing though nothing was broken",
+            "CrashLoop is firing though no fault was injected",
         ),
         (_history_without_fault(active=[["CrashLoop", "firing"]], disturbed=True), Status.PASS, "6 of 7"),
         (
             _history_without_fault(active=[[name, "firing"] for name in _RULES], disturbed=True),
             Status.UNKNOWN,
-            "no alert was seen",
+            "no alert was observed",
         ),
         (_history_without_fault(active=[["CrashLoop", "pending"]]), Status.UNKNOWN, "CrashLoop is pending"),
         (_history_without_fault(evaluated=_RULES[1:]), Status.UNKNOWN, f"did not evaluate {_RULES[0]}"),

@@ -86,7 +86,7 @@ def test_good_evidence_passes_and_none_is_unknown(
     [
         (judge_issued, [_shown(1.0, KNOWN, "A", host="shop.example.com"), _ISSUED[1]], "is for shop.example.com"),
         (judge_issued, [_refused(1.0, KNOWN, "unrecognized name"), _ISSUED[1]], "unrecognized name"),
-        (judge_renewed, [*_RENEWED[:2], _load(180.0, DURING)], "not renewed: 91 s before its end"),
+        (judge_renewed, [*_RENEWED[:2], _load(180.0, DURING)], "not renewed: 91 s before it expires"),
         (judge_renewed, [*_RENEWED[:2], _refused(181.0, DURING), _load(182.0, DURING)], _EXPIRED),
         (judge_renewed, [*_RENEWED[:3], _load(51.1, DURING, failed=1)], "1 of 900 requests failed, the first: timed"),
         (judge_authority_away, [*_AWAY[:6], _load(200.0, AFTER)], "not renewed: 72 s"),

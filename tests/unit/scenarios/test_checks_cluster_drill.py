@@ -84,7 +84,7 @@ def test_writes_during_the_fault_are_held_against_the_promise(
         (_changed(ops.SURVIVORS_INVENTORY, Outcome.INDETERMINATE), Status.FAIL, "cannot be read"),
         (_changed(ops.INVENTORY, whole=[]), Status.FAIL, "acknowledged entries lost"),
         (_changed(ops.CLUSTER_COMPLETE, Outcome.FAILED), Status.FAIL, "still lacks a node"),
-        (_changed(ops.CONTROL_INVENTORY, whole=["control-1"]), Status.UNKNOWN, "cannot detect loss"),
+        (_changed(ops.CONTROL_INVENTORY, whole=["control-1"]), Status.UNKNOWN, "cannot detect lost writes"),
         ([], Status.UNKNOWN, "not seen complete"),
     ],
 )

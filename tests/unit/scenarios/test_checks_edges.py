@@ -163,7 +163,7 @@ def test_pod_without_its_required_policies_fails() -> None:
     """Scenarios that probe no edge of that pod are not affected."""
     verdict = _verdict([_found(_REDIS), *_history()[1:]])
     assert verdict.status is Status.FAIL
-    assert f"{_REDIS}: policies select it, but none is in force" in verdict.reason
+    assert f"{_REDIS}: policies select it, but none is enforced" in verdict.reason
     elsewhere = _verdict([_found("e-commerce-dev/sav-service-mysql"), *_history()[1:]])
     assert elsewhere.status is Status.PASS, "the claim speaks of no edge of that pod"
 

@@ -45,8 +45,8 @@ def test_empty_history_is_unknown() -> None:
     [
         ({"slow": 40}, "99th percentile is above 1000 ms"),
         ({"latency_s": 1.2}, "99th percentile is above 1000 ms"),
-        ({"errors": 40}, "surely more than 1 %"),
-        ({"errors": 799}, "surely more than 1 %"),
+        ({"errors": 40}, "significantly more than 1 %"),
+        ({"errors": 799}, "significantly more than 1 %"),
     ],
 )
 def test_latency_or_errors_certainly_above_the_limit_fail(measured: dict[str, float], reason: str) -> None:

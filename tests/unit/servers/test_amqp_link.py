@@ -64,6 +64,6 @@ def test_a_machine_without_a_free_socket_raises_unreachable(monkeypatch: pytest.
         raise OSError("Too many open files")
 
     monkeypatch.setattr("sim.servers.rabbitmq.amqp.IOLoop", no_socket)
-    with pytest.raises(Unreachable, match="gave no socket for node") as raised:
+    with pytest.raises(Unreachable, match="No socket could be opened for node") as raised:
         dial("node", Endpoint("127.0.0.1", 9), AmqpLogin("user", "password", "shop"), 0.1)
     assert raised.value.evidence == "Too many open files"

@@ -27,7 +27,7 @@ def test_rows_go_to_their_table_and_never_into_a_routine() -> None:
     definitions = b"USE `a`;\nDELIMITER ;;\n" + _MARK + b"DELIMITER ;\nUSE `b`;\n" + _MARK + b"end\n"
     dump = b"".join(with_rows(definitions, [("b", "t`1")], lambda name: [f"rows of {name[0]}\n".encode()]))
     assert dump.endswith(b"rows of b\nend\n")
-    with pytest.raises(RigError, match="left out the table a"):
+    with pytest.raises(RigError, match="omitted the table a"):
         list(with_rows(definitions, [("a", "t`1")], lambda _: []))
 
 

@@ -250,7 +250,7 @@ def test_reset_with_unrecorded_settings_is_unknown_and_not_fresh(capsys: pytest.
     output = capsys.readouterr().out
     assert "unknown" in output
     assert "redis" in output
-    assert "is as it was" not in output
+    assert "is reset to its initial state" not in output
     assert (_document("dev", done)["fresh"], _document("dev", done)["unknown"]) == (None, ["redis"])
     assert _document("dev", replace(done, unknown=()))["fresh"] is True
 
@@ -264,7 +264,7 @@ def test_reset_prints_what_it_restored_and_what_it_could_not(capsys: pytest.Capt
     assert "✗ Settings   2 changed, 1 restored" in lines
     assert "  redis user orders" in lines
     assert "  redis: directive port" in lines
-    assert "stack dev is not fresh. Again: sim reset --stack dev" in lines
+    assert "stack dev was not fully reset. Retry: sim reset --stack dev" in lines
 
 
 def test_rabbitmq_thresholds_are_read_as_shares_of_memory() -> None:

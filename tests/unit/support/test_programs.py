@@ -59,7 +59,7 @@ def test_the_users_own_program_comes_first(tmp_path: Path) -> None:
 
 def test_package_with_another_checksum_is_refused_and_not_kept(package: Path, tmp_path: Path) -> None:
     package.write_bytes(package.read_bytes() + b"\0")
-    with pytest.raises(RigError, match="not the locked file"):
+    with pytest.raises(RigError, match="its locked checksum"):
         program_path("helm")
     assert not [path for path in (tmp_path / "cache").rglob("*") if path.is_file()]
 

@@ -88,7 +88,7 @@ def test_commands_use_the_projects_topology(sim: Program, monkeypatch: pytest.Mo
     [
         ('services = ["ordrs"]', "did you mean orders"),
         ('services = ["redis"]\nports = {gateway = 8080}', "No server is called 'gateway'"),
-        ('stack = "My Shop"', "cannot name a stack"),
+        ('stack = "My Shop"', "not a valid stack name"),
     ],
 )
 def test_a_bare_up_takes_the_settings(sim: Program, text: str, said: str) -> None:  # noqa: F811

@@ -64,7 +64,7 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
                 return
             after["spec"] = {**mapping(before.get("spec")), **after["spec"]}
         if not session.store(before):
-            session.leave_unchecked(known, "it refuses the old version")
+            session.leave_unchecked(known, "it rejects the old version")
             return
         if known.kind == "PersistentVolumeClaim":
             _bind(session, before, after)

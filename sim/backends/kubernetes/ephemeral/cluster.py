@@ -51,7 +51,7 @@ class EphemeralCluster(SharedCluster):
 def namespace_exists(context: str, name: str) -> BadInput:
     return BadInput(
         f"The namespace {name} exists in the context {context}, and sim deploys only into those that it creates.",
-        next_step="--namespace NEW for objects that name none; else an overlay with another namespace",
+        next_step="--namespace NEW for objects without a namespace; else an overlay with another namespace",
     )
 
 

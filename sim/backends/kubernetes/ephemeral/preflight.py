@@ -83,7 +83,7 @@ def _unusable(found: Object | None, name: str, unbound: Collection[str]) -> str:
     if found is None:
         return f"it has no StorageClass {name}" if name else "it has no default StorageClass"
     if found["provisioner"] == "kubernetes.io/no-provisioner" or name_of(found) in unbound:
-        return f"with the StorageClass {name_of(found)} they would take volumes that are there already"
+        return f"with the StorageClass {name_of(found)} they would bind existing PersistentVolumes"
     if found.get("reclaimPolicy", "Delete") != "Delete":
         return f"the StorageClass {name_of(found)} retains volumes, which sim would leave behind"
     return ""

@@ -46,7 +46,7 @@ def remove_dead_runs(api: KubernetesApi, say: Callable[[str], None]) -> None:
 
 
 def _is_alive(api: KubernetesApi, home: str, say: Callable[[str], None]) -> bool:
-    say(f"looking whether the run {home} is still alive")
+    say(f"checking whether the run {home} is still alive")
     return lease.is_renewed(api, home, api.get(LEASES, home, lease.NAME))
 
 
@@ -61,7 +61,7 @@ def remove(reading: KubernetesApi, home: Object) -> None:
         return [name for name in map(name_of, owned) if not _is_emptied(api, name)]
 
     if poll(with_pods, clock, deadline_s=_REMOVED_S, satisfied=lambda found: not found, poll_s=1.0):
-        raise _not_removed(api, uids, "Their pods do not end.")
+        raise _not_removed(api, uids, "Their pods are stuck in Terminating.")
     for name in reversed(uids):
         gate.created(NAMESPACES.path("", name))
         try:

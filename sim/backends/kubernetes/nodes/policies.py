@@ -32,7 +32,7 @@ def wait_until_in_force(client: docker.DockerClient, running: RunningCluster) ->
     try:
         wait_until(
             lambda: ", ".join(node for node, rules in _rules(client, running).items() if name not in rules) or None,
-            "Every node has the present network policies",
+            "Every node enforces the current NetworkPolicies",
             SystemClock(),
             deadline_s=_DEADLINE_S,
             poll_s=0.3,

@@ -30,7 +30,7 @@ def serve_pulls(context: AgentContext, events: Events) -> None:
         try:
             found = images.find(reference)
         except SimError as error:
-            tell(reference, "Warning", "ImageMissing", f"cannot be had: {error.what} {error.evidence}")
+            tell(reference, "Warning", "ImageMissing", f"is not available: {error.what} {error.evidence}")
             raise
         if found is None:
             advice = f"docker pull or docker build it, or use the image {STAND_IN}"

@@ -65,7 +65,5 @@ def _stand_in_unready(api: KubernetesApi) -> str | None:
     except Refused as error:
         return error.evidence if "sim-stand-in" in error.evidence else None  # else it is a policy of the user's
     return (
-        None
-        if "command" in admitted["spec"]["containers"][0]
-        else f"the admission policy of {STAND_IN} is not in force"
+        None if "command" in admitted["spec"]["containers"][0] else f"the admission policy of {STAND_IN} is not active"
     )

@@ -53,7 +53,7 @@ class PodDisks:
             raise RigError("It had no ready pod.")
         mounted = [each for pod in self._pods for each in self._mounted(pod)]
         if {uid_of(each.pod) for each in mounted} != set(map(uid_of, self._pods)):
-            raise NoDiskError("its data is on no volume of the cluster's default class")
+            raise NoDiskError("its data is not on a PVC of the default StorageClass")
         if len({each.volume for each in mounted}) < len(mounted):
             raise NoDiskError("its pods share a PVC")
         at_once(self._create, mounted)

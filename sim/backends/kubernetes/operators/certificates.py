@@ -34,9 +34,7 @@ def certificates_controller(context: AgentContext) -> Controller:
         values = secret_values(present) if is_issued_for(present, names) else issue(names, _authority(context.api))
         wanted = secret(key[1], values, kind=_TYPE)
         wanted["metadata"]["annotations"] = {_NAMES: ",".join(names)}
-        return Outcome(
-            [wanted], ready=True, message=f"Signed by the cluster's own authority, {AUTHORITY} in the Secret"
-        )
+        return Outcome([wanted], ready=True, message=f"Signed by the cluster's own CA, {AUTHORITY} in the Secret")
 
     stores = [context.cache.store(CERTIFICATES), secrets]
     return Controller("certificates", lambda: reconciler.reconcile(CERTIFICATES, outcome_of), stores, gather_s=0.2)

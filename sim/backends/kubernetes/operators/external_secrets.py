@@ -108,7 +108,7 @@ def _rendered(name: str, template: str, values: Mapping[str, str]) -> str:
         if action["key"] is None:
             raise BadInput(f"The template of {name} has an action other than {{{{ .KEY }}}} and a raw string.")
         if action["key"] not in values:
-            raise BadInput(f"The template of {name} names {action['key']}, which is no secretKey of spec.data.")
+            raise BadInput(f"The template of {name} names {action['key']}, which is not a secretKey of spec.data.")
         return values[action["key"]]
 
     return _ACTION.sub(value_of, template)

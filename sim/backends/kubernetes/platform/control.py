@@ -110,7 +110,7 @@ class ClusterControl(PodView, PodEngine):
         if self._has_ended(server, min(grace_s, LONGEST_WAIT_S)):
             return
         if grace_s > LONGEST_WAIT_S:
-            raise RigError(f"{server} has not ended {LONGEST_WAIT_S:g} s after its stop signal.")
+            raise RigError(f"{server} has not exited {LONGEST_WAIT_S:g} s after its stop signal.")
         self.kill(server)
 
     def _has_ended(self, server: str, deadline_s: float) -> bool:
@@ -156,7 +156,7 @@ class ClusterControl(PodView, PodEngine):
     def _by_controllers(self, *_arguments: Any, **_options: Any) -> NoReturn:
         raise RigError(
             "On a cluster, pods are added, replaced and removed by its controllers.",
-            next_step="change the Deployment through context.cluster, or leave out --on kubernetes",
+            next_step="change the Deployment through context.cluster, or omit --on kubernetes",
         )
 
     reserve_pods = release_pods = add = renew = remove = replace = retag_image = _by_controllers

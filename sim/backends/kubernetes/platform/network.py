@@ -55,7 +55,7 @@ class _ThroughApi(PolicyEnforcer):
 
     def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
         if established is not Established.SURVIVES or cluster.pods != self.cluster.pods:
-            raise RigError("On a cluster only the policies can be changed.", next_step="leave out --on kubernetes")
+            raise RigError("On a cluster only the policies can be changed.", next_step="omit --on kubernetes")
         now = {(policy.namespace, policy.name): policy for policy in self.cluster.policies}
         wanted = {(policy.namespace, policy.name): policy for policy in cluster.policies}
         for key in (*wanted, *(now.keys() - wanted.keys())):

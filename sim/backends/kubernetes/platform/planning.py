@@ -37,7 +37,7 @@ def check_options(options: StackOptions) -> None:
     for option in (option for option, used in given.items() if used):
         raise BadInput(
             f"{option} does not work on Kubernetes: the rendered overlay is applied as it is.",
-            next_step=f"leave out {option}; or sim cluster up, then kubectl apply -k of a tree that you have edited",
+            next_step=f"omit {option}; or sim cluster up, then kubectl apply -k of a tree that you have edited",
         )
 
 
@@ -47,11 +47,11 @@ def checked_plan(document: TopologyFile, options: StackOptions) -> Plan:
     if clusters := document.topology.environments[planned.environment].clusters:
         raise BadInput(
             f"The environment {planned.environment} uses {', '.join(clusters)}, for which no manifests are rendered.",
-            next_step="another --env, or leave out --on kubernetes",
+            next_step="another --env, or omit --on kubernetes",
         )
     for server in planned.servers:
         if server.kind not in KINDS_ON_A_CLUSTER and {server.name, server.app, server.kind} & set(options.only):
-            raise BadInput(f"The rendered overlay has no {server.app}.", next_step="leave out --on kubernetes")
+            raise BadInput(f"The rendered overlay has no {server.app}.", next_step="omit --on kubernetes")
     return _on_a_cluster(planned)
 
 

@@ -78,7 +78,7 @@ def saved_platform(running: RunningCluster) -> SavedPlatform:
     found = load_platform(running.cluster)
     if found is None or not found.state.ready:
         raise BadInput(
-            f"sim has not raised the platform on cluster {running.cluster.id}.",
+            f"sim has not deployed the platform on cluster {running.cluster.id}.",
             next_step=f"sim up --on kubernetes --stack {running.cluster.id}; or sim cluster status",
         )
     return found
@@ -112,7 +112,7 @@ def _apply(running: RunningCluster, manifests: Manifests, objects: Sequence[Obje
             refusals.append((wanted, error.evidence))
     if refusals:
         raise BadInput(
-            f"The API server refused {len(refusals)} of the overlay's {len(objects)} objects.",
+            f"The API server rejected {len(refusals)} of the overlay's {len(objects)} objects.",
             evidence="\n".join(manifests.refusal(*refusal) for refusal in refusals[:_SHOWN_REFUSALS]),
             next_step="sim render kustomize DIR writes these files; they follow from the topology",
         )

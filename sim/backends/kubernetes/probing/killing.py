@@ -30,7 +30,7 @@ def kill(api: KubernetesApi, pod: Object, container: str, image: str) -> float:
             try:
                 found = json.loads(session.receive())
                 if not found["shares"]:
-                    raise RigError("This cluster's runtime shows no container the processes of another.")
+                    raise RigError("This cluster's runtime does not let a container see another's processes.")
                 if found["owner"] == owner:
                     began_s = time.monotonic()
                     session.send(b"\n")

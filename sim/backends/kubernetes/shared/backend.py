@@ -71,7 +71,7 @@ class NamedContext(Backend):
         plan = self.documented(file)
         remit = self.remit(str(name), plan)
         for namespace, why in remit.consent.refused.items():
-            say(f"left out: the namespace {namespace}, because {why}")
+            say(f"skipped: the namespace {namespace}, because {why}")
         return FoundStack(str(name), file, as_it_runs(plan, remit.consent))
 
     @contextmanager

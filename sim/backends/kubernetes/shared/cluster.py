@@ -70,7 +70,7 @@ class SharedCluster:
         return None
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:  # noqa: ARG002 - never
-        raise RigError("sim changes no pod's network in a cluster of yours.")
+        raise RigError("sim does not change a pod's network in your cluster.")
 
     def remember(self, undo: Undo) -> None:
         self.require_leave()
@@ -92,7 +92,7 @@ class SharedCluster:
         return self.gate.cleaning_up()
 
     def freeze(self, pod: Object, status: Object, *, frozen: bool) -> None:  # noqa: ARG002 - never
-        raise RigError("sim stops no process in a cluster of yours.")
+        raise RigError("sim does not stop processes in your cluster.")
 
     def host(self) -> HostLoad | None:
         return None

@@ -61,7 +61,7 @@ def ask_consent(
         missing = lacking_rights(api, name, (Activity.OBSERVE, *activities))
         found = None if Activity.OBSERVE in missing else api.get(NAMESPACES, "", name)
         if name.startswith(_SYSTEM):
-            refused[name] = "it is one of Kubernetes' own"
+            refused[name] = "it is a Kubernetes system namespace"
         elif Activity.OBSERVE in missing:
             refused[name] = lacking(missing[Activity.OBSERVE])
         elif found is None or label_of(found) != ALLOWED:
@@ -72,7 +72,7 @@ def ask_consent(
     if not allowed:
         labelling = f"kubectl --context {shlex.quote(api.context.name)} label namespace NAME {LABEL}={ALLOWED}"
         raise BadInput(
-            f"sim may work in no namespace of the context {api.context.name}.",
+            f"sim is not allowed to work in any namespace of the context {api.context.name}.",
             evidence="\n".join(f"{name}: {reason}" for name, reason in refused.items()),
             next_step=f"its owner runs: {labelling}; --print-role prints the permissions that sim needs",
         )

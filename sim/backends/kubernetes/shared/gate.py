@@ -45,7 +45,7 @@ class Gate:
             stop = Stopped(f"Stopped: {self._stop_reason}.")
         elif time.monotonic() > self._ends_s:
             limit = f"{self._limits.minutes:g} minutes"
-            stop = Stopped(f"Stopped: the time limit of {limit} is over.", next_step="a higher --time-limit")
+            stop = Stopped(f"Stopped: the time limit of {limit} was reached.", next_step="a higher --time-limit")
         else:
             return
         self.reached = stop.what
@@ -98,7 +98,7 @@ class Gate:
         elif effect is Effect.CHANGES_USER_DATA or (
             target.plural == NODES.plural and target.name not in self._consent.nodes
         ):
-            raise NotAllowed(f"sim changes nothing of yours outside of the allowed namespaces: {method} {path}.")
+            raise NotAllowed(f"sim changes nothing outside the allowed namespaces: {method} {path}.")
 
     def created(self, path: str) -> None:
         """What sim has made, it may change and delete."""
@@ -109,7 +109,7 @@ class Gate:
             raise NotAllowed(f"sim may not work in the namespace {namespace}.", evidence=evidence)
         if not self.allows(effect, namespace):
             raise NotAllowed(
-                f"That would change data, accounts or settings of yours in the namespace {namespace}.",
+                f"That would change your data, accounts or settings in the namespace {namespace}.",
                 evidence=evidence,
                 next_step=f"--disposable {namespace}, if everything there may be lost",
             )

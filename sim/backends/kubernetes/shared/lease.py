@@ -63,7 +63,7 @@ class Hold:
             self._leases[namespace] = self._new_lease(namespace, self._holder)
         except Refused as error:
             if error.code == CONFLICT:
-                raise RigError(f"Another drill has just begun in the namespace {namespace}.") from error
+                raise RigError(f"Another drill has just started in the namespace {namespace}.") from error
             raise
         self.renew()
 
@@ -256,7 +256,7 @@ def _heal(api: KubernetesApi, owed: Object, consent: Consent, say: Callable[[str
 
 def _require_dead(api: KubernetesApi, lease: Object, say: Callable[[str], None]) -> None:
     namespace, holder = namespace_of(lease), lease["spec"]["holderIdentity"]
-    say(f"looking whether the drill of {holder} in {namespace} is still alive")
+    say(f"checking whether the drill of {holder} in {namespace} is still alive")
     if is_renewed(api, namespace, lease):
         raise RigError(
             f"{holder} is running a drill in the namespace {namespace}.", next_step="wait until it has ended"

@@ -15,8 +15,8 @@ def own_objects(api: KubernetesApi, remit: Remit) -> Iterator[str]:
     consent, limits = remit.consent, remit.limits
     yield f"Dry run: nothing is changed in {consent}"
     yield f"Stops after {limits.minutes:g} minutes, or when the namespace loses its label."
-    yield from (f"Left out: the namespace {name}, because {why}." for name, why in consent.refused.items())
-    yield from (f"Left out: to {activity}, because {why}." for activity, why in consent.left_out.items())
+    yield from (f"Skipped: the namespace {name}, because {why}." for name, why in consent.refused.items())
+    yield from (f"Not allowed: to {activity}, because {why}." for activity, why in consent.left_out.items())
     for name in filter(consent.disposable.__contains__, consent.namespaces):
         yield f"Disposable: data, accounts and settings in {name} may be changed or lost."
     for name in consent.namespaces:

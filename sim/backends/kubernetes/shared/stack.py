@@ -139,7 +139,7 @@ class SharedStack:
         return replace(describe_without_engine(), engine=str(self._consent))
 
     def reset(self) -> NoReturn:
-        raise RigError("A cluster of yours is not reset.")
+        raise RigError("sim does not reset your cluster.")
 
 
 @contextmanager

@@ -57,7 +57,7 @@ def test_killed_server_that_runs_but_never_gets_ready_raises_at_the_deadline() -
 
     context = make_context()
     with (
-        pytest.raises(RigError, match="did not come back"),
+        pytest.raises(RigError, match="did not recover"),
         Kill("redis", ready=ready, ready_deadline_s=10.0).inject(context),
     ):
         pass

@@ -39,7 +39,7 @@ def test_pause_that_the_engine_ignores_is_recorded_as_failed() -> None:
 
 def test_server_that_cannot_be_unpaused_raises_rig_error() -> None:
     with (
-        pytest.raises(RigError, match="did not come back"),
+        pytest.raises(RigError, match="did not recover"),
         Pause("redis").inject(make_context(StubbornControl(refuses=frozenset({"unpause"})))),
     ):
         pass

@@ -95,7 +95,7 @@ def test_latency_is_measured_from_a_server_that_policies_allow_to_connect() -> N
 def test_network_rules_that_cannot_be_removed_raise_and_stay_on_record() -> None:
     context, platform = platform_context()
     read = platform.control.filters.read
-    with pytest.raises(RigError, match="did not come back"), _FAULTS[1].inject(context):
+    with pytest.raises(RigError, match="did not recover"), _FAULTS[1].inject(context):
         platform.control.filters.read = lambda *_: None  # type: ignore[method-assign]
     platform.control.filters.read = read  # type: ignore[method-assign]
     assert platform.control.active_faults, "an unhealed fault must stay on record"

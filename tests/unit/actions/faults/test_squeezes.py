@@ -40,7 +40,7 @@ def test_memory_squeeze_limits_relative_to_usage_and_restarts_an_oom_killed_serv
         control.states["redis"] = ServerState("exited", 137, oom_killed=True, memory_limit_bytes=3)
     assert control.state("redis").state == "running"
     assert control.state("redis").memory_limit_bytes == 2**30
-    assert "killed for want of memory" in list(context.history)[-1].detail["evidence"]
+    assert "OOMKilled" in list(context.history)[-1].detail["evidence"]
 
 
 @pytest.mark.parametrize("refusal", [{"ignores": frozenset({"limit"})}, {"refuses": frozenset({"limit"})}])
@@ -50,7 +50,7 @@ def test_memory_limit_that_is_ignored_or_refused_is_recorded_as_failed(refusal: 
     context = make_context(control)
     squeeze = MemorySqueeze("redis", lambda: True, ready_deadline_s=1.0)
     if "refuses" in refusal:
-        with pytest.raises(RigError, match="did not come back"), squeeze.inject(context) as effective:
+        with pytest.raises(RigError, match="did not recover"), squeeze.inject(context) as effective:
             assert not effective
     else:
         with squeeze.inject(context) as effective:

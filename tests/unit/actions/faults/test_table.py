@@ -58,7 +58,7 @@ def test_invalid_fault_request_is_refused_with_a_hint(fault_request: FaultReques
 def test_partition_of_all_servers_from_nothing_is_refused() -> None:
     context, platform = platform_context()
     everyone = tuple(server.name for server in context.plan.servers)
-    with pytest.raises(BadInput, match="Nobody is left"):
+    with pytest.raises(BadInput, match="No pod is left"):
         make_fault(FaultRequest("partition", everyone), context.plan, context.topology, platform.processes.answers)
 
 

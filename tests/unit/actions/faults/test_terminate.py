@@ -38,7 +38,7 @@ def test_terminated_server_that_never_gets_ready_raises_at_the_deadline() -> Non
 
     context = make_context()
     with (
-        pytest.raises(RigError, match="did not come back"),
+        pytest.raises(RigError, match="did not recover"),
         Terminate("redis", ready=ready, ready_deadline_s=5.0).inject(context),
     ):
         pass

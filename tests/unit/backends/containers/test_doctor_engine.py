@@ -53,7 +53,7 @@ def test_broken_docker_config_falls_back_to_docker_then_podman_sockets(tmp_path:
     ("found_by", "reason", "step"),
     [
         ("Docker's socket", "permission denied", "group that owns the socket"),
-        ("Docker's socket", "connection refused", "has died"),
+        ("Docker's socket", "connection refused", "has stopped"),
         ("DOCKER_HOST", "connection refused", "unset DOCKER_HOST"),
         ("Docker's socket", "no such socket", "sim doctor --provision"),
     ],

@@ -59,7 +59,7 @@ def test_pod_with_a_week_of_grace_gets_its_stop_signal_and_is_never_killed() -> 
     container = _FakeContainer()
     terminate(container, rabbitmq, patience_s=5.0)  # type: ignore[arg-type]
     assert container.asked == [("kill", "SIGQUIT"), ("wait", 5.0)]
-    with pytest.raises(RigError, match="broker has not ended 5 s after") as caught:
+    with pytest.raises(RigError, match="broker has not exited 5 s after") as caught:
         terminate(_FakeContainer({"wait": ReadTimeout()}), rabbitmq, patience_s=5.0)  # type: ignore[arg-type]
     assert "604800 s" in caught.value.evidence
 

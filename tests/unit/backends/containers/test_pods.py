@@ -75,7 +75,7 @@ def test_wait_until_returns_the_seconds_until_the_condition_held() -> None:
 
 
 def test_wait_until_raises_at_the_deadline_with_the_last_evidence() -> None:
-    with pytest.raises(RigError, match=r"it is so: not so after 3 s") as caught:
+    with pytest.raises(RigError, match=r"it is so: timed out after 3 s") as caught:
         wait_until(lambda: "still not", "it is so", VirtualClock(), deadline_s=2.0, poll_s=1.0)
     assert caught.value.evidence == "still not"
 

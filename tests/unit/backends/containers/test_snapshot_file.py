@@ -80,7 +80,7 @@ def test_target_that_cannot_be_written_is_refused_before_anything_is_saved(tmp_p
 def test_truncated_snapshot_is_bad_input_that_names_the_file(tmp_path: Path, share: float) -> None:
     target = _written(tmp_path / "s.sim")
     os.truncate(target, round(target.stat().st_size * share))
-    with pytest.raises(BadInput, match=r"s\.sim is no file of sim snapshot save, or was cut short"), opened(target):
+    with pytest.raises(BadInput, match=r"s\.sim is not a file from sim snapshot save, or is truncated"), opened(target):
         pytest.fail("it was opened")
 
 

@@ -53,7 +53,7 @@ def test_each_of_several_programs_is_checked(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("name", "sha256", "reason"),
-    [("thing", "0" * 64, "not the locked file"), ("thing", None, "no checksum"), ("other", _SHA256, "no program")],
+    [("thing", "0" * 64, "its locked checksum"), ("thing", None, "no checksum"), ("other", _SHA256, "no program")],
 )
 def test_any_other_file_is_refused(tmp_path: Path, name: str, sha256: str | None, reason: str) -> None:
     with pytest.raises(ImageUnavailableError, match=reason):
@@ -67,5 +67,5 @@ def test_package_that_the_channel_lacks_is_named(tmp_path: Path) -> None:
 
 def test_package_that_is_unpacked_as_it_arrives_is_checked(package: Path, tmp_path: Path) -> None:
     conda_forge.download_unpacked(_FILE, conda_forge.sha256_of(package), tmp_path / "right")
-    with pytest.raises(RigError, match="not the locked file"):
+    with pytest.raises(RigError, match="its locked checksum"):
         conda_forge.download_unpacked(_FILE, "0" * 64, tmp_path / "wrong")

@@ -65,11 +65,11 @@ def test_nodes_are_spread_over_the_zones_in_turn() -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("up", "--zones", "a b"), "cannot name a zone"),
-        (("up", "--zones", ""), "cannot name a zone"),
+        (("up", "--zones", "a b"), "not a valid zone name"),
+        (("up", "--zones", ""), "not a valid zone name"),
         (("up", "--zones", "a,a"), "a zone twice"),
         (("up", "--zones", "a,b", "--nodes", "1"), "2 zones need as many nodes"),
-        (("up", "--stack", "../x"), "cannot name a stack"),
+        (("up", "--stack", "../x"), "not a valid stack name"),
         (("up", "--with", "argocd"), "cannot build 'argocd'"),
         (("kubeconfig",), "No cluster is up"),
         (("down", "--stack", "x"), "No cluster 'x'"),

@@ -49,13 +49,13 @@ def test_a_run_elsewhere_leaves_the_cluster_scenarios_out_and_passes(tmp_path: P
     ("command", "arguments", "words"),
     [
         (run, ("kubernetes/*", "--runtime", "fake"), "needs a Kubernetes cluster"),
-        (run, ("kubernetes/*", "--jobs", "2"), "leave out --jobs"),
-        (run, (*_ON, "--compose", "shop"), "leave out --compose"),
-        (run, (*_ON, "--no-policies"), "leave out --no-policies"),
+        (run, ("kubernetes/*", "--jobs", "2"), "omit --jobs"),
+        (run, (*_ON, "--compose", "shop"), "omit --compose"),
+        (run, (*_ON, "--no-policies"), "omit --no-policies"),
         (run, (*_ON, "recovery/*"), "not made for a cluster"),
         (run, (*_ON, "--reuse"), "No cluster is up"),
-        (up, (*_ON, "--limits", "none"), "leave out --limits"),
-        (up, (*_ON, "--with", "vault"), "leave out --with"),
+        (up, (*_ON, "--limits", "none"), "omit --limits"),
+        (up, (*_ON, "--with", "vault"), "omit --with"),
         (up, (*_ON, "--port", "gateway=8080"), "kubectl port-forward"),
         (up, (*_ON, "--only", "fail2ban"), "has no fail2ban"),
     ],
@@ -73,7 +73,7 @@ def test_bare_scenarios_stay_off_the_users_cluster() -> None:
     chosen = select(SCENARIOS, ["conformance/cache-port", "kubernetes/gitops-sync"])
     ((_, kept),), left_out = assign(chosen, places_for(Kubernetes(), _DOCUMENT, StackOptions(), running))
     assert [each.name for each in (*kept, *left_out)] == ["conformance/cache-port", "kubernetes/gitops-sync"]
-    assert "leave out --reuse" in left_out[0].reason
+    assert "omit --reuse" in left_out[0].reason
 
 
 def test_commands_for_stacks_say_what_to_use_on_a_cluster() -> None:

@@ -31,15 +31,15 @@ clusters: [{name: production, cluster: {server: "https://127.0.0.1:9"}}]
     ("arguments", "message"),
     [
         ((*_VERIFY, "--context", ""), "never uses the current one"),
-        ((*_VERIFY, "--dry-run"), "is for a cluster of yours"),
+        ((*_VERIFY, "--dry-run"), "requires --context"),
         ((*_VERIFY, "--context", "x", "--keep"), "--keep does not work with --context"),
         ((*_VERIFY, "--context", "x", "--image", "web=web:2"), "sim deploys nothing"),
         ((*_VERIFY, "--context", "x", "--only", "1"), "use no cluster of yours"),
         ((*_VERIFY, "--workers", "2"), "needs a Service"),
         (("run", "--context", "x", "--reuse"), "--reuse does not work with --context"),
-        (("run", "--disposable", "shop"), "is for a cluster of yours"),
-        ((*_VERIFY, "--disposable", "shop"), "is for a cluster of yours"),
-        (("run", "--time-limit", "5"), "is for a cluster of yours"),
+        (("run", "--disposable", "shop"), "requires --context"),
+        ((*_VERIFY, "--disposable", "shop"), "requires --context"),
+        (("run", "--time-limit", "5"), "requires --context"),
     ],
 )
 def test_options_that_make_no_sense_are_refused(arguments: tuple[str, ...], message: str) -> None:

@@ -38,7 +38,7 @@ def test_exit_code_and_text_tell_whether_the_load_is_carried(costs: str, rate: s
     result = _sim_capacity("--rps", rate, "--calibration", costs)
     assert result.exit_code == code
     assert "products-service-mysql" in result.output
-    assert ("Not carried" in result.output) == bool(code)
+    assert ("Over capacity" in result.output) == bool(code)
     assert max(map(len, result.output.splitlines())) <= 80
 
 

@@ -111,7 +111,7 @@ def test_cpu_limit_that_slows_down_a_single_request_is_reported() -> None:
     """With a tenth of a core, a request takes ten times as long."""
     platform = _with_costs("development", products=0.2)
     found = [f for f in findings(platform, platform.forecast(0.1, 0.5), 0.5) if f.kind is Kind.LIMIT]
-    assert "500 ms are promised" in found[0].text
+    assert "500 ms is the objective" in found[0].text
 
 
 def test_services_without_traffic_are_reported_as_such() -> None:
@@ -124,7 +124,7 @@ def test_memory_use_that_kills_or_scales_without_load_is_reported() -> None:
     topology = load_topology()
     full = Platform(deployments(topology, "production"), calibration(_COSTS, memory_bytes=950 * 2**20))
     texts = [f.text for f in findings(full, full.forecast(10, _BOUND_S), _BOUND_S) if f.kind is Kind.MEMORY]
-    assert any("it is killed" in text for text in texts)  # a MySQL of 512Mi
+    assert any("it is OOMKilled" in text for text in texts)  # a MySQL of 512Mi
     assert any("scales to its maximum without load" in text for text in texts)
     assert full.forecast(10, _BOUND_S).row(_GATEWAY).pods == 15
 

@@ -113,9 +113,9 @@ def test_build_is_parsed_from_images_by_service_unless_it_is_a_folder(
     ("words", "message"),
     [
         (["products-service=a", "old"], "is a build, the other is not"),
-        (["old", "new", "--repeats", "8"], "--repeats is for builds"),
-        (["old", "new", "--env", "staging"], "--env is for builds"),
-        (["old", "new", "--report", "x"], "--report is for builds"),
+        (["old", "new", "--repeats", "8"], "--repeats applies only to builds"),
+        (["old", "new", "--env", "staging"], "--env applies only to builds"),
+        (["old", "new", "--report", "x"], "--report applies only to builds"),
         (["product-service=a", "product-service=b"], "did you mean"),
         (["products-service=a", "products-service=b", "--only", "nothing"], "nothing"),
         (["products-service=a", "products-service=b", "--scenario", "throughput/nothing"], "No scenario matches"),

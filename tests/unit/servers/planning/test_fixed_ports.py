@@ -50,7 +50,7 @@ def test_malformed_or_conflicting_port_request_is_refused(given: tuple[str, ...]
         ({"gatewai": 8080}, "did you mean api-gateway"),
         ({"rabbitmq:managment": 8080}, "management"),
         ({"rabbitmq:epmd": 8080}, "amqp"),
-        ({"gateway": 8080, "api-gateway:http": 8081}, "leave one"),
+        ({"gateway": 8080, "api-gateway:http": 8081}, "omit one"),
     ],
 )
 def test_unknown_server_or_port_is_refused_with_the_available_names(requested: dict[str, int], advice: str) -> None:

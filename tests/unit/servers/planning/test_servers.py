@@ -74,7 +74,7 @@ def test_binary_log_is_on_if_point_in_time_recovery_is_promised() -> None:
     production = plan(environment="production")
     assert all("--skip-log-bin" not in d.command for d in production.of_kind("mysql"))
     assert [d.reason for d in production.departures if "--skip-log-bin" in d.what] == [
-        "recovery to a point in time needs the binary log (C6)"
+        "point-in-time recovery needs the binary log (C6)"
     ]
     earlier = edited(backups={"binary_log": False})
     assert all("--skip-log-bin" in d.command for d in plan(earlier, "production").of_kind("mysql"))
