@@ -70,10 +70,10 @@ def backup(
     key_file: Path | None,
     as_json: bool,
 ) -> None:
-    """Back up the databases of a stack that is up, all or those of NAME…, while they are in use.
+    """Make an online backup of a running stack's databases (default: all).
 
     Backups are stored encrypted in a private bucket of the stack's object store, and expire there as the topology says.
-    Where the databases keep a binary log, any later second that the saved logs cover can be restored.
+    With binary logs enabled, you can restore to any second that the saved logs cover.
     """
     from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
     from sim.actions.backup.catalogue import read_catalogue  # noqa: PLC0415

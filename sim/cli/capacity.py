@@ -29,7 +29,7 @@ _WIDTH = 80
 
 
 @click.command()
-@click.option("--rps", type=click.FloatRange(0, _MOST_PER_S, min_open=True), metavar="N", help="Requests a second.")
+@click.option("--rps", type=click.FloatRange(0, _MOST_PER_S, min_open=True), metavar="N", help="Requests per second.")
 @click.option(
     "--users",
     type=click.FloatRange(0, _MOST_PER_S, min_open=True),
@@ -42,7 +42,7 @@ _WIDTH = 80
     default="",
     metavar="NAME",
     show_default="production, or the topology's first",
-    help="The topology's environment whose replicas, limits and HPAs to use.",
+    help="The environment in the topology; it sets replicas, limits and HPAs.",
 )
 @options.topology_option
 @click.option(

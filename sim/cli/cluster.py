@@ -118,7 +118,7 @@ def kubeconfig(*, stack: str | None) -> None:
 @click.option("--path", "print_path", is_flag=True, help="Only print where kubectl is, to put its folder in PATH.")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def kubectl(*, stack: str | None, print_path: bool, arguments: tuple[str, ...]) -> None:
-    """Run kubectl against the cluster: the one in PATH, else one that is fetched from conda-forge once."""
+    """Run kubectl against the cluster. If it is not in PATH, it is downloaded from conda-forge once."""
     from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
     from sim.support.programs import program_path  # noqa: PLC0415
 
@@ -134,7 +134,7 @@ def kubectl(*, stack: str | None, print_path: bool, arguments: tuple[str, ...]) 
 @_cluster_option
 @options.json_option
 def status(*, stack: str | None, as_json: bool) -> int:
-    """Show the state of the control plane, the agent and the nodes; exit code 3 unless all are ready."""
+    """Show the state of the control plane, the agent and the nodes. Exit 3 unless all are ready."""
     with spinner("loading"):
         from sim.backends.containers.engine import connect  # noqa: PLC0415
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
@@ -161,7 +161,7 @@ def down(*, stack: str | None) -> None:
 @click.option("--prune", is_flag=True, help="Also delete the objects that Git no longer has.")
 @_cluster_option
 def sync(*, application: str, prune: bool, stack: str | None) -> int:
-    """Sync an Application from Git now, by the stand-in for Argo CD; exit code 1 when that fails."""
+    """Sync an Application from Git, using the Argo CD stand-in. Exit 1 if the sync fails."""
     with spinner(f"syncing {application}"):
         from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415
         from sim.backends.kubernetes.gitops import asking  # noqa: PLC0415

@@ -28,21 +28,21 @@ GROUPS = {
         "reset": ("sim.cli.reset", "reset", "Reset a stack to its state after start-up, in seconds."),
         "init": ("sim.cli.init", "init", "Write a first topology from a Compose file or manifests."),
     },
-    "Look inside": {
+    "Inspect a stack": {
         "dashboard": ("sim.cli.dashboard.command", "dashboard", "Open a live web dashboard for a stack."),
         "logs": ("sim.cli.logs", "logs", "Print or follow the logs of one or more servers."),
         "shell": ("sim.cli.shell", "shell", "Open mysql, redis-cli or a shell in a server's pod."),
         "trace": ("sim.cli.trace", "trace", "Show a request's trace through all services."),
         "alerts": ("sim.cli.alerts", "alerts", "Show firing alerts and the notifications that were sent."),
     },
-    "Break and measure": {
+    "Faults and load": {
         "drill": ("sim.cli.drill", "drill", "Run one failover drill live, and write its runbook."),
         "fault": ("sim.cli.fault", "fault", "Inject faults into a running stack, and heal them."),
         "load": ("sim.cli.load", "load", "Load-test a gateway at a steady rate and summarise the results."),
         "compare": ("sim.cli.compare", "compare_runs", "Compare two builds; report changes that exceed the noise."),
         "capacity": ("sim.cli.capacity", "capacity", "Predict the pods that a load needs, and what saturates first."),
     },
-    "Keep data": {
+    "Backup and restore": {
         "backup": ("sim.cli.backup", "backup", "Back up a stack's databases, and list the backups."),
         "restore": ("sim.cli.restore", "restore", "Restore databases from a backup, or to a point in time."),
         "snapshot": ("sim.cli.snapshot", "snapshot", "Save a stack with its data to a file, or restore one."),

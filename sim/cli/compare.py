@@ -63,7 +63,9 @@ _METRIC_COLUMNS = 20
     metavar="N",
     help="For builds: how often each is run.",
 )
-@click.option("--only", multiple=True, metavar="NAME,…", help="For builds: a stack of just what these services need.")
+@click.option(
+    "--only", multiple=True, metavar="NAME,…", help="For builds: start only these services, and their dependencies."
+)
 @options.topology_option
 @options.environment_option
 @options.limits_option
@@ -109,7 +111,7 @@ def compare_runs(
     sim compare products-service= products-service=registry/products:1.3
     sim compare api-gateway=gw:1 api-gateway=gw:2 --scenario throughput/gateway
 
-    Or each is a run's folder, or a folder of runs, the repeats: sim compare old new. Alternating runs are compared
+    Or each is a run's folder, or a folder of repeated runs: sim compare old new. Alternating runs are compared
     pair by pair, too.
 
     Exit 0: nothing got worse by --must-see or more; 1: something got worse; 3: inconclusive.

@@ -54,7 +54,7 @@ def context_options(command: Command) -> Command:
             "--context",
             "context_name",
             metavar="NAME",
-            help="Work on what is deployed in this context of your kubeconfig. See 'sim docs your-cluster'.",
+            help="Test what is deployed in this kubeconfig context. See 'sim docs your-cluster'.",
         ),
     ):
         command = option(command)

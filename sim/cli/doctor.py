@@ -16,12 +16,12 @@ _COLOURS = {"ok": "green", "warning": "yellow", "problem": "red"}
 
 @click.command()
 @click.option(
-    "--provision", "install", is_flag=True, help="Install and start an engine first (Debian or Ubuntu, as root)."
+    "--provision", "install", is_flag=True, help="Install and start Docker first (Debian or Ubuntu, as root)."
 )
 @options.json_option
 @click.pass_context
 def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
-    """Check the engine, its limits and resources, and leftovers of old runs. Exit 3 when a stack could not run here."""
+    """Check the container engine, limits, resources and leftovers of old runs. Exit 3 if no stack can run."""
     from sim.backends.containers.doctor import examine  # noqa: PLC0415
     from sim.backends.containers.doctor_checks import CGROUPS, Check, Level, healthy  # noqa: PLC0415 - loaded only when needed
     from sim.backends.containers.provision import provision  # noqa: PLC0415

@@ -54,7 +54,7 @@ _HEADINGS = {
     "stack",
     metavar="STACK",
     callback=options.note_stack,
-    help="Drill a stack that is up (sim up), instead of one of its own.",
+    help="Use a running stack (sim up) instead of starting one.",
 )
 @click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")

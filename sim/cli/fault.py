@@ -29,7 +29,7 @@ def fault() -> None:
     """Inject faults into a running stack (sim up), and heal them.
 
     \b
-    sim fault list                                   all faults, the active ones
+    sim fault list      # fault types, and active faults
     sim fault inject partition redis --against auth-service
     sim fault inject latency redis --delay 200ms --jitter 50ms --for 1m
     sim fault heal --all
@@ -109,9 +109,16 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
 @click.option("--delay", callback=_duration, metavar="DURATION", help="For latency, such as 200ms.")
 @click.option("--jitter", callback=_duration, metavar="DURATION", help="For latency: the delay varies by this much.")
 @click.option("--percent", type=click.FloatRange(0.1, 100.0), metavar="P", help="For loss: packets dropped each way.")
-@click.option("--rate", callback=_rate, metavar="BYTES", help="For bandwidth: bytes a second each way, such as 100Ki.")
-@click.option("--cores", type=click.FloatRange(0.01, 64.0), metavar="N", help="For cpu: the cores that remain.")
-@click.option("--share", type=click.FloatRange(0.1, 10.0), metavar="X", help="For memory: limit ÷ current usage.")
+@click.option(
+    "--rate", callback=_rate, metavar="BYTES", help="For bandwidth: bytes per second each way, such as 100Ki."
+)
+@click.option("--cores", type=click.FloatRange(0.01, 64.0), metavar="N", help="For cpu: the new limit, in cores.")
+@click.option(
+    "--share",
+    type=click.FloatRange(0.1, 10.0),
+    metavar="X",
+    help="For memory: the new limit, as a multiple of current usage.",
+)
 @click.option(
     "--for",
     "lasting_s",
@@ -133,7 +140,7 @@ def inject(
     one_way: bool,
     **measures: float | None,
 ) -> None:
-    """Inject a fault into servers (or all pods of an application, or a zone), and print its observed effect."""
+    """Inject a fault, and print its observed effect. A TARGET is a server, an application or a zone."""
     from sim.backends.containers import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
@@ -194,7 +201,7 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 @click.option("--all", "everything", is_flag=True, help="Every active fault of the stack.")
 @options.stack_option
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
-    """Heal the active faults of the named servers, or all of them, and wait until the servers are ready."""
+    """Heal active faults, and wait until the servers are ready."""
     from sim.backends.containers import active_faults, state  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415

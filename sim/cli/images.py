@@ -32,7 +32,7 @@ def lock_option(command: Any) -> Any:
         type=click.Path(path_type=Path),
         default=LOCK_FILE,
         metavar="FILE",
-        help="An image lock of your own, in place of the project's.",
+        help="Your own image lock file, instead of sim's.",
     )(command)
 
 
@@ -49,7 +49,7 @@ def images(context: click.Context) -> None:
 @options.server_versions_option
 @options.json_option
 def list_images(*, lock_path: Path = LOCK_FILE, as_json: bool = False) -> None:
-    """Show what is present for each component, and its fidelity to the document."""
+    """Show the image of each component, and its fidelity to the document."""
     from sim.backends.images.ensure import resolve_present  # noqa: PLC0415 - drivers are imported only when needed
 
     lock = load_lock(lock_path)
@@ -100,7 +100,7 @@ def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
 def ensure(
     *, components: tuple[str, ...], lock_path: Path, offline: bool, from_source: tuple[str, ...], as_json: bool
 ) -> None:
-    """Get the images: present, documented, from a mirror, or built here; all of a stack's by default."""
+    """Pull or build the images that are missing. Default: all that a stack needs."""
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.images.store import tag_latest  # noqa: PLC0415
@@ -178,7 +178,7 @@ def export(*, file: Path, lock_path: Path) -> None:
 @images.command("import")
 @click.argument("file", type=click.Path(path_type=Path))
 def import_file(*, file: Path) -> None:
-    """Load what ``sim images export`` wrote, after checking its integrity."""
+    """Load a file from 'sim images export', after checking its integrity."""
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.images.archive import import_images  # noqa: PLC0415 - as above
 

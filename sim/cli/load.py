@@ -44,7 +44,7 @@ class _Gateway:
 @click.command()
 @options.stack_option
 @click.option("--url", metavar="URL", help="The URL of an external gateway, such as http://127.0.0.1:8100.")
-@click.option("--rate", type=float, default=_DEFAULT_RATE_PER_S, show_default=True, help="Requests a second.")
+@click.option("--rate", type=float, default=_DEFAULT_RATE_PER_S, show_default=True, help="Requests per second.")
 @click.option("--duration", default="30s", show_default=True, metavar="TIME", help="How long: 90, 90s, 5m, 1h.")
 @click.option(
     "--users", type=click.IntRange(1, 10_000), metavar="N", help="Connections; more than twice the rate have no effect."
@@ -67,7 +67,7 @@ class _Gateway:
     default="",
     help="Where remote Locust workers join (locust -f sim/load/locustfile.py --worker --master-host …).",
 )
-@click.option("--remote", type=click.IntRange(1, 256), metavar="N", help="How many of them to wait for.")
+@click.option("--remote", type=click.IntRange(1, 256), metavar="N", help="Number of remote workers to wait for.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a load test.")
 @click.option(
     "--hdr",

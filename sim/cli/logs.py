@@ -45,7 +45,7 @@ def logs(
     level: str | None,
     collected: bool,
 ) -> None:
-    """Print servers' logs: one server's as it is, several merged by time (all without a NAME).
+    """Print the logs of the named servers (default: all), merged by time.
 
     The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
     of that request took.

@@ -27,7 +27,7 @@ def topology_option(command: Command) -> Command:
         type=click.Path(path_type=Path),
         default=lambda: find_project().topology,
         metavar="FILE",
-        help="A topology of your own. Default: the project's (sim.toml), or the documented one.",
+        help="The topology file. Default: the project's (sim.toml), or the documented one.",
     )(command)
 
 
@@ -44,7 +44,7 @@ def environment_option(command: Command) -> Command:
         default="",
         metavar="NAME",
         show_default="development, or the topology's first",
-        help="The topology's environment whose namespace, replicas, limits and storage to use.",
+        help="The environment in the topology; it sets namespace, replicas, limits and storage.",
     )(command)
 
 
@@ -54,8 +54,8 @@ def limits_option(command: Command) -> Command:
         type=click.Choice(("component", "environment", "none")),
         default="component",
         show_default=True,
-        help="Memory and CPU limits: each component's documented ones (of services, the environment's memory); the"
-        " environment's on all; or none.",
+        help="Which resource limits to apply. component: each component's documented limits (services get the "
+        "environment's memory limit). environment: the environment's limits on every pod.",
     )(command)
 
 
@@ -163,7 +163,7 @@ def port_option(command: Command) -> Command:
         "ports",
         multiple=True,
         metavar="NAME[:PORTNAME]=N",
-        help="Publish a server on port N of 127.0.0.1 (gateway=8080), not on any free one; repeatable.",
+        help="Publish a server on port N of 127.0.0.1 (gateway=8080), instead of a random one; repeatable.",
     )(command)
 
 

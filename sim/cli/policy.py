@@ -37,7 +37,7 @@ def policy() -> None:
 @options.environment_option
 @click.option("--json", "as_json", is_flag=True, help="One JSON document: every edge, and the rule that decides it.")
 def table(*, directory: Path | None, topology_path: Path | None, environment: EnvironmentName, as_json: bool) -> None:
-    """Print the expected table: who may reach whom, on which port. Without DIR, of the documented platform.
+    """Print which pod may reach which, on which port. Default: the documented platform.
 
     DIR is any folder (or file) of Kubernetes manifests: YAML of one or many documents, lists, JSON.
     Namespaces, pods, workloads and NetworkPolicies count; other kinds are ignored. Invalid ones are rejected.
@@ -64,10 +64,10 @@ def table(*, directory: Path | None, topology_path: Path | None, environment: En
 @options.stack_option
 @click.option("--json", "as_json", is_flag=True, help="One JSON document.")
 def denied(*, stack: str | None, as_json: bool) -> None:
-    """Print what the policies of a stack would have denied: source, destination, port, how often.
+    """Print the connections that a stack's policies would have denied.
 
     It needs a stack from 'sim up --audit', where policies block nothing; add '--policies DIR' to test yours.
-    It counts from the start of each pod, most frequent first.
+    It lists source, destination, port and count since each pod started, most frequent first.
     """
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415

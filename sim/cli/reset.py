@@ -43,8 +43,8 @@ def reset(context: click.Context, *, stack: str | None, as_json: bool) -> None:
     """Reset a running stack to its state after start-up; faster than sim down and sim up.
 
     Faults are healed, queues emptied, and databases, buckets, broker definitions and the cache are restored:
-    what sim seed, a scenario or you added is removed. So are silences of Alertmanager, and changes of network
-    policies, of limits, and of the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
+    what sim seed, a scenario or you added is removed. So are Alertmanager silences, and changes to NetworkPolicies, to
+    limits, and to the settings and users of MySQL, Redis and RabbitMQ; each is listed. A canary is first
     added to every part, to prove that leftovers would be detected. If a reset is interrupted, run it again.
     Exit 3 when the reset is incomplete.
     """

@@ -15,7 +15,7 @@ from sim.cli.spinner import spinner
 @click.argument("names", nargs=-1, required=True, metavar="NAME…")
 @options.stack_option
 def restart(*, names: tuple[str, ...], stack: str | None) -> None:
-    """Restart servers or services: SIGTERM, their grace period, a new start; waits until they are ready.
+    """Restart servers or services gracefully (SIGTERM, grace period), and wait until they are ready.
 
     \b
     sim restart orders                 the service's pods, one after the other

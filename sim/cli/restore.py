@@ -52,7 +52,7 @@ def restore(
     stack: str | None,
     key_file: Path | None,
 ) -> None:
-    """Replace databases by those of BACKUP, all or those of NAME…: an id in `sim backup --list`, or DIR/ID.
+    """Restore databases (default: all) from BACKUP, which is an ID from `sim backup --list`, or DIR/ID.
 
     The backup is verified first, and the current data is backed up. During the restore, services cannot use
     the databases. If the restore fails or is killed, every database is rolled back.

@@ -59,8 +59,10 @@ _WORKER = "sim.cli.worker"
 @options.server_versions_option
 @options.image_option
 @options.policies_option
-@click.option("--only", multiple=True, metavar="NAME,…", help="On a stack of just what these services or servers need.")
-@click.option("--essential", is_flag=True, help="Of the matching scenarios, only the essential ones.")
+@click.option(
+    "--only", multiple=True, metavar="NAME,…", help="Start only these services or servers, and their dependencies."
+)
+@click.option("--essential", is_flag=True, help="Run only the essential ones of the matching scenarios.")
 @click.option("--reuse", is_flag=True, help="Run on a stack that is up (sim up) instead of starting one.")
 @options.stack_option
 @click.option(
@@ -87,7 +89,7 @@ _WORKER = "sim.cli.worker"
     "--jobs",
     type=click.IntRange(min=1),
     metavar="N",
-    help="Run on N stacks at the same time; scenarios that measure the machine (sim list) come last, by themselves."
+    help="Run on N stacks in parallel; load-sensitive scenarios (see sim list) run last, alone."
     " Default: one, plus more for long waits (alerts, certificates) as far as the memory allows.",
 )
 @click.option(
@@ -95,7 +97,9 @@ _WORKER = "sim.cli.worker"
     metavar="I/N",
     help="Run only part I of N, split by the scenarios' durations, for N machines; sim judge merges their folders.",
 )
-@click.option("--serial", is_flag=True, help="One scenario at a time on a stack, also those that could run together.")
+@click.option(
+    "--serial", is_flag=True, help="Run one scenario at a time on each stack, even those that could run concurrently."
+)
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a run.")
 @click.option(
     "--runtime",

@@ -57,7 +57,12 @@ class GatewayLogin:
     metavar="N",
     help="Number of products; a higher number adds to those of the same seed.",
 )
-@click.option("--email", envvar="SIM_ADMIN_EMAIL", metavar="ADDRESS", help="The administrator. Also SIM_ADMIN_EMAIL.")
+@click.option(
+    "--email",
+    envvar="SIM_ADMIN_EMAIL",
+    metavar="ADDRESS",
+    help="The administrator's e-mail address. Also SIM_ADMIN_EMAIL.",
+)
 @click.option(
     "--password",
     envvar="SIM_ADMIN_PASSWORD",
@@ -75,7 +80,7 @@ def seed(
     password: str | None,
     as_json: bool,
 ) -> None:
-    """Fill the platform with a shop: catalogue, pictures, stock, FAQ, newsletters, sites, customers.
+    """Load sample shop data: catalogue, pictures, stock, FAQ, newsletters, sites, customers.
 
     It is idempotent: existing data is not changed, and an interrupted run is completed.
     """

@@ -35,7 +35,7 @@ def snapshot() -> None:
 @click.argument("file", type=click.Path(path_type=Path))
 @options.stack_option
 def save(*, file: Path, stack: str | None) -> None:
-    """Write a stack that is up into FILE: databases, queues with their messages, cache, objects, passwords.
+    """Save a running stack to FILE. It includes databases, queues, messages, cache, objects and passwords.
 
     The stack is paused while it is copied, and resumes afterwards.
     """
@@ -65,7 +65,7 @@ def save(*, file: Path, stack: str | None) -> None:
 @options.json_option
 @click.pass_context
 def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, ...], as_json: bool) -> None:
-    """Start a new stack with the servers, data and passwords in FILE; the saved one may still be up."""
+    """Start a new stack from the snapshot in FILE. The original stack may still be running."""
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
     from sim.backends.containers.snapshot import stack_spec  # noqa: PLC0415

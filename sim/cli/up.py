@@ -48,9 +48,11 @@ _READY_AGAIN_S = 10.0
 @click.option(
     "--audit",
     is_flag=True,
-    help="Audit mode: block nothing, and count what the policies would deny: see 'sim policy denied'.",
+    help="Audit mode: block nothing, and count what the policies would deny. See 'sim policy denied'.",
 )
-@click.option("--only", multiple=True, metavar="NAME,…", help="Just what these services or servers need.")
+@click.option(
+    "--only", multiple=True, metavar="NAME,…", help="Start only these services or servers, and their dependencies."
+)
 @click.option(
     "--with",
     "also",

@@ -381,7 +381,7 @@ def test_a_run_that_its_time_limit_cuts_short_changes_nothing(books: _Books) -> 
     code, printed = staging.verify("--only", "survives", "--time-limit", "1.25")
 
     books.assert_unchanged()
-    assert (code, "the time limit of 1.25 minutes is over" in " ".join(printed.split())) == (1, True), printed
+    assert (code, "the time limit of 1.25 minutes was reached" in " ".join(printed.split())) == (1, True), printed
     assert any(each["op"] == "write" for each in staging.history()), "it was over before a ledger was written"
 
 

@@ -211,10 +211,10 @@ def _foreign(facts: Facts) -> Check:
 def _netem(facts: Facts) -> Check:
     match facts.netem:
         case True:
-            return Check("netem", Level.OK, "the kernel delays and drops packets")
+            return Check("netem", Level.OK, "available, but not needed: faults use nftables and NFQUEUE")
         case False:
             # Not a warning: the faults have other ways to lose and delay packets, and few cloud kernels include netem.
-            return Check("netem", Level.OK, "not in this kernel: loss by nftables, delay by a proxy instead")
+            return Check("netem", Level.OK, "not in this kernel, and not needed: faults use nftables and NFQUEUE")
         case None:
             return Check("netem", Level.OK, "not checked: that needs root and tc")
 

@@ -234,10 +234,10 @@ def test_backup_content_is_returned_only_if_every_part_is_intact(place: FolderPl
     assert (content.parts, content.size_bytes) == (3, 25_000_001)
     first, second = (place.read(f"backup/server/dump/0000{n}") or b"" for n in (0, 1))
     place.write("backup/server/dump/00001", first)
-    with pytest.raises(BadInput, match="dump/00001 was altered"):
+    with pytest.raises(BadInput, match="dump/00001 was modified"):
         list(read(place, _KEY, content))
     place.write("backup/server/dump/00001", second[:-1])
-    with pytest.raises(BadInput, match="dump/00001 was altered"):
+    with pytest.raises(BadInput, match="dump/00001 was modified"):
         list(read(place, _KEY, content))
     place.remove("backup/server/dump/00001")
     with pytest.raises(BadInput, match="dump/00001 is missing"):

@@ -193,7 +193,7 @@ def test_commands_run_one_at_a_time_and_keep_their_output() -> None:
     commands = Commands("no-such-stack")
     assert commands.latest() is None
     commands.start("resett")  # an unknown command fails without a container engine
-    with pytest.raises(BadInput, match="sim resett --stack no-such-stack still runs"):
+    with pytest.raises(BadInput, match="sim resett --stack no-such-stack is still running"):
         commands.start("reset")
     commands.finish()
     done = commands.latest()

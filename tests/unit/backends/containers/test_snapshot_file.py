@@ -95,8 +95,8 @@ def test_file_that_is_no_snapshot_or_a_newer_one_is_bad_input(tmp_path: Path) ->
         with zipfile.ZipFile(path, "w") as archive:
             archive.writestr("snapshot.json", content)
     for path, message in (
-        (text, "text is no file"),
-        (other, "other is no file"),
+        (text, "text is not a file"),
+        (other, "other is not a file"),
         (newer, "sim 9.9"),
         (tmp_path / "x", "x"),
     ):
