@@ -87,7 +87,8 @@ class Details(TypedDict, total=False):
 class Rule:
     """``title`` says what is wrong when it fails, ``promise`` what holds when it passes, ``mend`` what to change.
 
-    ``reason`` says what follows from the fault.
+    ``finds`` says exactly when it fails, and ``reason`` why that matters in production: ``sim docs RULE`` prints both.
+    A rule without ``can_fail`` only measures, or says that something is not known.
     """
 
     name: str
@@ -97,6 +98,8 @@ class Rule:
     mend: str = ""
     promise: str = ""
     reason: str = ""
+    finds: str = ""
+    can_fail: bool = True
 
     def failed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
         return self._result(Status.FAIL, subject, message, evidence, {"mend": self.mend, **details})
@@ -168,7 +171,17 @@ def measured(predicted: Rule) -> Rule:
 
 def unfinished(step: Step) -> Rule:
     """The rule of the UNKNOWN with which a step ends early. What such a step does not report may still be so."""
-    return Rule(f"{step}-unfinished", step, Severity.ERROR, "The step did not finish")
+    return Rule(
+        f"{step}-unfinished",
+        step,
+        Severity.ERROR,
+        "The step did not finish",
+        finds="The step ended early: the cluster did not start, a limit or Ctrl-C stopped the run, or sim raised an "
+        "error. The result is UNKNOWN, and its message gives the reason.",
+        reason="The remaining checks of the step did not run, so the absence of findings proves nothing.",
+        mend="Run sim doctor if the engine or the cluster failed; with --context, raise --time-limit if it expired.",
+        can_fail=False,
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 # sim, such as git+https://git.example.com/platform/sim@COMMIT.
 verify-manifests:
   # A runner with the shell executor and Docker on the same machine. The service docker:dind is a remote engine,
-  # whose ports sim cannot reach on loopback.
+  # which sim does not support.
   tags: [shell]
   timeout: 45m
   variables:

@@ -54,11 +54,11 @@ def audit(
     sarif: Path | None,
     junit: Path | None,
 ) -> int:
-    """Look for what breaks clusters: objects that an API server refuses, budgets that block every drain, and the like.
+    """Find what would break a cluster, such as objects that the API server rejects or PDBs that block every drain.
 
     A PATH is a kustomization, a Helm chart, a folder of manifests or a file; several are deployed together. Without
-    PATH it is this folder if that has manifests, and else the documented platform as 'sim render kustomize' writes it.
-    Exit code 1 means that errors were found. 'sim docs audit-rules' explains each rule.
+    PATH, sim audits the current folder if it has manifests, and otherwise the documented platform.
+    Exit code 1 means that errors were found. 'sim docs RULE' explains a rule.
     """
     if paths and options.names_topology():
         raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")

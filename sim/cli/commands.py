@@ -53,7 +53,7 @@ GROUPS = {
         "cluster": ("sim.cli.cluster", "cluster", "Run a local Kubernetes cluster."),
         "render": ("sim.cli.render", "render", "Render the platform as Kustomize, Compose and more."),
         "sweep": ("sim.cli.stacks", "sweep", "Remove what killed sim processes left behind."),
-        "docs": ("sim.cli.docs", "docs", "List the manual's pages, or print one."),
+        "docs": ("sim.cli.docs", "docs", "Print a page of the manual, or explain a rule."),
     },
 }
 COMMANDS = {name: row for group in GROUPS.values() for name, row in group.items()}

@@ -27,7 +27,7 @@ from sim.report.printable import printable
 @manifest_options
 @options.json_option
 @click.option("--exit-code", is_flag=True, help="Exit with 1 when anything differs.")
-@click.option("--strict", is_flag=True, help="Exit with 1 when an update will be refused.")
+@click.option("--strict", is_flag=True, help="Exit with 1 when an update will be rejected.")
 def diff(
     *,
     old: Path,
@@ -43,8 +43,8 @@ def diff(
     """Compare two versions of Kubernetes manifests: kustomizations, Helm charts, folders or files.
 
     Shows the objects and fields that differ, as a cluster would see them, and what follows: updates that will be
-    refused, connections that network policies open or close, permissions granted or revoked, and how many pods a drain
-    may evict. Values of Secrets are not shown. No cluster of yours is asked.
+    rejected, connections that NetworkPolicies open or close, RBAC permissions granted or revoked, and how many pods a
+    drain may evict. Values of Secrets are not shown. Your cluster is not contacted.
     """
     charts = [(path / CHART_FILE).is_file() or path.name == CHART_FILE for path in (old, new)]
     before, after = (  # one side may be an export of what the chart has deployed
@@ -67,7 +67,7 @@ def _with_dry_run(
     with api_server(wanted=server) as (api, why_not):
         if api is None:
             return replace(
-                changes, notes=(*changes.notes, f"updates not checked, but for a few immutable fields: {why_not}")
+                changes, notes=(*changes.notes, f"updates not checked, except for a few immutable fields: {why_not}")
             )
         from sim.backends.kubernetes.dry_run.updates import dry_run_updates  # noqa: PLC0415 - slow to load
 

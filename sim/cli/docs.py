@@ -1,13 +1,14 @@
-"""``sim docs``: lists and prints the manual's pages, which are installed with the package."""
+"""``sim docs``: prints a page of the manual, which is installed with the package, or explains a rule."""
 
 from __future__ import annotations
 
+import difflib
 from importlib import metadata
 from pathlib import Path
 
 import click
 
-from sim.errors import RigError
+from sim.errors import BadInput, RigError
 
 _NAMED = {
     "readme": "README.md",
@@ -20,31 +21,59 @@ _NAMED = {
 }
 """The pages that are not named after their file. A wheel installs the same paths below ``share/doc/sim``."""
 
+_ALIASES = {"verify-drills": "drills", "rules": "audit-rules"}
+"""Other names of pages, such as those of pages that a release had."""
+
 _INSTALLED_README = "share/doc/sim/README.md"
+_MOST_GUESSES = 5
 
 
 @click.command()
-@click.argument("page", required=False, metavar="[PAGE]")
+@click.argument("page", required=False, metavar="[PAGE | RULE]")
 def docs(*, page: str | None) -> None:
-    """Print a page of the manual, such as the services' contract. Without PAGE: list the pages."""
+    """Print a page of the manual, or explain a rule of 'sim audit' or 'sim verify'. Without either: list the pages.
+
+    For a RULE it prints what the rule finds, why that matters, the fix, and how to accept a finding.
+    'sim docs rules' prints all rules.
+    """
     folder = manual_folder()
     known = pages(folder)
     if page is None:
         width = max(map(len, known))
         for name, path in known.items():
-            click.echo(f"{name:<{width}}  {path}")
-        click.echo(f"\nsim docs PAGE prints one. The files are in {folder}")
+            if name not in _ALIASES:
+                click.echo(f"{name:<{width}}  {path}")
+        click.echo(f"\nsim docs PAGE prints one, and sim docs RULE explains a rule. The files are in {folder}")
     elif page in known:
         click.echo((folder / known[page]).read_text(encoding="utf-8"), nl=False)
     else:
-        raise click.BadParameter(f"{page!r} is not one of {', '.join(known)}.", param_hint="'[PAGE]'")
+        click.echo(_explained(page, list(known)))
+
+
+def _explained(name: str, page_names: list[str]) -> str:
+    """``name`` may also be the key of a cause, as reports print it."""
+    from sim.checks.verify.causes.edits import EXPLAINED_BY  # noqa: PLC0415 - a page needs none of the checks
+    from sim.checks.verify.rules import rules_by_name  # noqa: PLC0415
+    from sim.report.explanation import explanation_text  # noqa: PLC0415
+
+    rules, kind = rules_by_name(), name.partition("/")[0]
+    if rule := rules.get(EXPLAINED_BY.get(kind, kind)):
+        return explanation_text(rule)
+    names, wanted = [*rules, *page_names], name[:100].lower().replace("_", "-")
+    similar = [*difflib.get_close_matches(wanted, names, cutoff=0.7), *(each for each in names if wanted in each)]
+    guesses = f" Did you mean {', '.join(list(dict.fromkeys(similar))[:_MOST_GUESSES])}?" * bool(similar and wanted)
+    raise BadInput(
+        f"There is no page or rule {name!r}.{guesses}",
+        next_step="'sim docs' lists the pages, and 'sim docs rules' the rules",
+    )
 
 
 def pages(folder: Path) -> dict[str, str]:
     """Name → path below ``folder``, of every page."""
     files = sorted((folder / "docs").glob("*.md")) + sorted((folder / "docs").glob("*/*.md"))
     by_file = {file.stem: file.relative_to(folder).as_posix() for file in files}
-    return {"readme": _NAMED["readme"], **by_file, **_NAMED}
+    found = {"readme": _NAMED["readme"], **by_file, **_NAMED}
+    return {**{alias: found[name] for alias, name in _ALIASES.items()}, **found}
 
 
 def manual_folder() -> Path:

@@ -34,7 +34,10 @@ def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything:
         for change in changes:
             click.echo(one_line(f"{change['name']}: recorded {change['recorded']}, now {change['now']}"))
         if changes:
-            click.echo("The results differ from the recorded ones: this sim judges differently, or files changed.")
+            click.echo(
+                "The results differ from the recorded ones: this version of sim evaluates differently, or "
+                "files changed."
+            )
     return EXIT_INTERRUPTED if report.interrupted else exit_code(report.status)
 
 

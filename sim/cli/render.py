@@ -189,10 +189,11 @@ def commands(*, directory: Path) -> None:
 @render.command("audit-rules")
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def audit_rules(*, directory: Path) -> None:
-    """Write audit-rules.md, the reason and the fix for each rule of 'sim audit'."""
-    from sim.manifests.audit.reference import render_audit_rules  # noqa: PLC0415 - only this command needs them
+    """Write audit-rules.md, which explains each rule of 'sim audit' and 'sim verify'."""
+    from sim.checks.verify.rules import rule_groups  # noqa: PLC0415 - only this command needs them
+    from sim.report.explanation import render_rule_reference  # noqa: PLC0415
 
-    _write(directory / "audit-rules.md", render_audit_rules(), 0o644)
+    _write(directory / "audit-rules.md", render_rule_reference(rule_groups()), 0o644)
 
 
 @render.command()

@@ -65,16 +65,16 @@ def verify_manifests(**given: Any) -> int:
     In one folder sim finds the units, such as overlays and what Argo CD or Flux deploys. Several paths are one unit.
 
     \b
-    1 accepted    the audit's rules, and a real API server's answers
+    1 accepted    the audit's rules, and a dry run on a real API server
     2 documented  the differences from the topology
-    3 starts      on a cluster of its own or --context, workloads are Ready
-    4 isolated    measured connections against policies and needs
-    5 survives    no acknowledged write is lost when pods and nodes go
-    6 fast        the servers' rates, and an HTTP load test
+    3 starts      workloads become Ready, on a local cluster or with --context
+    4 isolated    connections, measured against the NetworkPolicies
+    5 survives    drills: no acknowledged write is lost when pods fail
+    6 fast        the servers' write rates, and an HTTP load test
 
-    Without PATH: those of the project (sim.toml).
+    Without PATH, sim verifies the paths in sim.toml.
     Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
-    something got worse. See 'sim docs verify'.
+    something got worse. See 'sim docs verify'; 'sim docs RULE' explains a finding.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     _add_the_projects_settings(given)
     steps = chosen_steps(given["only"], given["skip"], has_topology=not given["no_topology"])
@@ -203,7 +203,7 @@ def _notes_on(live: LiveOptions) -> Iterator[str]:
 
 def _tracking(context: Verification, sources: Sources, earlier: Path | None) -> Tracking | None:
     if context.steps[-1].number <= Step.DOCUMENTED.number:
-        context.notes += ["--since changes nothing for steps 1 and 2: they always run whole"] * bool(earlier)
+        context.notes += ["--since changes nothing for steps 1 and 2: they always run in full"] * bool(earlier)
         return None
     from sim.run.verify.incremental.tracking import Tracking  # noqa: PLC0415 - slow to load
 

@@ -37,12 +37,12 @@ def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:
         return None
     if (stored := _stored_report(since)) is None:
         raise BadInput(
-            f"--since {since}: {'it is no report of sim verify' if since.exists() else 'it does not exist'}.",
-            next_step="name a report's folder, such as reports/verify/latest, or leave --since out for the first run",
+            f"--since {since}: {'it is not a report of sim verify' if since.exists() else 'it does not exist'}.",
+            next_step="name a report's folder, such as reports/verify/latest, or omit --since for the first run",
         )
     if against and not (len(against) == 1 and _stored_report(Path(against[0]))):
         raise BadInput(
-            "With --since, --against takes an earlier report: a revision or a path would be deployed whole.",
+            "With --since, --against takes an earlier report: a revision or a path would be deployed in full.",
             next_step=f"--against {since}",
         )
     return stored.resolve().parent

@@ -50,7 +50,7 @@ def _preview(site: Site, server: str, inventory: Inventory, namespaces: Collecti
     adapted = adapt(inventory, Supply({}, storage_class=site.storage_class))
     confine(adapted, inventory, Confinement("sim-deploy", {each: {} for each in namespaces}, site.limits.probe_image))
     yield f"Dry run: nothing is changed in context {site.context} at {server}."
-    yield f"Creates these namespaces, with all egress blocked but for DNS: {', '.join(namespaces)}."
+    yield f"Creates these namespaces, with all egress blocked except for DNS: {', '.join(namespaces)}."
     yield f"Creates sim-deploy-* for sim's pods, with the image {site.limits.probe_image}."
     yield f"Undo: they are deleted at the end, or by sim-guard {lease.DURATION_S} s after sim has died."
     yield from (f"Applies {known}" for known in sorted(adapted.objects, key=str))

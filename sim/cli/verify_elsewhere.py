@@ -13,7 +13,7 @@ def kind_commands(command: str) -> str:
     lines = (
         wrapped(f"sim's Kubernetes nodes cannot run here: {why}. For steps 3 to 6, use kind:"),
         "  kind create cluster --name sim",
-        "  kind load docker-image --name sim IMAGE    # each that no registry has",
+        "  kind load docker-image --name sim IMAGE    # each image that is in no registry",
         f"  {command} --context kind-sim --deploy",
     )
     return "\n".join(lines)

@@ -54,8 +54,11 @@ def _consents(images: list[str]) -> bool:
     with suppress(SimError):  # the steps say what is wrong with the engine
         if absent := absent_images(connect(), images):
             more = [f"and {len(absent) - _LISTED} more"] * (len(absent) > _LISTED)
-            click.echo("\n  ".join(["These images are not here:", *map(one_line, absent[:_LISTED]), *more]), err=True)
-            click.echo("sim's nodes are no sandbox. Without an image, a stand-in runs.", err=True)
+            click.echo(
+                "\n  ".join(["These images are not available locally:", *map(one_line, absent[:_LISTED]), *more]),
+                err=True,
+            )
+            click.echo("sim's nodes are not a sandbox. Without an image, a stand-in runs.", err=True)
             try:
                 return click.confirm("Pull and run them?", err=True)
             except click.Abort:

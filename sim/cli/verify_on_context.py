@@ -24,7 +24,7 @@ def remit_for(given: Mapping[str, Any], inventory: Inventory, steps: Sequence[St
     """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
     activities = activities_of(steps, live.drills)
     if not activities:
-        raise BadInput("Steps 1 and 2 use no cluster of yours.", next_step="add a later step, or leave out --context")
+        raise BadInput("Steps 1 and 2 do not use your cluster.", next_step="add a later step, or omit --context")
     if given["print_role"]:
         context_options.print_role(namespaces_of(inventory), activities)
         return None

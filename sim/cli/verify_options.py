@@ -31,19 +31,19 @@ _OPTIONS = (
         "-f", "--values", multiple=True, type=_FILE, metavar="FILE", help="Values for Helm charts; repeatable."
     ),
     click.option("--release", default="release-name", metavar="NAME", help="The name of the Helm release."),
-    click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace of objects that name none."),
+    click.option("-n", "--namespace", default="", metavar="NAME", help="The namespace for objects that have none."),
     settings_option,
     click.option(
         "--unit",
         "units",
         multiple=True,
         metavar="NAME",
-        help="Of the units in a folder, verify only this one; repeatable. The live steps run on the first.",
+        help="Verify only this unit of the folder; repeatable. The live steps run on the first.",
     ),
     click.option(
         "--pull/--no-pull",
         default=None,
-        help="Pull any image of the manifests and charts' dependencies, or nothing. Default: only official images.",
+        help="Pull all images and chart dependencies, or nothing. Default: only official images.",
     ),
     click.option("--build", is_flag=True, help="Build the images that Compose or sim.toml pairs with a Dockerfile."),
     options.topology_option,
@@ -62,13 +62,15 @@ _OPTIONS = (
     click.option(
         "--only", multiple=True, metavar="STEPS", help="Run only these steps, by name or number: 1,2 or survives."
     ),
-    click.option("--skip", multiple=True, metavar="STEPS", help="Leave these steps out."),
+    click.option("--skip", multiple=True, metavar="STEPS", help="Skip these steps."),
     click.option("--drills", multiple=True, metavar="NAMES", help="Step 5 runs only these drills: rollout,power-loss."),
     click.option(
         "--workload", "workloads", multiple=True, metavar="NAMES", help="Step 5 drills only these: web,shop/db."
     ),
     click.option(
-        "--complete", is_flag=True, help="Drill each workload, not one of each shape, and shorten no readiness delay."
+        "--complete",
+        is_flag=True,
+        help="Drill every workload, also identical ones, and keep the real readiness delays.",
     ),
     click.option(
         "--against",
@@ -80,23 +82,23 @@ _OPTIONS = (
         "--since",
         type=click.Path(path_type=Path),
         metavar="REPORT",
-        help="Steps 3 to 6 try only what changed since that report, and its clients. Other results are carried over.",
+        help="Steps 3 to 6 test only what changed since that report, and its clients. Other results are carried over.",
     ),
     click.option(
         "--accepted",
         type=_EXISTING_FILE,
         metavar="FILE",
         show_default=acceptance.FILE,
-        help="Accepted findings, with reasons.",
+        help="The file of accepted findings.",
     ),
     click.option(
         "--fix", is_flag=True, help="Write fixes.patch for git apply into the report's folder, and prove it on a copy."
     ),
-    click.option("--strict", is_flag=True, help="Warnings fail, too, and what was not checked is unknown."),
+    click.option("--strict", is_flag=True, help="Warnings fail, too, and what was not checked is UNKNOWN."),
     click.option(
         "--server/--no-server",
         default=None,
-        help="Ask a real API server in step 1. Default: if a later step runs, or its image is present.",
+        help="Validate with a real API server in step 1. Default: if a later step runs, or its image is present.",
     ),
     click.option(
         "--image", "images", multiple=True, metavar="NAME=REF", help="Run REF for this workload or image; repeatable."
@@ -184,19 +186,17 @@ def chosen_drills(given: dict[str, Any], steps: Sequence[Step]) -> tuple[str, ..
 
     known = {each.option: each for each in DRILLS}
     if Step.SURVIVES not in steps:
-        raise BadInput(
-            "--drills is for step 5, which is left out.", next_step="add it to --only, or leave --drills out"
-        )
+        raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --only, or omit --drills")
     for name in names or ("",):
         if name not in known:
             raise BadInput(f"There is no drill {name!r}{suggest(name, known)}.", next_step=", ".join(known))
         if (given["context_name"] or given["print_role"]) and not given["deploy"] and known[name].permissions is None:
             raise BadInput(
-                f"The drill {name} runs only on a cluster of sim's own: it could harm yours.",
-                next_step=f"leave out --context, or choose among {', '.join(n for n in known if known[n].permissions)}",
+                f"The drill {name} runs only on sim's own cluster: it could harm yours.",
+                next_step=f"omit --context, or choose among {', '.join(n for n in known if known[n].permissions)}",
             )
     if "upgrade" in names and not given["against"]:
-        raise BadInput("The drill upgrade needs an old side.", next_step="--against REVISION, or --against PATH")
+        raise BadInput("The drill upgrade needs an old version.", next_step="--against REVISION, or --against PATH")
     return names
 
 
@@ -205,7 +205,7 @@ def chosen_workloads(given: dict[str, Any], steps: Sequence[Step], inventory: In
     if not given["workloads"]:
         return frozenset()
     if Step.SURVIVES not in steps:
-        raise BadInput("--workload is for step 5, which is left out.", next_step="add it to --only")
+        raise BadInput("--workload is for step 5, which is skipped.", next_step="add it to --only")
     ids, chosen = [each.id for each in inventory.workloads if not each.runs_to_completion], set[ObjectId]()
     for name in options.split_names(*given["workloads"]) or ("",):
         if not (meant := [each for each in ids if name in names_of(each)]):
@@ -224,18 +224,16 @@ def refuse_contradictions(given: dict[str, Any], steps: Sequence[Step]) -> None:
         and Step.FAST not in steps
         and (Step.SURVIVES not in steps or given["locustfile"] or given["workers"])
     ):
-        raise BadInput("--url is for step 6, which is left out.", next_step="add it to --only, or leave --url out")
+        raise BadInput("--url is for step 6, which is skipped.", next_step="add it to --only, or omit --url")
     if given["no_topology"] and (options.names_topology() or given["environment"]):
-        raise BadInput("--no-topology contradicts --topology and --env.", next_step="leave one of them out")
+        raise BadInput("--no-topology contradicts --topology and --env.", next_step="omit one of them")
     _refuse_misuse_of_deploy(given, steps)
     _refuse_misuse_of_since(given)
     context_options.refuse_misuse(given["context_name"], ("keep", "reuse"))
     if given["context_name"] and not given["deploy"] and set(options.named_images(given["images"])) - {LOCUST_IMAGE}:
-        raise BadInput(
-            "--image does not work with --context: sim deploys nothing there.", next_step="leave out --image"
-        )
+        raise BadInput("--image does not work with --context: sim deploys nothing there.", next_step="omit --image")
     if given["build"] and (given["context_name"] or steps[-1].number <= Step.DOCUMENTED.number):
-        raise BadInput("--build is for steps 3 to 6 on a cluster of sim's own.", next_step="leave out --build")
+        raise BadInput("--build is for steps 3 to 6 on sim's own cluster.", next_step="omit --build")
     if given["workers"] and not given["url"]:
         raise BadInput("--workers needs a Service to send requests to.", next_step="--url http://SERVICE")
     if given["locustfile"] and not given["url"]:
@@ -253,7 +251,7 @@ def _refuse_misuse_of_deploy(given: dict[str, Any], steps: Sequence[Step]) -> No
     if given["context_name"] is None and not given["print_role"]:
         raise BadInput("--deploy needs a cluster, and sim never uses the current context.", next_step="--context NAME")
     if steps[-1].number <= Step.DOCUMENTED.number:
-        raise BadInput("Steps 1 and 2 deploy nothing.", next_step="add a later step, or leave out --deploy")
+        raise BadInput("Steps 1 and 2 deploy nothing.", next_step="add a later step, or omit --deploy")
     for name, why in (
         ("keep", "sim leaves nothing in your cluster"),
         ("reuse", "sim leaves nothing in your cluster"),
@@ -261,7 +259,7 @@ def _refuse_misuse_of_deploy(given: dict[str, Any], steps: Sequence[Step]) -> No
         ("disposable", "sim changes only the namespaces that it creates"),
     ):
         if given[name]:
-            raise BadInput(f"--{name} does not work with --deploy: {why}.", next_step=f"leave out --{name}")
+            raise BadInput(f"--{name} does not work with --deploy: {why}.", next_step=f"omit --{name}")
 
 
 def _refuse_misuse_of_since(given: dict[str, Any]) -> None:
@@ -270,4 +268,4 @@ def _refuse_misuse_of_since(given: dict[str, Any]) -> None:
         ("reuse", "--reuse", "a kept cluster has the data and Secrets of earlier runs"),
     ):
         if given["since"] and given[name]:
-            raise BadInput(f"--since does not work with {option}: {why}.", next_step="leave one of them out")
+            raise BadInput(f"--since does not work with {option}: {why}.", next_step="omit one of them")

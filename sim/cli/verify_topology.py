@@ -41,7 +41,7 @@ def compared_with(given: Mapping[str, Any], units: Sequence[Unit], steps: Sequen
     topology, first = document.topology, units[0]
     is_named = given["topology_path"] or given["environment"] or list(steps) == [Step.DOCUMENTED]
     if not (is_named or resembles(first.inventory, topology)):
-        return Compared(why_not="left out: no topology was named, and these manifests are not the documented platform")
+        return Compared(why_not="skipped: no topology was given, and these manifests are not the documented platform")
     pool, rendering = ThreadPoolExecutor(1), dict[str, Future[ManifestSet]]()
     files = cache(lambda: kustomize_files(given["topology_path"])[0])
 

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 
 from sim.manifests.audit.model import Audit
+from sim.report.explanation import docs_command
 from sim.report.findings_text import FindingsText
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.printable import one_line
@@ -22,10 +23,13 @@ _NAMED_RULES = 4
 def audit_text(audit: Audit, *, whole: bool = False, columns: int = 80) -> str:
     """With colours. Unless ``whole``, long lists are cut short."""
     text = FindingsText(columns, everything=whole)
-    for group in grouped(audit.findings):
+    groups = grouped(audit.findings)
+    for group in groups:
         text.group(group, group.word)
     text.listing("Not checked", [*map(with_place, audit.unavailable), *_not_checked(audit)])
     text.listing("Notes", audit.notes)
+    if groups:
+        text.add(f"To explain a rule: {docs_command(groups[0].rule.name)}", dim=True)
     text.add(_summary(audit))
     if text.is_shortened:
         text.add("--all prints every finding in full.", dim=True)
@@ -60,7 +64,10 @@ def _junit(audit: Audit) -> str:
     def case(rule: Rule) -> Case:
         own = [each for each in audit.findings if each.rule == rule]
         lines = [one_line(f"{each.place}: {each.subject} {_message(each)}") for each in own]
-        name, text = f"{rule.name}: {rule.title}", "\n".join(lines)
+        name, text = (
+            f"{rule.name}: {rule.title}",
+            "\n".join([*lines, *[f"Explain: {docs_command(rule.name)}"] * bool(own)]),
+        )
         if any(each.severity is Severity.ERROR for each in own):
             return Case("manifests", name, Ending.FAILURE, lines[0], text)
         if rule in audit.not_checked:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import click
 
+from sim.report.explanation import docs_command
 from sim.report.printable import one_line, printable
 from sim.report.verify.groups import Alike, Group, short_name
 from sim.report.verify.words import LABELS, SYMBOLS, some
@@ -55,6 +56,14 @@ class FindingsText:
 
     def place(self, text: str) -> None:
         self._lines.append("  " + click.style(printable(text), fg="cyan"))
+
+    def explain(self, rule: str, *, beside_place: bool = False, only_if_free: bool = False) -> None:
+        """Lines of the last screen are scarce, so it shares that of the place where it fits."""
+        command = f"({docs_command(rule)})"
+        if beside_place and len(click.unstyle(self._lines[-1])) + len(command) + 2 <= self._columns:
+            self._lines[-1] += "  " + click.style(command, dim=True)
+        elif not only_if_free:
+            self.add(f"Explain: {docs_command(rule)}", "  ", dim=True)
 
     def _most(self, items: Sequence[object], usual: int) -> int:
         most = len(items) if self._everything else usual

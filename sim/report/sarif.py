@@ -9,6 +9,7 @@ from typing import Any
 from urllib.parse import quote
 
 from sim import __version__
+from sim.report.explanation import docs_command, explanation_markdown
 from sim.report.printable import printable
 from sim.result import Result, Rule, Severity
 
@@ -40,11 +41,15 @@ def sarif_result(result: Result, text: str, otherwise_in: str = "") -> Json:
 
 
 def _described(rule: Rule) -> Json:
+    command = docs_command(rule.name)
     return {
         "id": rule.name,
         "shortDescription": {"text": rule.title},
-        **({"fullDescription": {"text": rule.reason}} if rule.reason else {}),
-        "help": {"text": rule.mend or rule.title},
+        "fullDescription": {"text": rule.finds or rule.reason or rule.title},
+        "help": {
+            "text": " ".join(filter(None, (rule.reason, rule.mend and f"Fix: {rule.mend}", f"See: {command}"))),
+            "markdown": f"{explanation_markdown(rule)}\n\nSee `{command}`.".lstrip(),
+        },
         "defaultConfiguration": {"level": _level(rule.severity)},
     }
 

@@ -183,8 +183,8 @@ def test_nothing_is_written_without_the_owners_label_or_in_a_dry_run(staging: _S
     for words in (
         f"hits Deployment staging/cache: {cache}\n",
         "cache: keys in the prefix sim_verify:",
-        "spares Deployment staging/cache: the data directory of Redis, /data, is on the emptyDir volume data",
-        f"spares Deployment staging/billing: it has the label {LABEL}=never",
+        "skips Deployment staging/cache: the data directory of Redis, /data, is on the emptyDir volume data",
+        f"skips Deployment staging/billing: it has the label {LABEL}=never",
         "to drain a node, because the account may not list nodes",
     ):
         assert words in printed
@@ -355,7 +355,7 @@ def test_a_whole_run_does_what_its_dry_run_says_and_changes_nothing(books: _Book
     injected = [each for each in history if each["detail"].get("phase") == "inject"]
     assert {(each["scenario"], each["target"]) for each in injected} == _planned(plan, "hits"), plan
     spared = {(each["detail"]["drill"], each["target"]) for each in history if each["op"] == "spared"}
-    assert spared == _planned(plan, "spares"), plan
+    assert spared == _planned(plan, "skips"), plan
     assert {key[1:] for key in found if key[0] == "FAIL"} == {
         ("bucket-open", "files", "invoices"),
         ("writes-lost", "database", "node drained"),
@@ -371,7 +371,7 @@ def test_a_whole_run_does_what_its_dry_run_says_and_changes_nothing(books: _Book
     predicted = found["FAIL", "writes-lost", "database", "node drained"]
     assert predicted["message"].startswith("Predicted")
     assert f"sim verify {staging.manifests} --no-topology --only survives" in " ".join(predicted["evidence"])
-    assert "4 of 7 workloads ran their own program; 3 of 4 stateful servers were drilled" in printed
+    assert "4 of 7 workloads ran their own application; 3 of 4 stateful servers were drilled" in printed
     assert_judged_alike(staging.folder / "reports/latest", code, _BOOKS_PASSWORD)
 
 

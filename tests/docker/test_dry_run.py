@@ -59,7 +59,7 @@ def _audit(api: KubernetesApi, folder: Path, text: str) -> Audit:
 @pytest.mark.parametrize(
     ("rule", "words", "text"),
     [
-        ("manifest-refused", "'512MB' is no quantity", workload("web", "resources: {limits: {memory: 512MB}}")),
+        ("manifest-refused", "'512MB' is not a quantity", workload("web", "resources: {limits: {memory: 512MB}}")),
         ("manifest-refused", 'readinesProbe"', workload("web", "readinesProbe: {}")),
         ("manifest-refused", 'Not found: "data"', workload("web", f"readinesProbe: {{}}, {_MOUNT}")),
         ("manifest-refused", "env[0].value: expected string", workload("web", "env: [{name: PORT, value: 80}]")),

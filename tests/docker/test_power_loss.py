@@ -144,7 +144,7 @@ def test_a_cache_is_killed_only_if_its_bound_is_not_below_its_limit_and_comes_ba
     assert (evicting["status"], refusing["status"], killed["status"]) == ("PASS", "PASS", "FAIL")
     assert evicting["numbers"]["evicted"] > 0
     assert "refused" in refusing["message"]
-    assert (killed["severity"], "OOM-killed after" in killed["message"]) == ("error", True)
+    assert (killed["severity"], "OOMKilled after" in killed["message"]) == ("error", True)
     assert [each["status"] for each in found("redis-never", "does-not-recover")] == ["PASS"]
 
 

@@ -205,7 +205,7 @@ def test_it_finds_outages_and_its_jobs_never_reach_production(theirs: _Theirs) -
     assert ("liveness-cascades", "healthy", "PASS") in found
     assert {("does-not-start", name, "PASS") for name in ("plain", "allowed", "on-the-node")} <= found.keys()
     assert not [each for each in report["results"] if each["status"] == "UNKNOWN" and not each["beyond_fidelity"]]
-    assert "(hang), because that needs nodes of sim's own" in found["survives-left-out", "cache", "UNKNOWN"]["message"]
+    assert "(hang), because that needs sim's own nodes" in found["survives-left-out", "cache", "UNKNOWN"]["message"]
     assert any("from 3 pods" in str(each) for each in report["results"] if each["step"] == "fast")
     for note in ("ClusterRole not applied", "Ingress not applied", "egress narrowed", "hostNetwork dropped"):
         assert note in said

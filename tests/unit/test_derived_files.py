@@ -6,13 +6,14 @@ from pathlib import Path
 
 from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.checks.verify.rules import rule_groups
 from sim.cli.app import cli
 from sim.cli.reference import command_reference
-from sim.manifests.audit.reference import render_audit_rules
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.field_reference import render_fields
+from sim.report.explanation import render_rule_reference
 from sim.report.scenario_table import render_scenarios
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
@@ -57,7 +58,7 @@ def test_committed_scenario_table_is_up_to_date() -> None:
 
 
 def test_committed_audit_rules_are_up_to_date() -> None:
-    assert (ROOT / "docs/reference/audit-rules.md").read_text() == render_audit_rules()
+    assert (ROOT / "docs/reference/audit-rules.md").read_text() == render_rule_reference(rule_groups())
 
 
 def test_committed_command_reference_is_up_to_date() -> None:

@@ -16,7 +16,7 @@ from sim.verdict import Status
 
 FILE = "sim-accepted.yaml"
 _EXAMPLE = (
-    "a list of entries such as '- {rule: data-on-emptydir, subject: Deployment shop/redis, reason: only a cache}'"
+    "a list of entries such as '- {rule: data-not-persistent, subject: Deployment shop/redis, reason: only a cache}'"
 )
 CauseOf = Callable[[Result], str]
 """A failure → the key of its cause."""

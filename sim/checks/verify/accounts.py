@@ -20,38 +20,55 @@ WRONG_PASSWORD = Rule(
     "client-password-differs",
     Step.ACCEPTED,
     Severity.ERROR,
-    "A client has another password than its server",
-    "Let both read the same key of one Secret.",
-    "Clients have the password that their server is started with",
+    "A client's password differs from its server's",
+    promise="Clients have the password that their server is started with",
+    finds="`DB_PASSWORD` beside `DB_HOST`, or the password in a URL or in a command such as `mysql -h`, is not the "
+    "one that this server is started with. In a Secret that no pod reads it is a warning.",
+    reason="The server rejects every login, so the client crashes at startup or fails each request that needs the "
+    "server.",
+    mend="Read both from the same key of one Secret, with secretKeyRef.",
 )
 NO_PASSWORD = Rule(
     "client-without-password",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A client has no password for a server that demands one",
-    "Give it the password from the server's Secret, or remove the variable if it does not use that server.",
+    "A client has no password for a server that requires one",
+    finds="A pod is configured to use a Redis that requires a password, and has that password in no variable or "
+    "mounted file.",
+    reason="The connection opens, so a TCP check passes, but Redis answers every command with NOAUTH.",
+    mend="Give it the password from the server's Secret, or remove the variable if it does not use that server.",
 )
 UNKNOWN_ACCOUNT = Rule(
     "client-account-unknown",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A client names a user or a database that nothing here creates",
-    "Use the names that the server is started with, or create them in an init script or a Job.",
+    "A client uses a user or a database that nothing creates",
+    finds="A client is configured with a database user or schema that neither the server's variables nor a script "
+    "in the manifests creates.",
+    reason='On a new volume the login fails with "Access denied" or "Unknown database". It works only where '
+    "somebody has created them by hand.",
+    mend="Use the user and database that the server is started with, or create them in an init script or a Job.",
 )
 ADMINISTRATOR = Rule(
     "client-is-administrator",
     Step.ACCEPTED,
     Severity.WARNING,
     "A client logs in as its server's administrator",
-    "Create an account for each client, with the rights that it needs.",
+    finds="A client logs in as the database's root user, or as the default user of the broker or the object store.",
+    reason="One SQL injection or leaked pod then gives full control of the server, including the data of its other "
+    "clients.",
+    mend="Create an account for each client, with only the permissions that it needs.",
 )
 WEAK_PASSWORD = Rule(
     "server-password-weak",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A server has no password, or one that is tried first",
-    "Generate a password, and keep it in a Secret.",
-    "Servers have no default password",
+    "A server has no password, or a well-known one",
+    promise="Servers have no default password",
+    finds="A server has no password, its image's default, or a well-known one such as `root`.",
+    reason="These are the first passwords that an attacker tries, so any pod that can reach the server can read and "
+    "delete its data.",
+    mend="Generate a random password, and read it from a Secret with secretKeyRef.",
 )
 _FIRST_GUESSES = frozenset(
     {"", "root", "admin", "guest", "password", "secret", "minioadmin", "123456"}
@@ -135,7 +152,7 @@ def _weak_password(server: Server, inventory: Inventory) -> Iterator[Result]:
     elif password is not None and password.text is not None:
         name = next((name for name, each in server.container.variables.items() if each is password), "")
         if password.text.lower() not in _FIRST_GUESSES:
-            yield WEAK_PASSWORD.passed(subject, "its password is no default")
+            yield WEAK_PASSWORD.passed(subject, "its password is not a default one")
         elif name or password.source or plain:
             evidence = ["that account may log in from any host"] * given.root_from_anywhere
             what = "empty" if not password.text else "a well-known one" if name else "the image's default"

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.verify.identity import identifying
 from sim.checks.verify.live import buckets, durability, starts, survives
 from sim.checks.verify.live.left_out import left_out_rule
 from sim.checks.verify.outcome import no_evidence
@@ -81,9 +82,9 @@ class _Side:
     def doubt_about_gone(self, failure: Result) -> str:
         """Empty also where an UNKNOWN of this side says it already."""
         if self.ran_otherwise(failure):
-            return "it is gone, but another image ran"
+            return "the finding is gone, but a different image ran"
         is_said = self.like(failure, Status.UNKNOWN) or failure.rule.step in self._blind
-        return "this was not tried on the new side" if self.could_not_judge(failure) and not is_said else ""
+        return "this was not tested on the new version" if self.could_not_judge(failure) and not is_said else ""
 
     def shows_gone(self, failure: Result) -> bool:
         """By a PASS; for a rule that only reports faults, by having looked at the subject."""
@@ -101,9 +102,9 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     Without ``new_is_whole``, parts of the new side could not be read: a finding that is gone is then no progress.
     """
     # Without an API server, the audit's rule for it still finds broken YAML. So it hides only what a server had found.
-    unasked = {each.message for each in old if _is_unasked(each)}
+    unasked = {identifying(each.message) for each in old if _is_unasked(each)}
     old = [each for each in old if not _is_unasked(each) and not _is_of_the_change(each)]
-    new = [each for each in new if not (_is_unasked(each) and each.message in unasked)]
+    new = [each for each in new if not (_is_unasked(each) and identifying(each.message) in unasked)]
     was, now, failed_before = _Side(old), _Side(new), _failures(old)
     undecided = [each for each in new if each.status is Status.UNKNOWN and _is_news(each, was)]
     worse, better, unchanged = [], [], 0
@@ -112,7 +113,7 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
         if each.accepted:
             continue
         if before is None and not _is_of_the_change(each) and (was.could_not_judge(each) or was.ran_otherwise(each)):
-            undecided.append(_with_evidence(each, "the old side could not be judged in this"))
+            undecided.append(_with_evidence(each, "this could not be evaluated for the old version"))
         elif before is None:
             worse.append(each)
         elif _exceeds(each, before):
@@ -160,7 +161,9 @@ def _failures(results: Sequence[Result]) -> dict[_Key, list[Result]]:
 
 def _key(result: Result) -> _Key:
     """The audit's findings have no aspect: their messages tell them apart, whatever numbers are in them."""
-    aspect = result.aspect or (_NUMBER.sub("", result.message) if result.rule.step is Step.ACCEPTED else "")
+    aspect = result.aspect or (
+        _NUMBER.sub("", identifying(result.message)) if result.rule.step is Step.ACCEPTED else ""
+    )
     return f"{result.rule.step} {result.rule.name}", _HASH.sub(r"\1", result.subject), aspect
 
 

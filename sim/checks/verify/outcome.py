@@ -28,8 +28,8 @@ class Coverage:
         ran = "workload ran its" if self.workloads == 1 else "workloads ran their"
         were = "server was" if self.stateful_servers == 1 else "servers were"
         drilled = f"; {self.drilled_servers} of {self.stateful_servers} stateful {were} drilled"
-        drilled += f", and stood for {self.same_servers} more" * bool(self.same_servers)
-        own = f"{self.own_programs} of {self.workloads} {ran} own program"
+        drilled += f", representing {self.same_servers} more" * bool(self.same_servers)
+        own = f"{self.own_programs} of {self.workloads} {ran} own application"
         own += f" ({' or '.join(self.options)} would run more)" * bool(self.options)
         return own + drilled * bool(self.stateful_servers)
 
@@ -37,7 +37,16 @@ class Coverage:
 def no_evidence(step: Step) -> Rule:
     """The rule of the UNKNOWN of a step that had something to show, and showed none of it."""
     return Rule(
-        f"{step}-without-evidence", step, Severity.ERROR, "The step has no evidence", promise="The step has evidence"
+        f"{step}-without-evidence",
+        step,
+        Severity.ERROR,
+        "The step has no evidence",
+        promise="The step has evidence",
+        finds="The step had something to test and tested none of it: no workload was found, only stand-ins ran, none "
+        "of your applications was disrupted, or everything was skipped. The result is UNKNOWN, with exit code 3.",
+        reason="A PASS would let a change into production that nothing has tested.",
+        mend="Run your own images with --pull, --build or --image, and check that PATH contains the workloads.",
+        can_fail=False,
     )
 
 

@@ -20,8 +20,11 @@ OTHER_DATABASE = Rule(
     "job-uses-other-database",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A Job works on a database that no program uses",
-    "Give the Job the database that the programs use; best from the same ConfigMap or Secret.",
+    "A Job works on a database that no application uses",
+    finds="A Job's database variable, such as `DB_DATABASE`, differs from those of all applications that use the "
+    "same server.",
+    reason="A migration then succeeds on the wrong database, and the applications run against an old or empty schema.",
+    mend="Read the Job's database name from the same ConfigMap or Secret as the applications.",
 )
 _CHANGES_PASSWORDS = re.compile(r"ALTER\s+(?:USER|ROLE)|SET\s+PASSWORD|change_password", re.IGNORECASE)
 

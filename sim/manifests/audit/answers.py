@@ -49,7 +49,7 @@ class ServerAnswers:
         for why, kinds in by_reason.items():
             more = f" and {len(kinds) - _LISTED} more kinds" if len(kinds) > _LISTED else ""
             parts.append(f"{', '.join(f'{count} {kind}' for kind, count in kinds.most_common(_LISTED))}{more} ({why})")
-        return f"the API server could not judge {'; '.join(parts)}"
+        return f"the API server could not validate {'; '.join(parts)}"
 
 
 _FIELD = r"[A-Za-z][\w.\[\]/*-]*"
@@ -105,7 +105,7 @@ def _searched(cause: str, data: Plain) -> Iterator[tuple[str, FieldPath]]:
             continue
         elif "quantit" in cause and (keys[-2] in _QUANTITIES or keys[-1] in _QUANTITY_FIELDS):
             if not _QUANTITY.fullmatch(value.strip()):
-                yield f"{spell_path(path)}: '{value}' is no quantity, such as 250m, 512Mi or 2G", path
+                yield f"{spell_path(path)}: '{value}' is not a quantity such as 250m, 512Mi or 2G", path
         elif "base64" in cause and keys[0] in {"data", "binaryData"} and not _BASE64.fullmatch(value.replace("\n", "")):
             yield f"{spell_path(path)}: not base64", path
 

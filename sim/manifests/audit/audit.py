@@ -91,7 +91,7 @@ def _audit(
     }
     notes = list(found.notes)
     if answers is None and REFUSED in failed and found.read:
-        notes.append(f"an API server may refuse more: {why_not}")
+        notes.append(f"an API server may reject more: {why_not}")
     if answers is not None and answers.unchecked and REFUSED in failed:
         notes.append(answers.gaps)
     return Audit(

@@ -31,8 +31,9 @@ class Rule(result.Rule):
         reason: str,
         mend: str,
         check: Callable[[Audited], Iterable[Remark]] | None = None,
+        finds: str = "",
     ) -> None:
-        super().__init__(name, Step.ACCEPTED, severity, title, mend, reason=reason)
+        super().__init__(name, Step.ACCEPTED, severity, title, mend, reason=reason, finds=finds)
         object.__setattr__(self, "check", check)
 
 

@@ -37,7 +37,7 @@ def check_syntax(found: ManifestSet) -> Syntax:
             _expect_version(manifest, WORKLOADS[known.kind].api_version)
             read_workload(top, known.kind)
         elif known.kind not in _COMMON and (kind := meant(known.kind, known.group)):
-            top.child("kind").refuse(f"{shown(known.kind)} is no kind that Kubernetes has; did you mean '{kind}'?")
+            top.child("kind").refuse(f"{shown(known.kind)} is not a Kubernetes kind; did you mean '{kind}'?")
         for problem in top.document.problems:
             path = problem.path[len(top.path) :]
             refused.append(Remark(known, f"{spell_path(path)}: {problem.message}", path))

@@ -19,7 +19,7 @@ def budget_findings(topology: Topology, environment: Environment, text: str, fil
         everywhere = all((index, deployment) in each for each in blocking)
         severity = DRAIN_BLOCKED.severity if everywhere else Severity.WARNING
         needed = topology.disruption_budgets[index].min_available
-        message = f"minAvailable: {needed} with replicas: {pods} allows no eviction, so the budget is not rendered"
+        message = f"minAvailable: {needed} with replicas: {pods} allows no eviction, so the PDB is not rendered"
         line = document.position(("disruptionBudgets", index)).value.line
         yield DRAIN_BLOCKED.failed(
             f"PodDisruptionBudget {deployment}-pdb", message, place=Place(file, line), severity=severity

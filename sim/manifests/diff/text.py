@@ -26,13 +26,13 @@ _MANY, _FEW = 6, 3
 
 def changes_text(changes: ManifestChanges) -> str:
     sections = (
-        ("Updates that will be refused", _refused(changes.refused)),
+        ("Updates that will be rejected", _refused(changes.refused)),
         ("Objects", _objects(changes.objects)),
         ("Connections opened", _connections(changes.connections.opened, changes.connections.places)),
         ("Connections closed", _connections(changes.connections.closed, changes.connections.places)),
         ("Permissions granted", _grants(changes.granted)),
         ("Permissions revoked", _grants(changes.revoked)),
-        ("Disruption budgets", map(_budget, changes.budgets)),
+        ("PodDisruptionBudgets", map(_budget, changes.budgets)),
         ("Notes", map(wrapped, changes.notes)),
     )
     lines = [_summary(changes)]
@@ -48,7 +48,7 @@ def _summary(changes: ManifestChanges) -> str:
     gone = sum(change.new is None for change in changes.objects)
     changed = len(changes.objects) - new - gone
     refused = len({each.object for each in changes.refused})
-    verdict = f"; {refused} refused" if refused else ""
+    verdict = f"; {refused} rejected" if refused else ""
     verdict += f"; API server {changes.server}" if changes.server else ""
     return f"{changed} changed, {new} new, {gone} removed, {changes.unchanged} unchanged{verdict}"
 
@@ -165,4 +165,4 @@ def _budget(change: BudgetChange) -> str:
 
 
 def _evictable(budget: Budget | None) -> str:
-    return "no budget" if budget is None else f"{budget.evictable} of {budget.pods} pods may be evicted"
+    return "no PDB" if budget is None else f"{budget.evictable} of {budget.pods} pods may be evicted"

@@ -77,7 +77,7 @@ class _Copy:
 
     def add(self, source: Path, target: Path, depth: int = 0) -> None:
         if depth > _DEEPEST:
-            raise BadInput(f"{source.name} depends on itself.", next_step="remove the circle from the dependencies")
+            raise BadInput(f"{source.name} depends on itself.", next_step="remove the cycle from the dependencies")
         try:
             shutil.copytree(source, target, ignore=self._not_copied, dirs_exist_ok=True)
         except OSError as error:

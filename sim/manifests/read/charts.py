@@ -54,7 +54,7 @@ class ChartOptions:
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:
     own = Location(folder / CHART_FILE)
     if _LIBRARY.search(text_of(own.file)):
-        note = f"left out, for it is a library chart: {folder.name}"
+        note = f"skipped, because it is a library chart: {folder.name}"
         return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
     try:
         with with_dependencies(folder, options.values, options.helm if options.pull else None) as chart:
@@ -154,7 +154,7 @@ def _run(folder: Path, options: ChartOptions, namespace: str) -> subprocess.Comp
                 check=False,
             )
         except subprocess.TimeoutExpired as error:
-            raise BadInput(f"helm was not done after {TIMEOUT_S} s.") from error
+            raise BadInput(f"helm did not finish within {TIMEOUT_S} s.") from error
         except OSError as error:
             raise BadInput(f"{command[0]} cannot be run: {error.strerror}.") from error
 

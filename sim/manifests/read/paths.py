@@ -110,7 +110,7 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
         others += [ManifestErrors(found.root).shown(file)] * len(read.notes)
         parts.append(replace(read, notes=()))
     more = f" and {len(others) - _LISTED_FILES} more" if len(others) > _LISTED_FILES else ""
-    note = f"left out, for they are no Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
+    note = f"skipped, because they are not Kubernetes objects: documents of {', '.join(others[:_LISTED_FILES])}{more}"
     parts.append(
         ManifestSet([found.root], (), notes=[*found.notes, *[note] * bool(others)], used=frozenset(found.used))
     )
@@ -155,7 +155,7 @@ def _failure(file: Path, error: ParseError, *, is_named: bool) -> Unread:
         return Unread(cause, place, "a Helm template, which must be rendered first", next_step, names=names)
     written = "".join(error.text.split("\n")[error.line - error.offset - 1 : error.line - error.offset])
     if _VARIABLE.search(written) or "{%" in error.text:
-        message = "a template, which is no manifest until it is rendered"
+        message = "a template, which is not a manifest until it is rendered"
         return Unread(Cause.UNAVAILABLE, place, message, "name the rendered file", names=names)
     return Unread(Cause.INVALID, place, error.message, names=names)
 

@@ -26,12 +26,12 @@ def load_manifests(root: Path) -> Manifests:
     errors = errors_of(found, [each for each in found.failures if each not in harmless])
     notes = list(found.notes)
     if names := sorted({errors.shown(each.location.file) for each in harmless}):
-        notes.append(f"no YAML, and nothing that matters here: {', '.join(names)}")
+        notes.append(f"not YAML, and ignored: {', '.join(names)}")
     # Of two objects of one name, the reader refuses only those that differ in what matters to it.
     manifests = manifests_of(_written(found.read, errors), errors, notes)
     if not manifests.workloads and not manifests.cluster.policies:
         raise BadInput(
-            f"{found.paths[0]}: no pods, workloads or network policies in its manifests.",
+            f"{found.paths[0]}: no pods, workloads or NetworkPolicies in its manifests.",
             evidence="; ".join(manifests.left_out),
             next_step="name a folder of Kubernetes manifests",
         )

@@ -70,7 +70,7 @@ def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Sour
     if scope.repository.is_named_by(str(source.get("repoURL"))) is False:
         return elsewhere(application, "points to another repository", *path, "repoURL")
     if "plugin" in source:
-        return elsewhere(application, "is rendered by a plug-in, and none is run", *path, "plugin")
+        return elsewhere(application, "is rendered by a plugin, and none is run", *path, "plugin")
     return None
 
 
@@ -86,7 +86,7 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
         if file is not None and file.is_file():
             files.append(file)
         elif file is None or not helm.get("ignoreMissingValueFiles"):
-            message = f"Application {application.id.name}: {written} is no file of this repository"
+            message = f"Application {application.id.name}: {written} is not a file of this repository"
             return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
     values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
     inline = [("", values)] * bool(values)

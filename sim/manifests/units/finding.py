@@ -138,7 +138,7 @@ def _listed(roots: Sequence[Path], scope: Scope, namespace: str) -> ManifestSet:
         else:
             sets.append(deployed)
             groups.append(group)
-    note = f"not followed, for these paths have what they deploy or an alternative to it: {_some(left_out)}"
+    note = f"not followed, because these paths contain what they deploy, or an alternative to it: {_some(left_out)}"
     return joined(roots, [*sets, ManifestSet((), (), notes=[note] * bool(left_out))])
 
 
@@ -159,7 +159,7 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], Mani
         if not skipped or any(each.manifests.failures or any(map(is_workload, each.manifests.read)) for each in parts):
             break
     names = _some([_shown(each, root) for each in skipped])
-    note = f"left out as tests, examples or patches, unless you name them: {names}"
+    note = f"skipped as tests, examples or patches, unless you name them: {names}"
     return groups, replace(notes, notes=[*notes.notes, *[note] * bool(skipped)])
 
 

@@ -97,7 +97,7 @@ class _Following:
             chain = [each.id for each in above]
             if by.id in chain[:-1]:
                 circle = " deploys ".join(each.name for each in (*chain[chain.index(by.id) :], by.id))
-                branch.sets.append(ManifestSet((), (), notes=[f"a circle of {by.id.kind}s, followed once: {circle}"]))
+                branch.sets.append(ManifestSet((), (), notes=[f"a cycle of {by.id.kind}s, followed once: {circle}"]))
             elif by.id not in self._seen and len(self._seen) < _MOST_FOLLOWED:
                 self._seen.add(by.id)
                 self._waiting.append(_Pending(by, branch, above))

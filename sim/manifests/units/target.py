@@ -68,7 +68,7 @@ def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_cer
         return folder
     if folder is not None and not is_certain:
         return elsewhere(by, f"points to another repository, revision or artifact: {written} is not here", *path)
-    what = "leaves the repository" if folder is None else "is no folder of this repository"
+    what = "leaves the repository" if folder is None else "is not a folder of this repository"
     message = f"{by.id.kind} {by.id.name}: {written} {what}"
     return Unread(Cause.NOT_BUILT, by.locate(*path), message, "correct the path", names=frozenset())
 

@@ -51,6 +51,8 @@ class Cause:
     is_hygiene: bool
     repeat: str = ""
     """The command that measures its worst measured consequence again."""
+    rule: str = ""
+    """The name of the rule that knows best what to edit."""
 
     @property
     def consequences(self) -> list[Alike]:
@@ -144,6 +146,7 @@ def _cause(failures: Sequence[Result], tracer: Tracer, repeats: Mapping[tuple[st
         is_measured,
         is_hygiene=is_minor and severity is Severity.WARNING and not is_measured,
         repeat=next((repeats[each.key] for each in results if each.key in repeats), ""),
+        rule=lead.rule.name,
     )
 
 

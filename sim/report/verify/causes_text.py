@@ -32,7 +32,7 @@ class CausesText(FindingsText):
         summary = summary_of(worst, with_subject=len(cause.subjects) > 1)
         summary += f" ({carried})" if (carried := carried_from(*worst.results)) else ""
         self.add(summary, "  " + "Measured: " * was_measured(worst.first), "    ")
-        is_referred_to = "fix what" in cause.fix.lower()  # "Fix what its log names" needs that log
+        is_referred_to = "the quoted " in cause.fix
         for line in worst.first.evidence[: _EVIDENCE_LINES * (with_evidence or is_referred_to)]:
             self.add(line, "    | ", "    |   ", dim=True)
 
@@ -52,6 +52,7 @@ class CausesText(FindingsText):
             self.repeat(repeats.get(each.key, ""))
         for text in (cause.fix, *own_fixes(cause)):
             self.fix(text)
+        self.explain(cause.rule)
         self.add(f"cause: {cause.key}", "  ", dim=True)
         self._lines.append("")
 

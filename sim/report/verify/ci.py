@@ -7,7 +7,9 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
+from sim.checks.verify.identity import identifying
 from sim.checks.verify.outcome import counted_status
+from sim.report.explanation import docs_command
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.printable import printable
 from sim.report.sarif import sarif_result, write_sarif
@@ -31,6 +33,7 @@ def render_junit(report: Report) -> str:
 def _case(results: Sequence[Result], report: Report, fix_of: Callable[[Result], str]) -> Case:
     rule, in_full = results[0].rule, partial(_in_full, fix_of)
     case = partial(Case, f"verify.{rule.step}", rule.name)
+    explain = f"Explain: {docs_command(rule.name)}"
     if report.against:
         failed, unknown = ([each for each in own if each.rule == rule] for own in (report.failures, report.undecided))
     else:
@@ -41,9 +44,9 @@ def _case(results: Sequence[Result], report: Report, fix_of: Callable[[Result], 
     skipped = results if all(each.beyond_fidelity for each in results) else []
     for ending, own in ((Ending.FAILURE, failed), (Ending.ERROR, unknown), (Ending.SKIPPED, skipped)):
         if own:
-            return case(ending, f"{rule.title}: {_sentence(own[0])}", "\n".join(map(in_full, own)))
-    told = (each for each in results if each.status is not Status.PASS or each.numbers or each.carried_from)
-    return case(text="\n".join(map(in_full, told)))
+            return case(ending, f"{rule.title}: {_sentence(own[0])}", "\n".join([*map(in_full, own), explain]))
+    told = [each for each in results if each.status is not Status.PASS or each.numbers or each.carried_from]
+    return case(text="\n".join([*map(in_full, told), *[explain] * any(each.status is Status.FAIL for each in told)]))
 
 
 def _sentence(result: Result) -> str:
@@ -68,7 +71,7 @@ def render_sarif(report: Report) -> str:
 
 def _sarif_result(result: Result, report: Report, fix: str) -> dict[str, Any]:
     text = "\n".join([_sentence(result), *result.evidence, *[f"Fix: {fix}"] * bool(fix)])
-    identity = "\n".join((*result.key, "" if result.aspect else result.message))
+    identity = "\n".join((*result.key, "" if result.aspect else identifying(result.message)))
     return {
         **sarif_result(result, text, otherwise_in=report.paths[0]),
         "partialFingerprints": {"simFinding/v1": hashlib.sha256(identity.encode(errors="replace")).hexdigest()},

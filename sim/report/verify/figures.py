@@ -178,7 +178,7 @@ def _lane_words(lane: Lane, *, is_failing: bool) -> list[tuple[str, str]]:
     if (writes := lane.writes) and writes.lost_s:
         lost = f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'write')} lost"
         words.append(("harm", lost) if writes.is_finding else ("", f"{lost} (allowed)"))
-    words += [("harm" * is_failing, "not back in time")] * (not lane.is_back)
+    words += [("harm" * is_failing, "not recovered in time")] * (not lane.is_back)
     if not lane.done:
         words.append(("quiet", "not checked: nothing was sent to it"))
     elif lane.failed or not writes:
@@ -198,7 +198,7 @@ def _summary(lanes: Sequence[Lane]) -> str:
     parts = {
         counted(len({each.subject for each in lanes}), "workload"): True,
         f"{counted(lost, 'write')} lost": lost,
-        f"{gone} not back in time": gone,
+        f"{gone} not recovered in time": gone,
         f"{counted(failed, 'request')} failed": failed,
         counted(restarts, "restart"): restarts,
         f"down for up to {lasted(longest_s * 1000)}": longest_s,

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.verify.documented.rules import KIND_OF_ASPECT
 from sim.report.verify.model import counted
 from sim.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.topology.policy.workloads import WORKLOADS
@@ -160,4 +161,6 @@ def split_findings(failures: Sequence[Result]) -> tuple[list[Group], list[Alike]
 
 
 def what_differs(result: Result) -> str:
-    return "namespace" if result.rule.name == "documented-namespace" else result.aspect
+    return (
+        "namespace" if result.rule.name == "documented-namespace" else KIND_OF_ASPECT.get(result.aspect, result.aspect)
+    )

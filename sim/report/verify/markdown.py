@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from sim.report.explanation import docs_command
 from sim.report.printable import one_line
 from sim.report.verify.causes import Cause, causes_of, own_fixes, summary_of, was_measured
 from sim.report.verify.fixes import Fix
@@ -24,7 +25,7 @@ def render_markdown(report: Report) -> str:
     text = ""
     for block in _blocks(report):
         if len(text) + len(block) > MOST_CHARACTERS:
-            return f"{text}The rest is in the report's page.\n"
+            return f"{text}The rest is in the HTML report.\n"
         text += f"{block}\n\n"
     return text.rstrip() + "\n"
 
@@ -50,7 +51,7 @@ def _blocks(report: Report) -> Iterator[str]:
         ]
         yield _table(("What", "Where", "Documented", "Found"), rows)
     for title, results in (
-        ("Undecided", report.undecided),
+        ("Unknown", report.undecided),
         ("Better", report.against.changes.better if report.against else ()),
         ("Accepted", () if report.against else report.accepted),
         ("Not checked", () if report.against else report.beyond),
@@ -72,7 +73,7 @@ def _causes_and_fixes(report: Report) -> Iterator[str]:
         yield from (_cause(each) for each in causes if not each.is_hygiene)
     if hygiene := [each for each in causes if each.is_hygiene]:
         yield "**Hygiene warnings**"
-        yield "\n".join(f"- {_text(each.title)}{_at(each)} ({_code(each.key)})" for each in hygiene)
+        yield "\n".join(f"- {_text(each.title)}{_at(each)} ({_key_and_docs(each)})" for each in hygiene)
     if report.fixes:
         yield "### Fixes"
         yield from map(_fix, report.fixes)
@@ -89,7 +90,12 @@ def _cause(cause: Cause) -> str:
         lines.append(f"- Concerns {_text(some(list(dict.fromkeys(map(short_name, cause.subjects))), 12))}")
     fixes = filter(None, (cause.fix, *own_fixes(cause)[:_ROWS]))
     repeat = [f"\nRepeat: {_code(cause.repeat)}"] * bool(cause.repeat)
-    return "\n".join([*lines, *(f"\nFix: {_text(each)}" for each in fixes), *repeat])
+    explain = f"\nExplain: {_code(docs_command(cause.rule))}"
+    return "\n".join([*lines, *(f"\nFix: {_text(each)}" for each in fixes), *repeat, explain])
+
+
+def _key_and_docs(cause: Cause) -> str:
+    return f"{_code(cause.key)}; {_code(docs_command(cause.rule))}"
 
 
 def _at(cause: Cause) -> str:
@@ -106,7 +112,7 @@ def _brief(group: Group) -> str:
     rows = alike(group.results, lambda each: each.accepted or each.message)
     told = [f"  - {_told(row, row.first.accepted or row.first.message)}" for row in rows[:_ROWS]]
     more = [f"  - and {len(rows) - _ROWS} more"] * (len(rows) > _ROWS)
-    return "\n".join([f"- {_text(group.title)}", *told, *more])
+    return "\n".join([f"- {_text(group.title)} ({_code(docs_command(group.rule.name))})", *told, *more])
 
 
 def _told(row: Alike, text: str) -> str:

@@ -69,7 +69,7 @@ class Since:
             return f"No workload has changed since run {self.run}."
         names = listed(each.rpartition(" ")[2].rpartition("/")[2] for each in self.drilled) or "no workload"
         others = len(self.started) - len(self.drilled)
-        return f"Tried again since run {self.run}: {names}{f'; {others} more only started' * bool(others)}."
+        return f"Tested again since run {self.run}: {names}{f'; {others} more only started' * bool(others)}."
 
 
 @dataclass(frozen=True, slots=True)
@@ -247,7 +247,7 @@ def _tally(results: Sequence[Result]) -> str:
         f"{failed[Severity.CRITICAL]} critical": failed[Severity.CRITICAL],
         counted(failed[Severity.ERROR], "error"): failed[Severity.ERROR],
         counted(failed[Severity.WARNING], "warning"): failed[Severity.WARNING],
-        f"{unknown[False]} undecided": unknown[False],
+        f"{unknown[False]} UNKNOWN": unknown[False],
         f"{unknown[True]} not checked": unknown[True],
         f"{accepted} accepted": accepted,
         f"{passed} passed": passed,

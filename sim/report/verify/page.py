@@ -6,6 +6,7 @@ import json
 
 from sim import __version__
 from sim.checks.verify.acceptance import FILE
+from sim.report.explanation import docs_command
 from sim.report.page import write_page
 from sim.report.verify.causes import Cause, causes_of, summary_of
 from sim.report.verify.figures import Figures
@@ -33,6 +34,7 @@ def render_page(report: Report) -> str:
         symbols=SYMBOLS,
         what_differs=what_differs,
         entry=_entry,
+        docs_command=docs_command,
         names=lambda cause: list(dict.fromkeys(map(figures.name, cause.subjects))),
         report=report,
         causes=[each for each in causes if not _is_folded(each)],
@@ -65,4 +67,4 @@ def _is_folded(cause: Cause) -> bool:
 
 def _entry(cause: Cause) -> str:
     """What accepts it with all its consequences."""
-    return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is all right"
+    return f"- cause: {json.dumps(cause.key, ensure_ascii=False)}\n  reason: why this is acceptable"

@@ -102,8 +102,10 @@ class View:
         for at, cause in enumerate(causes[:shown]):
             if cause.is_hygiene and not (report.strict or report.against):
                 part.title(cause)
+                part.explain(cause.rule, beside_place=True, only_if_free=at > 0)
                 continue
             part.brief(cause)
+            part.explain(cause.rule, beside_place=bool(cause.where), only_if_free=at > 0)
             if at < told:
                 part.effect(cause, with_evidence=with_evidence)
                 part.fix(cause.fix)
@@ -157,8 +159,9 @@ class _Part(CausesText):
                 self.add(line, "    | ", "    |   ", dim=True)
             if first.mend:
                 self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
+            self.explain(group.rule.name)
             if more := sum(len(each.results) for each in groups) - 1:
-                self.add(f"and {more} more undecided", dim=True)
+                self.add(f"and {more} more UNKNOWN", dim=True)
         self.gap()
 
     def circumstances(self, report: Report) -> None:

@@ -148,14 +148,14 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
     file = folder / EVIDENCE_FILE
     if not file.is_file():
         raise BadInput(
-            f"{folder} is a report of 'sim verify' without {EVIDENCE_FILE}, so it cannot be judged again.",
+            f"{folder} is a report of 'sim verify' without {EVIDENCE_FILE}, so it cannot be evaluated again.",
             evidence="sim 0.3 and earlier did not store what they had read of the manifests",
             next_step=f"run sim verify again; its index.html and sim verify PATH --against {folder} still work",
         )
     with _unless_damaged(folder):
         document = json.loads(file.read_bytes())
         if document["schema"] != _SCHEMA:
-            raise BadInput(f"{file} was written by a newer sim.", next_step="judge it with that version")
+            raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
         saved = msgspec.convert(document["saved"], Saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
         return saved, [_judged(run, saved, evidence) for run in saved.steps], evidence
@@ -167,7 +167,7 @@ def _unless_damaged(folder: Path) -> Iterator[None]:
         yield
     except (OSError, ValueError, LookupError, TypeError, AttributeError, StopIteration, RuntimeError) as error:
         raise BadInput(
-            f"{folder} cannot be judged: one of its files is damaged or missing.",
+            f"{folder} cannot be evaluated: one of its files is damaged or missing.",
             evidence=f"{type(error).__name__}: {error}",
             next_step="run sim verify again",
         ) from error

@@ -95,7 +95,7 @@ def verify(
             all(each.manifests.is_whole for each in context.units),
         )
         notes += (
-            f"{baseline.name} was not read whole: {each.message}"
+            f"{baseline.name} could not be read completely: {each.message}"
             for unit in (old.units if old else ())
             if not unit.manifests.is_whole
             for each in unit.manifests.failures
@@ -169,7 +169,7 @@ def _old_context(context: Verification, sources: Sources) -> Verification:
         context.environment,
         context.steps,
         context.folder / _OLD_FOLDER,
-        lambda text: context.say(f"old side: {text}"),
+        lambda text: context.say(f"old version: {text}"),
         replace(
             context.options.for_another_side(),
             obtaining=context.options.obtaining.moved(context.units[0].base, sources.base),

@@ -7,7 +7,7 @@ from sim.servers.corrections import Concern, Correction, Corrections
 _PAUSE = Correction(
     "cluster_partition_handling",
     "pause_minority",
-    cost="A node that is cut off from the majority serves no client until it is back.",
+    cost="A node that is cut off from the majority serves no clients until it rejoins.",
     line="cluster_partition_handling = pause_minority",
     file="rabbitmq.conf",
 )

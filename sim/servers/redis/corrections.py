@@ -22,7 +22,7 @@ def _maxmemory(size_bytes: int, cost: str) -> Correction:
 def _memory(container: Container, size_bytes: int) -> list[Correction]:
     """Whether it may evict is for its owner to say."""
     evicts = text_of(container.configured("maxmemory-policy")) not in {"", "noeviction"}
-    refuses = "A full Redis refuses writes. If it is only a cache, add --maxmemory-policy allkeys-lru."
+    refuses = "A full Redis rejects writes. If it is only a cache, add --maxmemory-policy allkeys-lru."
     return [_maxmemory(size_bytes, "A full Redis evicts keys." if evicts else refuses)]
 
 

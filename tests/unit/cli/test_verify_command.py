@@ -91,8 +91,8 @@ def test_findings_are_told_once_and_before_an_api_server_is_waited_for(monkeypat
 
     monkeypatch.setattr(accepted, "_ask", ask)
     ran = _verify(_WRONG_PORT, "--server", "--json")
-    assert ran.stderr.count("ERROR  A Service names a port") == 1
-    assert ran.stderr.index("ERROR  A Service names a port") < ran.stderr.index("starting the API server")
+    assert ran.stderr.count("ERROR  A Service targets a port") == 1
+    assert ran.stderr.index("ERROR  A Service targets a port") < ran.stderr.index("starting the API server")
     assert json.loads(ran.stdout)["causes"][0]["severity"] == "error"
 
 
@@ -136,7 +136,7 @@ def test_a_broken_file_is_a_finding_and_the_rest_is_verified() -> None:
     ("more", "said"),
     [
         (("--only", "survive"), "did you mean 'survives'"),
-        (("--drills", "rollout"), "step 5, which is left out"),
+        (("--drills", "rollout"), "step 5, which is skipped"),
         (("--only", "5", "--drills", "rolout"), "did you mean 'rollout'"),
         (("--skip", "1"), "No step is left"),
         (("--env", "production"), "contradicts"),

@@ -149,7 +149,7 @@ _BATCH = "batch/spec/template/spec/containers/0"
         ("reference-missing", "password", None, "Secret password"),
         ("drain-blocked", "budget/spec/minAvailable", 2, "none of its 2 pods"),
         ("quota-exceeded", "quota/spec/hard/requests.memory", "2Gi", "1.5 times"),
-        ("quota-exceeded", f"{_MAIN}/resources", {}, "container main states none"),
+        ("quota-exceeded", f"{_MAIN}/resources", {}, "container main sets none"),
         ("shared-pods", "web/spec/selector/matchLabels", {"part": "shop"}, "the pods of Deployment shop/batch"),
         (
             "metric-without-request",

@@ -145,7 +145,7 @@ def test_server_has_the_last_word_on_an_object_and_its_pods(tmp_path: Path) -> N
         ),
         (
             'Job in version "v1" cannot be handled as a Job: quantities must match the regular expression',
-            [("spec.limits.a.b/c: '1GB' is no quantity, such as 250m, 512Mi or 2G", ("spec", "limits", "a.b/c"))],
+            [("spec.limits.a.b/c: '1GB' is not a quantity such as 250m, 512Mi or 2G", ("spec", "limits", "a.b/c"))],
         ),
         (
             (

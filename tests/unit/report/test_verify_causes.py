@@ -190,7 +190,10 @@ def test_the_end_fits_one_screen_and_all_has_everything() -> None:
     report = large_report(11)
     lines = _screen(report).splitlines()
     assert (len(lines) <= 23, max(map(len, lines)) <= 80) == (True, True)
-    assert lines[:2] == ["CRITICAL  11 MySQL servers keep their data on emptyDir", "  k8s/db-0.yaml:8 and 10 more"]
+    assert lines[:2] == [
+        "CRITICAL  11 MySQL servers keep their data on emptyDir",
+        "  k8s/db-0.yaml:8 and 10 more  (sim docs data-not-persistent)",
+    ]
     assert lines[-2:] == ["Report: reports/verify/latest/index.html", "Next: sim verify k8s --fix"]
     whole = " ".join(_screen(report, everything=True).split())
     assert all(each.message in whole for each in report.results)

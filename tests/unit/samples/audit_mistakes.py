@@ -148,7 +148,7 @@ MISTAKES = [
         workload("web", "securityContext: {runAsUser: 0}", "securityContext: {runAsNonRoot: true}"),
     ),
     ("container-privileged", "warning", "privileged", workload("web", "securityContext: {privileged: true}")),
-    ("quota-exceeded", "error", "init container wait states none", _QUOTA + workload("web", _LIMITED, _INIT)),
+    ("quota-exceeded", "error", "init container wait sets none", _QUOTA + workload("web", _LIMITED, _INIT)),
     ("quota-exceeded", "error", "1.2 times", _QUOTA + _DEFAULTS + workload("web", spec="replicas: 5")),
     ("quota-exceeded", "warning", "no room for the extra pod", _QUOTA + workload("web", _LIMITED)),
     ("quota-exceeded", "error", "pods: 2", manifest("ResourceQuota", "team", "spec: {hard: {pods: 2}}") + _THREE),
@@ -287,7 +287,7 @@ MISTAKES = [
     (
         "drain-blocked",
         "error",
-        "two budgets",
+        "two PDBs",
         _THREE + _budget("a", "minAvailable: 1") + _budget("b", "minAvailable: 1"),
     ),
     (

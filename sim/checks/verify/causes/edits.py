@@ -21,6 +21,13 @@ INGRESS_BLOCKED = "ingress-blocked"
 EGRESS_BLOCKED = "egress-blocked"
 PUBLIC_BUCKET = "bucket-public"
 OLD_API = "api-not-served"
+EXPLAINED_BY = {
+    OPEN_POLICY: "deny-all-voided",
+    NO_POLICY: "server-open-to-cluster",
+    INGRESS_BLOCKED: "server-unreachable",
+    EGRESS_BLOCKED: "host-blocked",
+}
+"""The kinds of edit that are not named after a rule → the rule that ``sim docs`` prints for their keys."""
 
 
 @dataclass(frozen=True, slots=True)

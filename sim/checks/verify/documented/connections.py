@@ -80,13 +80,13 @@ def _policy_place(inventory: Inventory, full_name: str, *path: str | int) -> Pla
 def _open(target: Part, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
     subject = target.workload.id
     if not sources:
-        return rules.OPEN.passed(subject, f"port {target.port} is closed to all that the topology keeps out")
+        return rules.OPEN.passed(subject, f"port {target.port} is closed to every workload that the topology forbids")
     rule, _ = Counter(each.ingress.rule for each in sources.values()).most_common(1)[0]
     place = _policy_place(inventory, rule.policy, "spec", "ingress", rule.index) if rule else inventory.locate(subject)
     return rules.OPEN.failed(
         subject,
-        f"port {target.port} is open to {_workloads(len(sources))} that the topology keeps out",
-        f"allowed by {rule}" if rule else "no policy isolates its pods",
+        f"port {target.port} is open to {_workloads(len(sources))} that the topology forbids",
+        f"allowed by {rule}" if rule else "no NetworkPolicy isolates its pods",
         f"for example from {next(iter(sources))}" if len(sources) > 1 else f"from {next(iter(sources))}",
         place=place,
         documented="closed",

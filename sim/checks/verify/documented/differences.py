@@ -30,7 +30,7 @@ def differences(
     for each in _differences(sides, policies):
         absent = each.found in {"none", "nothing"} or each.rule in {rules.OPEN, rules.BLOCKED}
         if each.status is Status.FAIL and absent and not whole:
-            message = "what is absent may be in the manifests that could not be read"
+            message = "it may be in the manifests that could not be read"
             yield each.rule.unknown(each.subject, message, aspect=each.aspect)
         else:
             yield each
@@ -45,7 +45,7 @@ def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence
     for part in pairing.missing:
         if part.server or part.workload.name in programs - planned:
             subject = f"{part.kind or 'service'} {part.workload.name}"
-            message = "no workload has its image, or a name or label like its own"
+            message = "no workload has its image, or a similar name or label"
             yield rules.MISSING.failed(subject, message, aspect="deployed", documented="present", found="none")
     for part in pairing.extra:
         if parse_image(part.container.image).name not in AROUND_IMAGES:

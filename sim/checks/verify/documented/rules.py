@@ -10,114 +10,211 @@ from sim.result import Details, Result, Rule, Severity, Step
 from sim.topology.model import Topology
 
 _CRITICAL, _ERROR, _WARNING = Severity
+KIND_OF_ASPECT = {"autoscaler": "HorizontalPodAutoscaler", "disruption budget": "PodDisruptionBudget"}
+"""Users accept findings by these aspects, and read the kinds."""
 
 
-def _rule(name: str, severity: Severity, title: str, promise: str, mend: str) -> Rule:
-    return Rule(f"documented-{name}", Step.DOCUMENTED, severity, title, mend, promise)
+def _rule(name: str, severity: Severity, title: str, *, promise: str, finds: str, reason: str, mend: str) -> Rule:
+    return Rule(f"documented-{name}", Step.DOCUMENTED, severity, title, mend, promise, reason, finds)
 
 
-_EITHER = "Change the manifests, or the topology if they are right."
 MISSING = _rule(
     "missing",
     _ERROR,
-    "Something that the topology has is not deployed",
-    "Every documented server and service is deployed",
-    "Add it, or name the path that deploys it as well.",
+    "A server or service of the topology is not deployed",
+    promise="Every documented server and service is deployed",
+    finds="The topology has a server or service that no workload matches. Planned ones are not required, and a "
+    "missing ingress or monitoring component is a warning.",
+    reason="Whatever depends on it fails, and the topology's scenarios describe a platform that you do not deploy.",
+    mend="Add its workload to the manifests, or give sim the path that deploys it as well.",
 )
 EXTRA = _rule(
     "extra",
     _WARNING,
     "A workload is not in the topology",
-    "Nothing else is deployed",
-    "Add it to the topology, or remove it.",
+    promise="Nothing else is deployed",
+    finds="A workload in the manifests matches no server or service of the topology, by image, name or labels.",
+    reason="The topology's isolation rules, capacity figures and scenarios do not cover that workload.",
+    mend="Add it to the topology's `services`, or remove it from the manifests.",
 )
-NAME = _rule("name", _WARNING, "A name differs from the topology", "Names are as documented", _EITHER)
+NAME = _rule(
+    "name",
+    _WARNING,
+    "A name differs from the topology",
+    promise="Names are as documented",
+    finds="A workload was matched with one of the topology by its image, labels or schema, but has another name.",
+    reason="Runbooks, alerts and commands that use the documented name do not find the workload.",
+    mend="Set metadata.name to the documented name, or rename it in the topology.",
+)
 NAMESPACE = _rule(
-    "namespace", _WARNING, "A namespace differs from the topology", "Namespaces are as documented", _EITHER
+    "namespace",
+    _WARNING,
+    "A namespace differs from the topology",
+    promise="Namespaces are as documented",
+    finds="Workloads are in another namespace than the one that the topology gives for this environment.",
+    reason="Documented DNS names and the namespace selectors of NetworkPolicies no longer match the workloads.",
+    mend="Set metadata.namespace, or `namespace` in the kustomization, as documented; or update the topology.",
 )
-IMAGE = _rule("image", _WARNING, "An image differs from the topology", "Images are of the documented line", _EITHER)
+IMAGE = _rule(
+    "image",
+    _WARNING,
+    "An image differs from the topology",
+    promise="Images have the documented version",
+    finds="A container runs other software, or another major or minor version, than the topology says. Patch "
+    "releases and registries do not matter: `8.0.36` matches `8.0`.",
+    reason="The scenarios ran on the documented version. Defaults, failover behaviour and data formats can differ "
+    "in another.",
+    mend="Set the image's tag to the documented version, or update the image in the topology.",
+)
 REPLICAS = _rule(
-    "replicas", _WARNING, "The number of replicas differs from the topology", "Replicas are as documented", _EITHER
+    "replicas",
+    _WARNING,
+    "The number of replicas differs from the topology",
+    promise="Replicas are as documented",
+    finds="A workload has fewer replicas than documented, or a server has more. Too few replicas of a server, or "
+    "none of a service, are an error.",
+    reason="With fewer replicas a cluster can lose its quorum when one pod fails, and a service has less capacity "
+    "than planned.",
+    mend="Set spec.replicas to the documented number, or update the topology.",
 )
 STORAGE = _rule(
     "storage",
     _CRITICAL,
-    "Storage is weaker than the topology promises",
-    "Data is kept as documented",
-    "Mount a PersistentVolumeClaim of the documented size at the data folder.",
+    "Storage is less durable or smaller than documented",
+    promise="Data is kept as documented",
+    finds="The topology gives a server a persistent volume in this environment, but its data directory is not on a "
+    "PVC. A PVC that is smaller than documented is a warning.",
+    reason="Without a PVC all data is lost when the pod is replaced. A smaller volume fills up sooner than planned.",
+    mend="Mount a PersistentVolumeClaim of the documented size at the data directory.",
 )
-LIMITS = _rule("limits", _WARNING, "Limits differ from the topology", "Limits are as documented", _EITHER)
-PORTS = _rule("ports", _WARNING, "A port differs from the topology", "Ports are as documented", _EITHER)
+LIMITS = _rule(
+    "limits",
+    _WARNING,
+    "Resource limits differ from the topology",
+    promise="Limits are as documented",
+    finds="A container lacks a CPU or memory limit that the topology gives, or has another value.",
+    reason="Capacity figures assume the documented limits. With lower ones the container is throttled or OOMKilled "
+    "sooner; with none it can starve its node.",
+    mend="Set resources.limits to the documented values, or update the topology.",
+)
+PORTS = _rule(
+    "ports",
+    _WARNING,
+    "A port differs from the topology",
+    promise="Ports are as documented",
+    finds="A server or service listens on another port than the topology says.",
+    reason="Clients, probes and NetworkPolicies that were written for the documented port do not reach it.",
+    mend="Use the documented containerPort and listen on it, or update the port in the topology.",
+)
 DATABASE = _rule(
     "database",
     _WARNING,
     "A schema or its user differs from the topology",
-    "Schemas and users are as documented",
-    _EITHER,
+    promise="Schemas and users are as documented",
+    finds="A MySQL server is started with another schema or user than the topology gives for that database.",
+    reason='A service, migration or backup that uses the documented names gets "Unknown database" or "Access denied".',
+    mend="Set MYSQL_DATABASE and MYSQL_USER as documented, or update the topology's `databases`.",
 )
 BINARY_LOG = _rule(
     "binary-log",
     _ERROR,
-    "The binary log is off where recovery to a point in time is promised",
-    "The binary log is on where it is promised",
-    "Remove the argument in this environment.",
+    "The binary log is off, but point-in-time recovery needs it",
+    promise="The binary log is on where point-in-time recovery needs it",
+    finds="A MySQL server runs with `--skip-log-bin` or `--disable-log-bin`, although the topology's backups "
+    "include point-in-time recovery.",
+    reason="A restore can then only return to the last full backup. All transactions since are lost.",
+    mend="Remove --skip-log-bin or --disable-log-bin from the server's args in this environment.",
 )
 CREDENTIALS = _rule(
     "credentials",
     _ERROR,
     "A server's password does not come from a Secret",
-    "Servers take their passwords from Secrets",
-    "Take it from a Secret, with valueFrom.secretKeyRef.",
+    promise="Servers take their passwords from Secrets",
+    finds="A server's password is written in its manifest or a ConfigMap, is its image's default, or is not set.",
+    reason="Anyone who can read the workload or the repository can log in, and rotating the Secret does not change "
+    "the password.",
+    mend="Read it from a Secret, with valueFrom.secretKeyRef.",
 )
-PROBES = _rule("probes", _WARNING, "A documented probe is missing", "The documented probes are there", "Add the probe.")
+PROBES = _rule(
+    "probes",
+    _WARNING,
+    "A documented probe is missing",
+    promise="The documented probes are present",
+    finds="A container lacks a liveness or readiness probe that the topology gives it.",
+    reason="Without a readiness probe a pod gets requests before it can answer. Without a liveness probe a hung "
+    "process is never restarted.",
+    mend="Add the livenessProbe or readinessProbe; `sim render kustomize DIR` writes the documented ones.",
+)
 POD_SECURITY = _rule(
     "pod-security",
     _WARNING,
-    "Pods are less confined than the topology says",
-    "Pods are confined as documented",
-    "Set the documented value.",
+    "Pods are less restricted than the topology says",
+    promise="Pods are restricted as documented",
+    finds="A container may run as root or uses the `default` ServiceAccount, or a namespace enforces a lower Pod "
+    "Security level than the topology says.",
+    reason="A compromised pod can do more than the platform's design assumes, in its container and through a shared "
+    "ServiceAccount.",
+    mend="Set runAsNonRoot, serviceAccountName or the label pod-security.kubernetes.io/enforce as documented.",
 )
 AUTOSCALER = _rule(
     "autoscaler",
     _WARNING,
-    "An autoscaler is missing, or differs from the topology",
-    "Autoscalers are as documented",
-    _EITHER,
+    "An HPA is missing, or differs from the topology",
+    promise="HPAs are as documented",
+    finds="A workload lacks its documented HorizontalPodAutoscaler, which is an error, or the HPA has other replica "
+    "bounds or utilization targets.",
+    reason="The workload does not scale as the capacity plan assumes, and is overloaded at peak traffic.",
+    mend="Set the HPA's minReplicas, maxReplicas and averageUtilization as documented, or update the topology.",
 )
 BUDGET = _rule(
     "budget",
     _WARNING,
-    "A disruption budget is missing, or differs from the topology",
-    "Disruption budgets are as documented",
-    _EITHER,
+    "A PDB is missing, or differs from the topology",
+    promise="PDBs are as documented",
+    finds="A workload lacks its documented PodDisruptionBudget, which is an error, or the PDB has another "
+    "`minAvailable` or `maxUnavailable`.",
+    reason="A node drain may evict more of its pods at once than the platform's design allows, or all of them.",
+    mend="Set the PDB's minAvailable as documented, or update the topology's `disruptionBudgets`.",
 )
 BUCKET = _rule(
     "bucket",
     _CRITICAL,
     "A bucket that the topology calls private is made public",
-    "No command makes a private bucket public",
-    "Remove that command, and give clients pre-signed URLs.",
+    promise="No command makes a private bucket public",
+    finds="A command in the manifests, such as `mc anonymous set download`, opens a bucket that the topology marks "
+    "as private.",
+    reason="Anyone who can reach the object store can read or write that bucket's objects without credentials.",
+    mend="Remove that `mc anonymous` command, and give clients presigned URLs.",
 )
 OPEN = _rule(
     "open",
     _ERROR,
-    "Policies allow connections that the topology forbids",
-    "Policies allow no connection that the topology forbids",
-    "Narrow the policy that allows them; where none isolates the pod, add one that denies all.",
+    "NetworkPolicies allow connections that the topology forbids",
+    promise="NetworkPolicies allow no connection that the topology forbids",
+    finds="The NetworkPolicies let a workload connect to a port that the topology closes to it. What the policies "
+    "allow is compared, not their names.",
+    reason="One compromised pod can then reach the databases and services that the design isolates from it.",
+    mend="Narrow the NetworkPolicy that allows them; if none selects the pod, add a default deny.",
 )
 BLOCKED = _rule(
     "blocked",
     _ERROR,
-    "Policies block connections that the topology needs",
-    "Policies allow every documented connection",
-    "Allow them in a policy: egress at the client, ingress at the server.",
+    "NetworkPolicies block connections that the topology needs",
+    promise="NetworkPolicies allow every documented connection",
+    finds="The NetworkPolicies do not let a documented client connect to its server's port.",
+    reason="The client's connections time out, although both pods are Ready.",
+    mend="Allow them in NetworkPolicies: egress at the client, ingress at the server.",
 )
 POLICY = _rule(
     "policy",
     _WARNING,
-    "A documented network policy is missing",
-    "The documented network policies are there",
-    "Add it: 'sim render policies DIR' writes the documented ones.",
+    "A documented NetworkPolicy is missing",
+    promise="The documented NetworkPolicies are present",
+    finds="A namespace has no default deny, which is an error. If most NetworkPolicies have their documented names, "
+    "each absent one is a warning.",
+    reason="A pod that no NetworkPolicy selects accepts connections from the whole cluster, and so does every "
+    "workload that is added later.",
+    mend="Add the NetworkPolicy; `sim render policies DIR` writes the documented ones.",
 )
 RULES = (
     *(MISSING, EXTRA, NAME, NAMESPACE, IMAGE, REPLICAS, STORAGE, LIMITS, PORTS, DATABASE, BINARY_LOG, CREDENTIALS),
@@ -144,6 +241,7 @@ def compared(
     """One row of the table. ``sides`` are the documented value and the one found; ``same`` overrules their equality."""
     documented, found = sides
     row: Details = {"aspect": what, "documented": documented, "found": found, **details}
+    what = KIND_OF_ASPECT.get(what, what)
     if documented == found if same is None else same:
         row.pop("mend", None)
         return rule.passed(subject, f"{what}: {found}", **row)

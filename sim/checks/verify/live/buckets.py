@@ -17,15 +17,20 @@ OPEN_BUCKET = Rule(
     Step.ISOLATED,
     Severity.CRITICAL,
     "A bucket is open without credentials",
-    "Remove its anonymous policy, and hand out pre-signed URLs.",
-    "Buckets are no more open than they should be",
+    promise="Buckets are no more open than they should be",
+    finds="Without credentials, sim can write to a bucket, or read one that the topology marks as private. Reading "
+    "a bucket that is not in the topology is a warning.",
+    reason="Anyone who can reach the object store can download, replace or add objects in that bucket.",
+    mend="Remove its anonymous policy (mc anonymous set none), and give clients presigned URLs.",
 )
 MISSING_BUCKET = Rule(
     "bucket-missing",
     Step.ISOLATED,
     Severity.ERROR,
-    "A Job succeeds without making its buckets",
-    "Let the policies pass its connection to the store, and begin its script with set -e.",
+    "A Job succeeds without creating its buckets",
+    finds="A Job that runs `mc mb` has completed, but the bucket does not exist in the running object store.",
+    reason="The deployment looks successful, and the application's first upload fails with NoSuchBucket.",
+    mend="Allow its connection to the object store in the NetworkPolicies, and begin its script with set -e.",
 )
 
 
@@ -38,9 +43,11 @@ def judge_buckets(
         own = [each for each in tried if each.target == server]
         controls = [each for each in own if each.detail.get("control")]
         if broken := next((each for each in own if each.outcome is Outcome.INDETERMINATE), None):
-            yield OPEN_BUCKET.unknown(server, "Its buckets could not be tried.", broken.detail["message"])
+            yield OPEN_BUCKET.unknown(server, "Its buckets could not be tested.", broken.detail["message"])
         elif not controls or not all(each.outcome is Outcome.OK and _is_closed(each) for each in controls):
-            yield OPEN_BUCKET.unknown(server, "A new bucket did not refuse strangers, so no other was judged.")
+            yield OPEN_BUCKET.unknown(
+                server, "A new bucket did not reject anonymous requests, so no other bucket was evaluated."
+            )
         else:
             for seen in (each for each in own if not each.detail["control"]):
                 yield _bucket(seen, documented.get(seen.detail["bucket"], ""), subjects)
@@ -67,16 +74,16 @@ def _bucket(seen: Observation, documented: str, subjects: Subjects) -> Result:
     allowed = [action for action, status in statuses.items() if status == HTTPStatus.OK]
     evidence = "without credentials: " + ", ".join(f"{action} {status}" for action, status in statuses.items())
     details: Details = {"aspect": bucket, "place": subjects.place(*seen.detail.get("opened_by") or [seen.target])}
-    message = f"Anybody can {' and '.join(allowed)} the objects of the bucket {bucket}"
+    message = f"Anyone can {' and '.join(allowed)} the objects of the bucket {bucket}"
     if "write" in allowed or (allowed and documented == "private"):
         return OPEN_BUCKET.failed(
-            seen.target, f"{message}{', which is to be private' * (documented == 'private')}.", evidence, **details
+            seen.target, f"{message}{', which should be private' * (documented == 'private')}.", evidence, **details
         )
     if allowed and not documented:
         details["severity"] = Severity.WARNING
         return OPEN_BUCKET.failed(seen.target, f"{message}.", evidence, **details)
     if allowed:
-        return OPEN_BUCKET.passed(seen.target, f"{message}, which is to be public.", evidence, **details)
+        return OPEN_BUCKET.passed(seen.target, f"{message}, which is meant to be public.", evidence, **details)
     if seen.outcome is Outcome.OK and _is_closed(seen):
         return OPEN_BUCKET.passed(seen.target, f"The bucket {bucket} is private.", evidence, **details)
     return OPEN_BUCKET.unknown(seen.target, f"The bucket {bucket} gave no clear answer.", evidence, **details)

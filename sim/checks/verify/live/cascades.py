@@ -20,6 +20,12 @@ BLAST_RADIUS = Rule(
     Severity.WARNING,
     "What fails with a dependency",
     promise="What fails with each dependency was measured",
+    finds="For each dependency that the `outage` or `hang` drill takes down, it lists the clients' failed requests "
+    "and their unready and restarted pods. It is a measurement, and never fails.",
+    reason="It shows whether the outage of one server, such as a cache, takes down Services that could work without "
+    "it.",
+    mend="Where a client should survive, give its calls to that server a short timeout and a fallback.",
+    can_fail=False,
 )
 _NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
 _BY_THE_KUBELET = frozenset({0, 137, 143})
@@ -86,7 +92,7 @@ def _radius(turn: Turn, held: Observation, subjects: Subjects) -> Result:
     numbers = {"affected": len(affected), "failed_requests": sum(len(failed(each.sent)) for each in impacts)}
     details: Details = {"aspect": turn.drill, "place": subjects.place(held.target), "numbers": numbers}
     if not affected and not any(each.sent for each in impacts):
-        message = f"{what}: its clients stayed Ready, but sim has no HTTP path of theirs to request."
+        message = f"{what}: its clients stayed Ready, but sim knows no HTTP path to request from them."
         return BLAST_RADIUS.unknown(held.target, message, **details | _NOT_CHECKED)
     names = subjects.names(each.program for each in affected)
     evidence = [f"{subjects.name(each.program)}: {_in_words(each)}" for each in impacts]
@@ -158,7 +164,7 @@ def _liveness(
         ]
         evidence += filter(None, (each.detail["message"] for each in probe.failures(turn)[:1]))
         message = (
-            f"Its liveness probe restarted {which} while {names} was {'hanging' if turn.drill == 'hang' else 'away'}."
+            f"Its liveness probe restarted {which} while {names} was {'hanging' if turn.drill == 'hang' else 'down'}."
         )
         return rule.failed(
             subject, message, *evidence, **details | {"severity": Severity.ERROR, "numbers": {"restarted": pods}}

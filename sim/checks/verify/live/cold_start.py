@@ -97,17 +97,18 @@ def _job(subject: str, runs: Mapping[str, Mapping[str, Any]], subjects: Subjects
         )
         return rule.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
     if early["in_place"] and early["backoff_limit"] > _QUICK_RESTARTS and failure["reason"] == "BackoffLimitExceeded":
-        message = "It used up its backoffLimit, but containers restart sooner on sim's nodes than on yours."
+        message = "It reached its backoffLimit, but containers restart sooner on sim's nodes than on yours."
         return rule.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
     if not gave_up_early:
         return rule.failed(
             subject,
-            f"It outlasted {early['ran_s']:.0f} s without {names}, but failed for good while that started.",
+            f"It kept retrying for {early['ran_s']:.0f} s without {names}, but failed permanently while that "
+            "was starting.",
             *evidence,
             **details,
         )
     if early["helm_hook"]:
-        evidence.append("it is a Helm hook, which only helm --wait holds back")
+        evidence.append("it is a Helm hook, which waits for its server only with helm --wait")
     else:
         details["severity"] = Severity.ERROR
-    return rule.failed(subject, f"It fails for good when it starts before {names}.", *evidence, **details)
+    return rule.failed(subject, f"It fails permanently when it starts before {names}.", *evidence, **details)

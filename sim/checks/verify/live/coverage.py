@@ -79,5 +79,5 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
 
 
 def without_evidence(step: Step, why: str) -> Result:
-    fix = "See what was not checked, and why. For a stand-in: --pull, --build or --image."
-    return no_evidence(step).unknown("", f"Nothing was shown: {why}.", origin=Origin.SIM, mend=fix)
+    fix = "--all lists what was not checked. To replace a stand-in: --pull, --build or --image."
+    return no_evidence(step).unknown("", f"Nothing was verified: {why}.", origin=Origin.SIM, mend=fix)

@@ -21,8 +21,12 @@ DROPPED = Rule(
     Step.SURVIVES,
     Severity.ERROR,
     "Requests fail when a pod is replaced",
-    "Add a preStop pause of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
-    "No request fails when a pod is replaced",
+    promise="No request fails when a pod is replaced",
+    finds="HTTP requests failed during a rollout, drain or pod deletion, although another pod was running and the "
+    "dependencies were up. It is a warning with one replica, or if requests only timed out.",
+    reason="Kubernetes sends SIGTERM while the pod is still being removed from the Service's endpoints. Users see "
+    "errors on every deployment and node upgrade.",
+    mend="Add a preStop sleep of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
 )
 _ROUTED_S = 2.0
 """Every cluster may send requests to a pod for this long after it has begun to end. Longer is the machine's delay."""

@@ -22,13 +22,23 @@ WRITES_LOST = Rule(
     Severity.CRITICAL,
     "Acknowledged writes are lost",
     promise="Acknowledged writes survive the drills that ran",
+    finds="A write that a server acknowledged is missing or unreadable after a drill. For Redis, which is often "
+    "only a cache, it is a warning. Where a drill would destroy data in your cluster, the loss is predicted from "
+    "the pod's spec instead.",
+    reason="The application has already told its user that the order or message is saved. Ordinary events such as a "
+    "node drain or a rollout then lose it.",
+    mend="Put the data directory on a PVC, sync each write before it is acknowledged, and replicate it before a "
+    "failover.",
 )
 NOT_SHARED = Rule(
     "replicas-diverge",
     Step.SURVIVES,
     Severity.ERROR,
-    "A server's pods are separate servers",
-    "Run one replica, or make the pods a cluster.",
+    "A server's pods do not share their data",
+    finds="Without any fault, one pod of a server lacks a write that another of its pods acknowledged.",
+    reason="The pods are independent servers behind one Service, so what a client reads depends on the pod that it "
+    "happens to reach.",
+    mend="Set replicas to 1, or configure replication or clustering between the pods.",
 )
 
 
@@ -54,10 +64,12 @@ def judge_ledger(
     elif opened is None or opened.outcome is not Outcome.OK:
         details["mend"] = "Give it an account that other pods may use, in its variables or its configuration."
         refusal = opened.detail["message"] if opened else "not tried"
-        yield WRITES_LOST.unknown(subject, "It took no write with the credentials of its manifest.", refusal, **details)
+        yield WRITES_LOST.unknown(
+            subject, "It accepted no write with the credentials in its manifest.", refusal, **details
+        )
     elif apart is not None and apart.outcome is Outcome.FAILED:
         details["place"] = subjects.place(subject, "spec", "replicas")
-        yield NOT_SHARED.failed(subject, "What one of its pods acknowledged, another does not have.", **details)
+        yield NOT_SHARED.failed(subject, "A write that one of its pods acknowledged is missing on another.", **details)
     elif apart is not None:
         yield WRITES_LOST.unknown(subject, "One of its pods could not be read.", apart.detail["message"], **details)
     else:
@@ -107,7 +119,9 @@ def judge_drill(server: Server, drill: Drill, found: Findings, details: Details,
             details["mend"] += " Accept this finding if it is only a cache."
         return WRITES_LOST.failed(subject, message, *found.failures, _storage(server), *roles, **details)
     if found.inconclusive:
-        return WRITES_LOST.unknown(subject, f"Not known for when {when}.", *found.inconclusive, **details)
+        return WRITES_LOST.unknown(
+            subject, f"It is not known whether writes were lost when {when}.", *found.inconclusive, **details
+        )
     message = f"{numbers['acknowledged']:.0f} {what} acknowledged and {numbers['lost']:.0f} lost when {when}."
     evidence = [*found.notes, *roles, *[drill.injected.detail["evidence"]] * drill.facts.drops_unsynced]
     return WRITES_LOST.passed(subject, f"{message} {drill.facts.caveat}".strip(), *evidence, **details)
@@ -138,5 +152,5 @@ def _fix(server: Server, drill: Drill) -> tuple[str, FieldPath]:
         return settings.lost_with_pod.fix, server.workload.path
     if any(each.scenario == drill.name for each in only(drill.seen, ops.REJOINED)):  # recorded after a failover
         return "Have the primary acknowledge a write only once a replica has it.", server.container.path
-    fix = "Have it write to its volume before it acknowledges, and never run two pods on that volume."
+    fix = "Have it sync each write to its volume before it acknowledges it, and never run two pods on that volume."
     return fix, server.container.path

@@ -24,16 +24,23 @@ SLOW_SERVER = Rule(
     Step.FAST,
     Severity.WARNING,
     "A server is slow or fails under its limits",
-    "Raise its limits.",
-    "Servers answer in time under their limits",
+    promise="Servers answer in time under their limits",
+    finds="Under a steady write rate, a server misses its objective for p99 latency or errors. Without an objective "
+    "it fails only if more than 1 % of writes fail. A restart under the load is an error.",
+    reason="CPU throttling or a tight memory limit on a database or broker slows down every request that depends on "
+    "it.",
+    mend="Raise resources.limits: cpu if it is slow, memory if it was restarted.",
 )
 SLOW_SERVICE = Rule(
     "service-too-slow",
     Step.FAST,
     Severity.ERROR,
     "A Service misses its objectives under load",
-    "Fix what the failed requests say, raise its limits, or add replicas.",
-    "The Service meets its objectives under load",
+    promise="The Service meets its objectives under load",
+    finds="Under the load test of `--url`, a Service misses its objective for p99 latency or errors. Without an "
+    "objective it fails at a p99 above 1 s, or if more than 1 % of requests fail.",
+    reason="At that request rate, users of the production Service would see the same delays and errors.",
+    mend="Resolve the quoted errors, if any. For latency, raise resources.limits.cpu or add replicas.",
 )
 _WORKS_AT_ALL = Objective(GOOD_WITHIN_S * 1000)
 """Without an objective, what misses this fails. What meets it has not passed: it is a measurement."""
@@ -62,7 +69,7 @@ def _server(seen: Observation, alike: Sequence[str], subjects: Subjects) -> Resu
     if seen.outcome is Outcome.INDETERMINATE or server.store.ledger is None:
         return SLOW_SERVER.unknown(subject, f"Its rate was not checked: {burst['message']}.", **details | _NOT_CHECKED)
     if seen.outcome is not Outcome.OK:
-        return SLOW_SERVER.unknown(subject, "It took no writes.", burst["message"], **details)
+        return SLOW_SERVER.unknown(subject, "It accepted no writes.", burst["message"], **details)
     details |= {"fidelity": Fidelity(burst["fidelity"]), "numbers": _numbers(burst)}
     what, how = server.store.ledger.operations, f"{burst['connections']} connections for {burst['duration_s']:.0f} s"
     evidence = [_limits(server)]
@@ -110,12 +117,12 @@ def _judged(
 ) -> Result:
     objective = Objective(**load["objective"]) if load.get("objective") else _WORKS_AT_ALL
     limits = f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
-    evidence = [*evidence, f"{'objective' if load.get('objective') else 'the least that works'}: {limits}"]
+    evidence = [*evidence, f"{'objective' if load.get('objective') else 'default threshold'}: {limits}"]
     if _misses(load, objective):
         return _failed(rule, subject, load, what, evidence=evidence, details=details)
     good = load["acknowledged"]
     if good < _FEWEST_ANSWERS:
-        return rule.unknown(subject, f"Only {good} {what}: too few to judge.", *evidence, **details)
+        return rule.unknown(subject, f"Only {good} {what}: too few to evaluate.", *evidence, **details)
     # Locust's users set their own pace.
     if load.get("offered_per_s", good / load["duration_s"]) < (objective.rate_per_s or 0):
         details["mend"] = "Send more load, with --workers or in the Locust file."

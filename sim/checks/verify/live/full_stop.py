@@ -46,7 +46,9 @@ def _of_workload(subject: str, drill: Drill, subjects: Subjects) -> Result:
         return not_back(drill.healed, drill.facts.not_back, other, subjects)
     publish = f"et publishNotReadyAddresses on the Service {held['unpublished']}."
     if held["uncreated"]:
-        why = f"OrderedReady holds back {counted(held['uncreated'], 'pod')} until {listed(held['unready'])} is Ready"
+        why = (
+            f"OrderedReady does not create {counted(held['uncreated'], 'pod')} until {listed(held['unready'])} is Ready"
+        )
         details["mend"] = _RULE.mend + f" Also s{publish}" * bool(held["unpublished"])
     else:
         why = f"its pods have no DNS names before they are Ready, and {listed(held['unready'])} are not"

@@ -19,40 +19,60 @@ AS_WRITTEN = Rule(
     "policies-in-force",
     Step.ISOLATED,
     Severity.ERROR,
-    "Connections differ from what the policies say",
-    promise="Connections are as the policies say",
+    "Connections differ from what the NetworkPolicies say",
+    promise="Connections match the NetworkPolicies",
+    finds="sim compares each measured connection with what the NetworkPolicies allow. A difference is caused by the "
+    "cluster, not by the manifests, so it is UNKNOWN and never fails.",
+    reason="The API server accepts NetworkPolicies even if nothing enforces them. On such a cluster the other "
+    "results of step 4 prove nothing.",
+    mend="Use a network plugin that enforces NetworkPolicy, such as Calico or Cilium. For sim's own cluster, run "
+    "sim doctor.",
+    can_fail=False,
 )
 OWN_DATABASE = Rule(
     "foreign-database-reached",
     Step.ISOLATED,
     Severity.CRITICAL,
     "A database is open to pods that do not own it",
-    "Admit only the owning service to each database.",
-    "Each database is open to its own service alone",
+    promise="Each database is open to its own service alone",
+    finds="A MySQL server accepted a connection from the gateway, from a service that does not own it, or from "
+    "another namespace. This rule needs a topology.",
+    reason="Only a password then separates a compromised service from the data of all the others.",
+    mend="In each database's NetworkPolicy, allow ingress only from the service that owns it.",
 )
 SERVICE_TO_SERVICE = Rule(
     "service-reaches-service",
     Step.ISOLATED,
     Severity.ERROR,
     "Services reach each other without the broker",
-    "Admit only the gateway and the monitoring to a service.",
-    "No service reaches another",
+    promise="No service reaches another",
+    finds="A service accepted a connection from another service that does not have it in `dependsOn`. This rule "
+    "needs a topology.",
+    reason="Such calls bypass the gateway's authentication and rate limits, and let an attacker move from one "
+    "service to the next.",
+    mend="In each service's NetworkPolicy, allow ingress only from the gateway and the monitoring.",
 )
 GATEWAY = Rule(
     "gateway-reached-from-inside",
     Step.ISOLATED,
     Severity.ERROR,
     "The gateway is open to more than the ingress",
-    "Admit only the ingress controller's namespace to the gateway.",
-    "The gateway is closed to the platform's pods and to other namespaces",
+    promise="The gateway is closed to the platform's pods and to other namespaces",
+    finds="The gateway accepted a connection from a service, a server or a pod of another namespace. This rule "
+    "needs a topology.",
+    reason="Those callers bypass what the ingress controller enforces, such as TLS and rate limits, and reach every "
+    "service through the gateway.",
+    mend="In the gateway's NetworkPolicy, allow ingress only from the ingress controller's namespace.",
 )
 OPEN_SERVER = Rule(
     "server-open-to-cluster",
     Step.ISOLATED,
     Severity.WARNING,
     "A server is open to every pod of the cluster",
-    "Admit only its clients.",
-    "Servers are closed to other namespaces",
+    promise="Servers are closed to other namespaces",
+    finds="A database, broker, cache or object store accepted a connection from a pod in an unrelated namespace.",
+    reason="Any compromised pod in the cluster can try passwords and exploits against that server.",
+    mend="Allow ingress only from its clients' pods, with a podSelector in its NetworkPolicy.",
 )
 
 ARRIVES = frozenset({Reach.CONNECTED.value, Reach.REFUSED.value})
@@ -63,7 +83,7 @@ def canary_doubt(observations: Sequence[Observation]) -> str:
     """Why probes prove nothing; empty if they saw both an open and a closed connection."""
     canary = next(iter(only(observations, ops.CANARY)), None)
     if canary is None:
-        return "the canary was not tried"
+        return "the canary connection was not tested"
     if (canary.detail["before"], canary.detail["after"]) != (Reach.CONNECTED.value, Reach.DROPPED.value):
         return f"the canary was {canary.detail['before']} while open, and {canary.detail['after']} while closed"
     return ""
@@ -75,7 +95,7 @@ def judge_isolated(
     """``parts``: a workload → the name of the topology's workload whose part it plays."""
     probes, subjects = only(observations, ops.PROBE), Subjects(inventory)
     if not canary_doubt(observations) and only(observations, ops.NOTHING_TO_PROBE):
-        message = "No connection was measured: no pod has a TCP port that another could be tried on."
+        message = "No connection was measured: no pod has a TCP port that another pod could connect to."
         yield AS_WRITTEN.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
         return
     if doubt := canary_doubt(observations) or ("" if probes else "no pod with a port was running"):
@@ -98,13 +118,13 @@ def _as_written(probes: Sequence[Observation], subjects: Subjects, *, shared: bo
 
     if others := [each for each in probes if not agrees(each)]:
         evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in others[:5]]
-        message = f"{len(others)} of {len(probes)} probes did not end as the policies say."
+        message = f"{len(others)} of {len(probes)} probes did not match the NetworkPolicies."
         if shared and (foreign := subjects.foreign_policy(_ends(others))):
-            message = f"{message} {foreign} decides too, and sim does not read its kind."
+            message = f"{message} {foreign} also applies, and sim does not read that kind."
             return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, beyond_fidelity=True)
         return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
     opened = sum(bool(each.detail["allowed"]) for each in probes)
-    message = f"{opened} connections are open and {len(probes) - opened} closed, each as the policies say."
+    message = f"{opened} connections are open and {len(probes) - opened} closed, all as the NetworkPolicies say."
     numbers = {"open": float(opened), "closed": float(len(probes) - opened)}
     return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
 
@@ -145,7 +165,7 @@ class _Ban:
                 for cause in [policies.get(name, name) for name in probe.detail.get("admitted_by", ())] or [target]:
                     by_cause[cause].append(probe)
             if tried and all(each.detail["reach"] == Reach.DROPPED.value for each in tried):
-                message = f"{counted(len(tried), 'forbidden connection')} tried, and none got through."
+                message = f"{counted(len(tried), 'forbidden connection')} tested, and none got through."
                 yield self.rule.passed(target, message, place=subjects.place(target))
             elif not reached and (tried or (target not in by_target and not shared)):
                 yield self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
@@ -167,14 +187,14 @@ class _Ban:
         evidence = [f"{_edge(each, subjects)}: {each.detail['reach']}" for each in probes[:3]]
         if cause in subjects.workloads:
             mend = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
-            message = f"No policy isolates it: it is reached from {sources}."
+            message = f"No NetworkPolicy isolates it: it is reachable from {sources}."
             details |= {"place": subjects.place(cause), "mend": mend}
             return self.rule.failed(cause, message, *evidence, **details)
         message = f"It lets {sources} reach {subjects.names(each.target for each in probes)}."
         evidence.append(
             f"{counted(len(probes), 'connection')} in all, to ports {listed(str(p.detail['port']) for p in probes)}"
         )
-        mend = f"Policies add up, so no other policy takes back what this one allows. {self.rule.mend}"
+        mend = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.mend}"
         details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": mend}
         return self.rule.failed(cause, message, *evidence, **details)
 

@@ -116,8 +116,8 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
     covered = coverage_of(evidence.observations, evidence.inventory)
     about_programs: Sequence[Step] = [each for each in steps if each in {Step.STARTS, Step.SURVIVES}] or [steps[-1]]
     if step in about_programs and covered and not covered.own_programs:
-        return "none of your programs ran"
+        return "none of your applications ran"
     if step is Step.SURVIVES and covered and not covered.disrupted:
-        return "none of your programs was disrupted"
+        return "none of your applications was disrupted"
     is_owed = any(each.detail["owed"] for each in only(evidence.of(step), ops.LEFT_OUT))
-    return "all that it tries was left out" if is_owed and all(e.status is Status.UNKNOWN for e in results) else ""
+    return "all of its checks were skipped" if is_owed and all(e.status is Status.UNKNOWN for e in results) else ""

@@ -6,10 +6,21 @@ from sim.result import Origin, Result, Rule, Severity, Step
 
 
 def left_out_rule(step: Step) -> Rule:
-    return Rule(f"{step}-left-out", step, Severity.ERROR, "It was not tried on this cluster")
+    return Rule(
+        f"{step}-left-out",
+        step,
+        Severity.ERROR,
+        "A check was skipped on this cluster",
+        finds="With `--context`, a check or a drill was skipped: a permission or a label is missing, it needs sim's "
+        "own nodes, or it could destroy data. It is reported as not checked, or as UNKNOWN if that was not intended.",
+        reason="The verdict does not cover what was skipped, so a defect there goes unnoticed.",
+        mend="Grant the Role from --print-role and label the namespace sim.local/drills=allowed, or run without "
+        "--context on sim's own cluster.",
+        can_fail=False,
+    )
 
 
 def left_out(step: Step, what: str, why: str, *, on_purpose: bool = True) -> Result:
     """One that was not left out ``on_purpose`` makes the whole verdict unknown."""
-    message = f"Left out: {what}, because {why}."
+    message = f"Skipped: {what}, because {why}."
     return left_out_rule(step).unknown("", message, aspect=what, origin=Origin.SIM, beyond_fidelity=on_purpose)

@@ -48,7 +48,7 @@ def _filled(tuned: Tuned, bound: MemoryBound | None, filled: Observation, invent
     # One that is meant to evict fills up in normal use. Another's data may never grow so far, or so fast.
     if bound and bound.evicts and outgrows(bound, limit_bytes):
         details["severity"] = Severity.ERROR
-    message = f"With {having}, {server.store.title} was OOM-killed after {written}."
+    message = f"With {having}, {server.store.title} was OOMKilled after {written}."
     return _MEASURED.failed(server.workload.id, message, seen["evidence"], *tuned.evidence, **details)
 
 

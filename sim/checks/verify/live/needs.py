@@ -22,8 +22,15 @@ UNREACHABLE = Rule(
     "host-unreachable",
     Step.ISOLATED,
     Severity.ERROR,
-    "A pod cannot reach a host that its environment names",
-    promise="Pods reach the hosts that their environments name",
+    "A pod cannot reach a host in its environment variables",
+    promise="Pods reach the hosts in their environment variables",
+    finds="From inside a pod, a host name in its environment does not resolve, or the connection is refused or "
+    "times out. It is a warning for a name in a namespace that the manifests lack, for a bare word without a port "
+    "or a similar Service, and for a variable from `envFrom` that the container may not use. Hosts outside the "
+    "cluster or in `hostAliases`, the variables of Jobs, and UDP ports are not tested.",
+    reason="The pod can be Ready and still fail every request that needs that host.",
+    mend="Correct the Service's name, namespace or port in the variable, or allow the connection and DNS in the "
+    "NetworkPolicies.",
 )
 _ALIKE = 0.75
 
@@ -64,7 +71,7 @@ def judge_needs(observations: Sequence[Observation], inventory: Inventory) -> It
         message = f"{counted(len(reached), 'host')} resolved and reached: {listed(reached)}."
         yield UNREACHABLE.passed(workload, message, place=subjects.place(workload))
     if outside := [each.variable for each in inventory.hosts if not each.in_cluster]:
-        message = f"Hosts outside the cluster were not tried: {listed(outside)}."
+        message = f"Hosts outside the cluster were not tested: {listed(outside)}."
         yield UNREACHABLE.unknown("", message, origin=Origin.SIM, beyond_fidelity=True)
 
 
@@ -75,7 +82,7 @@ def _ends(host: HostReference) -> list[str]:
 def _why_not_checked(seen: Observation, foreign_policy: str) -> str:
     detail = seen.detail
     if detail.get("udp") and detail["resolved"] == Reach.CONNECTED.value:
-        return "the name resolves; its port is UDP, which was not tried"
+        return "the name resolves; its port is UDP, which was not tested"
     if detail.get("mesh") and seen.outcome is Outcome.OK:
         return f"the name resolves; only the proxy of {detail['mesh']} is known to have answered"
     if detail.get("by_operator") and seen.outcome is not Outcome.OK:
@@ -91,7 +98,10 @@ def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Pro
     if seen.detail["resolved"] == Reach.NAME_NOT_FOUND.value:
         return _not_found(seen, host, subjects)
     if seen.detail["reach"] == Reach.DROPPED.value:
-        return _Problem("the policies drop the connection", "Allow it: egress of the pod, and ingress of its target.")
+        return _Problem(
+            "the policies drop the connection",
+            "Allow it in NetworkPolicies: egress at this pod, and ingress at its target.",
+        )
     if seen.detail["reach"] != Reach.REFUSED.value:
         return _Problem(f"it could not be tried ({seen.detail['reach'] or seen.detail['resolved']})", certain=None)
     return _refused(seen, host)
@@ -99,14 +109,16 @@ def _problem(seen: Observation, host: HostReference, subjects: Subjects) -> _Pro
 
 def _not_found(seen: Observation, host: HostReference, subjects: Subjects) -> _Problem:
     if host.service is not None and seen.detail["target_runs"]:
-        return _Problem("its Service has no pod of that name", "Name only pods that exist, or add replicas.")
+        return _Problem(
+            "its Service has no pod of that name", "Use only the names of pods that exist, or add replicas."
+        )
     if host.service is not None:  # a headless Service has records only while its pods are ready
         return _Problem("its Service has no ready pod", certain=None)
     name, namespace, *_ = (*host.host.split("."), host.workload.namespace)
     if others := [
         each.id.created_in for each in subjects.inventory.services if each.id.name == name and each.workloads
     ]:
-        return _Problem("the name does not resolve", f"Name the Service with its namespace: {name}.{others[0]}.")
+        return _Problem("the name does not resolve", f"Add the namespace to the host name: {name}.{others[0]}.")
     mend = "Add a Service of that name, correct the name, or remove the variable."
     certain = namespace == host.workload.namespace and _is_meant_as_host(host, subjects)
     return _Problem("the name does not resolve", mend, certain)
@@ -157,7 +169,7 @@ def _result(
     is_secret = host.source is not None and host.source.kind == "Secret"
     named = "" if is_secret else f" ({listed(f'{h.host}:{h.port}' if h.port else h.host for h in hosts)})"
     message = f"{variable}{named}: {problem.what}."
-    evidence = f"tried from {listed(each.workload.name for each in hosts)}"
+    evidence = f"tested from {listed(each.workload.name for each in hosts)}"
     details: Details = {"aspect": f"{variable}: {problem.what}", "place": _place(host, subjects), "mend": problem.mend}
     if problem.beyond:
         details |= {"origin": Origin.SIM, "beyond_fidelity": True}

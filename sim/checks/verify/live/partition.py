@@ -49,9 +49,11 @@ def _rejoined(
             yield _RULE.failed(subject, f"It was still split {when}{because}.", *evidence, **details)
         else:
             doubt = filter(None, [busy_note(found)])
-            yield _RULE.unknown(subject, f"It was not seen to be one server {when}.", *evidence, *doubt, **details)
+            yield _RULE.unknown(
+                subject, f"It was not seen to rejoin as one cluster {when}.", *evidence, *doubt, **details
+            )
     for each in [each for each in seen if each.scenario == PARTITION and PARTITION in drills and not split][:1]:
-        message = f"Its pods were one server again {each.detail['waited_s']:.0f} s after a partition had healed."
+        message = f"Its pods formed one cluster again {each.detail['waited_s']:.0f} s after a partition had healed."
         yield _RULE.passed(subject, message, drills[PARTITION].injected.detail["evidence"], **details)
 
 
@@ -68,7 +70,9 @@ def _writes(server: Server, drill: Drill, details: Details) -> Iterator[Result]:
     details, cut = details | {"aspect": drill.name}, drill.injected.detail["evidence"]
     if not drill.was_read or (found.inconclusive and not lost):
         reasons = (*found.failures, *found.inconclusive)
-        yield WRITES_LOST.unknown(subject, f"Not known for when {drill.facts.when}.", *reasons, **details)
+        yield WRITES_LOST.unknown(
+            subject, f"It is not known whether writes were lost when {drill.facts.when}.", *reasons, **details
+        )
         return
     details["numbers"] = {"acknowledged": acknowledged, "lost": lost}
     if not lost:

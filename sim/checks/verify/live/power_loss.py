@@ -78,7 +78,7 @@ def _lost(tuned: Tuned, unsynced: Sequence[Unsynced], drill: Drill, found: Findi
     if drill.was_read and numbers["lost"]:
         details["numbers"] = {key: numbers[key] for key in ("acknowledged", "lost", "rpo_ms")}
         message = f"{numbers['lost']:.0f} of {numbers['acknowledged']:.0f} acknowledged {what} were lost"
-        evidence = [f"the oldest was acknowledged {numbers['rpo_ms'] / 1000:.2f} s before the cut"]
+        evidence = [f"the oldest was acknowledged {numbers['rpo_ms'] / 1000:.2f} s before the power loss"]
     else:
         message, evidence = f"Its {what} were damaged", list(found.failures)
     evidence += (*at_stake(unsynced), drill.injected.detail["evidence"])
@@ -94,10 +94,10 @@ def _by_settings(
     server, subject = tuned.server, tuned.server.workload.id
     keeps_a_log = server.store.tuning and server.store.tuning.keeps_a_log(tuned.settings)
     if chosen := [each for each in unsynced if found or not each.is_default]:
-        message = f"It runs with {named(chosen)}, so a power loss can take acknowledged writes."
-        missed = ["this power loss took none"] * bool(found and not found.failures and not found.inconclusive)
+        message = f"It runs with {named(chosen)}, so acknowledged writes can be lost in a power loss."
+        missed = ["none were lost in this drill"] * bool(found and not found.failures and not found.inconclusive)
         details = tuned.details | to_fix(server, chosen, inventory)
         yield _MEASURED.failed(subject, message, *at_stake(chosen), *missed, **details)
     elif not unsynced and keeps_a_log and not server.durability.lost_in_crash and not (found and found.failures):
         details = tuned.details | Details(place=inventory.locate(subject))
-        yield _MEASURED.passed(subject, "Its settings have it sync each write.", *tuned.evidence, **details)
+        yield _MEASURED.passed(subject, "It is configured to sync each write.", *tuned.evidence, **details)

@@ -20,6 +20,10 @@ FEW_MEMBERS = Rule(
     Step.SURVIVES,
     Severity.WARNING,
     "A replicated queue has too few members",
+    finds="A quorum queue of the running RabbitMQ cluster has fewer than three members.",
+    reason="A quorum queue needs a majority of its members. With one or two, it is unavailable as soon as one of "
+    "their pods restarts.",
+    mend="Add members with `rabbitmq-queues grow`, and declare queues only after all nodes have joined.",
 )
 """A warning: it depends on how many nodes had joined when the queue was declared, which may differ in your cluster."""
 
@@ -53,7 +57,7 @@ def _of_queue(queue: Queue, pods: int, kind: Queues, seen: Sequence[Observation]
         message = f"{named} is on a single node of {pods}, and unavailable without it."
         yield _ON_ONE_NODE.failed(subject, message, nodes, *_downtime(queue, seen), **details)
     elif pods > 1:
-        yield _ON_ONE_NODE.passed(subject, f"{named} is of a replicated kind.", nodes, **details)
+        yield _ON_ONE_NODE.passed(subject, f"{named} is of a replicated type.", nodes, **details)
         if not queue.replication and 0 < len(queue.nodes) < _OUTLASTS_ONE <= pods:
             message = f"{named} has {counted(len(queue.nodes), 'member')} on {pods} nodes, and stops when one is lost."
             yield FEW_MEMBERS.failed(subject, message, nodes, **details | {"mend": kind.grow_fix})
@@ -64,4 +68,4 @@ def _downtime(queue: Queue, seen: Sequence[Observation]) -> Iterator[str]:
         of_one_pod = (each for each in drills_in(seen) if each.took_place and not each.facts.stops_all_pods)
         gaps = [(gap_s, each.name) for each in of_one_pod if (gap_s := each.outage_s) and math.isfinite(gap_s)]
         for gap_s, name in sorted(gaps)[-1:]:
-            yield f"a queue of sim's that was made like it had {lasted(gap_s * 1000)} of downtime ({name})"
+            yield f"a test queue with the same settings had {lasted(gap_s * 1000)} of downtime ({name})"

@@ -15,11 +15,16 @@ NO_RECONNECT = Rule(
     "does-not-reconnect",
     Step.SURVIVES,
     Severity.ERROR,
-    "A program goes on failing when its server is back",
-    "Have it open a new connection, and resolve the host again, after an error. Or let it exit, so that it restarts.",
-    "Programs work again when their servers are back",
+    "An application keeps failing after its server is back",
+    promise="Applications recover when their servers are back",
+    finds="A pod still fails 60 s after a drill on its server has ended. sim then restarts the pod, except with "
+    "`--context`; if that does not help, it is a warning.",
+    reason="A database restart of a few seconds becomes an outage that lasts until somebody restarts the "
+    "application by hand.",
+    mend="After a connection error, resolve the host again and reconnect. Or exit, so that the kubelet restarts the "
+    "container.",
 )
-_NO_HELP = "See its log. If the server has lost data that it needs, fix that first."
+_NO_HELP = "A restart does not help, so check whether the server has lost data or accounts that it needs."
 
 
 def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -49,7 +54,7 @@ def _stuck(turn: Turn, stuck: Observation, needs: Collection[str], again: Sequen
         message = (
             f"It started before {named} ({turn.drill}), and still failed {seen['after_s']:.0f} s after that was up."
         )
-        details["mend"] = "Have it retry what it does at its start until its servers answer, or exit if that fails."
+        details["mend"] = "Have it retry its startup until its servers answer, or exit if that fails."
     if stuck.outcome is Outcome.OK:
         evidence.append("it worked again once sim had restarted those pods")
     elif stuck.outcome is Outcome.FAILED:
@@ -76,6 +81,6 @@ def _works_again(subject: str, needs: Collection[str], turns: Sequence[Turn], su
             subject, f"Each of its pods answered again when {named} was back ({drills}).", **details
         )
     elif away := [each for turn in tried if turn.facts.stops_all_pods for each in turn.hit if each in needs]:
-        details["mend"] = "Name a path that uses its servers with --url, or under urls in sim.toml."
+        details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
         message = f"No request to it failed and recovered with {subjects.names(away)}."
         yield NO_RECONNECT.unknown(subject, message, **details | {"origin": Origin.SIM, "beyond_fidelity": True})

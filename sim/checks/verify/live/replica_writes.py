@@ -13,7 +13,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 
 _RULE = measured(WRITES_TO_REPLICAS)
-_AFTER_FAILOVER = "Have the clients ask the monitor for the primary, or put a proxy that does so behind the Service."
+_AFTER_FAILOVER = (
+    "Have the clients ask Sentinel or the failover manager for the primary, or put a proxy that does so behind "
+    "the Service."
+)
 
 
 def judge_replica_writes(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -25,20 +28,20 @@ def judge_replica_writes(observations: Sequence[Observation], inventory: Invento
 def _of_service(seen: Observation, subjects: Subjects) -> Result:
     subject, found, server = seen.target, seen.detail, subjects.name(seen.detail["server"])
     details: Details = {"place": subjects.place(subject, "spec", "selector"), "severity": Severity.ERROR}
-    evidence, was_written = [f"named by {listed(found['clients'])}"], "sent" in found
+    evidence, was_written = [f"used by {listed(found['clients'])}"], "sent" in found
     if was_written:
         details["numbers"] = {key: found[key] for key in ("sent", "refused", "astray")}
         astray = f", and {found['astray']} more never reached the primary" * bool(found["astray"])
         evidence += filter(
-            None, (f"{found['refused']} of {found['sent']} writes were refused{astray}", found["message"])
+            None, (f"{found['refused']} of {found['sent']} writes were rejected{astray}", found["message"])
         )
     if not found["replicas"]:
         if was_written and not found["acknowledged"]:
             return _RULE.unknown(subject, f"No write to {server} was acknowledged through it.", *evidence, **details)
-        return _RULE.passed(subject, f"It leads only to the primary of {server}.", *evidence, **details)
+        return _RULE.passed(subject, f"It routes only to the primary of {server}.", *evidence, **details)
     replicas = f"read-only replicas of {server}: {listed(found['replicas'])}"
     if was_written and not found["refused"] and not found["astray"]:
-        return _RULE.unknown(subject, f"No write was seen to fail, but it leads to {replicas}.", *evidence, **details)
+        return _RULE.unknown(subject, f"No write was seen to fail, but it routes to {replicas}.", *evidence, **details)
     if seen.scenario == ops.SURVIVES:
         return _RULE.failed(subject, f"Writes through it reach {replicas}.", *evidence, **details)
     details["mend"] = _AFTER_FAILOVER

@@ -31,13 +31,13 @@ def judge_spared(observations: Sequence[Observation], subjects: Subjects) -> Ite
         flag = f"--disposable {subjects.ids[subject].created_in}"
         if reason.loss is not None:
             evidence = [
-                f"predicted from its spec, so these drills were left out: {drills}",
+                f"predicted from its spec, so these drills were skipped: {drills}",
                 *_proof(subject, f"{command} --only {Step.SURVIVES}", subjects),
                 f"{flag} runs the drills here, and loses that data",
             ]
             yield _predicted(spared[0], reason.why, reason.loss, evidence, subjects)
         elif not reason.blocks_drains:
-            message = f"Spared ({drills}), because {reason.why}."
+            message = f"Skipped ({drills}), because {reason.why}."
             details: Details = {"aspect": drills, "origin": Origin.SIM, "beyond_fidelity": True}
             details["mend"] = f"{flag}, if everything there may be lost." if reason.unless_disposable else ""
             details["place"] = subjects.place(subject)
@@ -48,9 +48,8 @@ def _proof(subject: str, command: str, subjects: Subjects) -> list[str]:
     """Only a server that takes a ledger can be seen to lose writes."""
     if subject in subjects.servers and subjects.servers[subject].store.ledger:
         return [f"to see it on a local cluster: {command}"]
-    return [
-        f"sim has no ledger for it; to see the cause without a cluster: {command.rpartition(' ')[0]} {Step.ACCEPTED}"
-    ]
+    static = f"{command.rpartition(' ')[0]} {Step.ACCEPTED}"
+    return [f"sim cannot write test data to it; to see the cause without a cluster: {static}"]
 
 
 def _predicted(spared: Observation, why: str, loss: Loss, evidence: Sequence[str], subjects: Subjects) -> Result:

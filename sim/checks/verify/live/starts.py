@@ -28,58 +28,99 @@ NOT_STARTED = Rule(
     Step.STARTS,
     Severity.ERROR,
     "A workload does not start",
-    "Fix what its event or its log names.",
-    "Workloads start",
+    promise="Workloads start",
+    finds="After the manifests are applied, a workload lacks Ready pods or a Job does not complete. The finding has "
+    "Kubernetes' reason, such as CrashLoopBackOff, OOMKilled or FailedMount, with the event or the last log lines, "
+    "and the fix for that reason.",
+    reason="A first installation, or a recovery into a new cluster, fails in the same way. On an existing cluster "
+    "the rollout stalls.",
+    mend="Check the container's command, env and readinessProbe against the quoted event or log.",
 )
 CRASHED_FIRST = Rule(
     "server-crashed-at-start",
     Step.STARTS,
     Severity.WARNING,
-    "A server starts only at the second try",
-    "Fix what its log names. After a failed init script, the rest of the set-up is never done.",
+    "A server crashes once before it starts",
+    finds="A database or another recognised server exits with an error, or is OOMKilled, before it becomes Ready.",
+    reason="If an init script fails, the restarted server finds a data directory and skips initialisation. It is "
+    "then Ready without the rest of its tables and users.",
+    mend="Correct the init script or setting in the quoted log; after exit code 137, raise resources.limits.memory.",
 )
 RESTARTED = Rule(
     "server-restarted",
     Step.STARTS,
     Severity.WARNING,
     "A server crashed before this run",
-    "If that still matters, fix what its log names; after OOMKilled, raise its memory limit.",
+    finds="With `--context`: a server's pod has a crashed container in its status. The crash may be of any age, so "
+    "the finding gives its time.",
+    reason="The cause, often a memory limit, is probably still there, and each crash interrupts all of the server's "
+    "clients.",
+    mend="Read `kubectl logs --previous` for the quoted crash; after OOMKilled, raise resources.limits.memory.",
 )
 NOT_APPLIED = Rule(
-    "not-applied", Step.STARTS, Severity.ERROR, "An object could not be applied", "Fix what the API server names."
+    "not-applied",
+    Step.STARTS,
+    Severity.ERROR,
+    "An object could not be applied",
+    finds="The API server rejected an object when sim applied the manifests. A kind whose CRD the cluster lacks, "
+    "such as an HTTPRoute, is not checked.",
+    reason="`kubectl apply` fails on the same object, and whatever depends on it does not work.",
+    mend="Correct the field in the quoted error; `kubectl apply --dry-run=server` reproduces it.",
 )
 NO_IMAGE = Rule(
     "image-missing",
     Step.STARTS,
     Severity.ERROR,
-    "A registry does not have an image",
-    "Correct its name or tag, or push it. If the repository has its Dockerfile: --build.",
-    "Images can be had",
+    "An image does not exist in its registry",
+    promise="Images are available",
+    finds="The registry answered that it does not have a container's image or tag.",
+    reason="Every new pod stays in ImagePullBackOff. Pods that still run from a node's image cache hide that until "
+    "they move.",
+    mend="Correct the image's name or tag, or push it. If the repository has its Dockerfile, use --build.",
 )
 DEAD_PORT = Rule(
     "service-port-dead",
     Step.STARTS,
     Severity.ERROR,
-    "A Service's port leads to nothing that listens",
-    "Set its targetPort to the port on which the container listens.",
-    "Services lead to ports that listen",
+    "Nothing listens on a Service's targetPort",
+    promise="Services forward to ports that accept connections",
+    finds="A connection to a TCP port of a Service is refused or times out, although its pods are Ready. Behind a "
+    "stand-in, which listens only on the declared ports, it is a warning.",
+    reason="The rollout succeeds and the pods look healthy, but no client of the Service gets an answer.",
+    mend="Set its targetPort to the port on which the container listens.",
 )
 
 _CAUSES: dict[str, tuple[str, FieldPath, str]] = {
     "CreateContainerConfigError": (
         "cannot be configured",
         ("env",),
-        "Add the Secret, ConfigMap or key that is named, or correct the container's settings.",
+        "Add the Secret, ConfigMap or key that its env refers to, or correct its securityContext.",
     ),
-    "CrashLoopBackOff": ("crashes", (), ""),
-    "OOMKilled": ("runs out of memory", ("resources", "limits", "memory"), "Raise its memory limit."),
-    "Unhealthy": ("fails its probe", ("readinessProbe",), "Correct the probe, or give the program more time to start."),
-    "NotListening": ("does not listen", ("ports",), ""),
-    "FailedMount": ("cannot mount a volume", ("volumes",), "Add the Secret or ConfigMap that the volume names."),
-    "FailedAttachVolume": ("waits for a volume", ("volumes",), "Give each pod a claim of its own, in a StatefulSet."),
-    "Unschedulable": ("fits on no node", (), "Add the claim that it names, or relax its affinity or requests."),
-    "FailedCreate": ("gets no pod", (), "Fix what the API server names."),
-    "BackoffLimitExceeded": ("fails", (), ""),
+    "CrashLoopBackOff": (
+        "crashes",
+        (),
+        "Its process exits: check its command, env and mounted files against the quoted log.",
+    ),
+    "OOMKilled": ("runs out of memory", ("resources", "limits", "memory"), "Raise resources.limits.memory."),
+    "Unhealthy": (
+        "fails its probe",
+        ("readinessProbe",),
+        "Correct the probe's port and path, or add a startupProbe that allows more time.",
+    ),
+    "NotListening": ("does not listen", ("ports",), "Listen on 0.0.0.0 at the containerPort, or correct that port."),
+    "FailedMount": ("cannot mount a volume", ("volumes",), "Add the Secret or ConfigMap that the volume refers to."),
+    "FailedAttachVolume": ("waits for a volume", ("volumes",), "Use a StatefulSet with volumeClaimTemplates."),
+    "Unschedulable": ("is unschedulable", (), "Add the PVC that it uses, or relax its affinity or resources.requests."),
+    "FailedCreate": (
+        "cannot create pods",
+        (),
+        "Add the ServiceAccount, or meet the quota or Pod Security level, in the quoted event.",
+    ),
+    "BackoffLimitExceeded": (
+        "fails",
+        (),
+        "Its pods exit with an error: check the Job's command and env against the quoted log.",
+    ),
 }
 """Kubernetes' reason → what it means, the field of the container or pod that it is about, and how to mend it."""
 _OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
@@ -125,25 +166,25 @@ def _image(seen: Observation, subjects: Subjects) -> Iterator[Result]:
     details: Details = {"place": subjects.place(seen.target, *path), "aspect": detail["image"]}
     evidence = detail["evidence"].splitlines()[-3:]
     if detail["is_absent"]:
-        yield NO_IMAGE.failed(seen.target, f"Its registry says that it has no {detail['image']}.", *evidence, **details)
+        yield NO_IMAGE.failed(seen.target, f"The registry does not have {detail['image']}.", *evidence, **details)
     elif detail["build_failed"]:
-        details |= {"origin": Origin.IMAGES, "mend": "Build it yourself, and name it with --image."}
+        details |= {"origin": Origin.IMAGES, "mend": "Build it yourself, and pass it with --image."}
         yield NO_IMAGE.unknown(seen.target, f"{detail['image']}: {detail['message']}.", *evidence, **details)
 
 
 def _refused(seen: Observation, subjects: Subjects) -> Result:
     place, words = subjects.place(seen.target), str(seen.detail["message"])
     if seen.detail["no_operator"]:
-        message = "This cluster has no operator for its kind, so nothing was made of it."
+        message = "This cluster has no operator for its kind, so nothing was created from it."
         return NOT_APPLIED.unknown(seen.target, message, words, place=place, origin=Origin.SIM, beyond_fidelity=True)
-    return NOT_APPLIED.failed(seen.target, "The API server refused it.", words, place=place)
+    return NOT_APPLIED.failed(seen.target, "The API server rejected it.", words, place=place)
 
 
 def _started(seen: Observation, subjects: Subjects) -> Result:
     workload, detail = subjects.workloads[seen.target], seen.detail
     details: Details = {"place": subjects.place(seen.target), "fidelity": Fidelity(detail["fidelity"])}
     if detail["stand_ins"]:
-        message = "Its pod starts, with a stand-in for its image: nothing is known of its program."
+        message = "Its pod starts, with a stand-in for its image: the real application was not tested."
         details |= {
             "origin": Origin.STAND_IN,
             "beyond_fidelity": True,
@@ -192,11 +233,11 @@ def _doubts(seen: Observation, workload: Workload, subjects: Subjects, stand_ins
     """Why the cause may be this cluster's and not that of the manifests."""
     detail, words = seen.detail, str(seen.detail["message"])
     if detail["reason"] not in _OF_THE_PROGRAM and any(each in words for each in _OF_THE_NODES):
-        yield "your nodes may be other than these"
+        yield "your nodes may differ from sim's"
     for known, data in subjects.inventory.of(*_MAKE_SECRETS):
         made = at(data, "spec", "target", "name") or at(data, "spec", "secretName") or known.name
         if known.created_in == workload.namespace and (f'"{made}"' in words or f"/{made}" in words):
-            yield f"that Secret comes from {known}, whose operator is not here"
+            yield f"that Secret comes from {known}, whose operator is not installed here"
     if detail["reason"] in _OF_THE_PROGRAM or not detail["definite"]:
         yield from _doubts_of_program(seen, workload, subjects, stand_ins)
 
@@ -227,15 +268,18 @@ def _doubts_of_neighbours(
         yield "its pod has a stand-in for an image"
     for host in (each for each in subjects.inventory.hosts if each.workload.id == workload.id):
         if host.variable in detail.get("operators_hosts", ()) and (may_lack or host.host in log):
-            yield f"{host.variable} names what an operator would create, and that is not here"
+            yield (
+                f"{host.variable} refers to an object that an operator would create, and that operator is not "
+                "installed here"
+            )
         if not host.in_cluster and (may_lack or host.host in log):
-            yield f"{host.variable} names a host outside the cluster, which pods do not reach here"
+            yield f"{host.variable} is a host outside the cluster, which pods cannot reach here"
         if any(str(each.id) in stand_ins for each in host.targets):
-            yield f"{host.variable} leads to a stand-in"
+            yield f"{host.variable} points to a stand-in"
     said = set(re.findall(r"[a-z0-9-]+", detail["log"].lower()))
     for service in (each for each in subjects.inventory.services if each.id.name in said):
         if any(str(each.id) in stand_ins for each in service.workloads):
-            yield f"its log names {service.id.name}, which leads to a stand-in"
+            yield f"its log mentions {service.id.name}, which is served by a stand-in"
 
 
 def _service_port(seen: Observation, subjects: Subjects) -> Result:
@@ -247,11 +291,11 @@ def _service_port(seen: Observation, subjects: Subjects) -> Result:
         "fidelity": Fidelity.STAND_IN if seen.detail["stand_in"] else Fidelity.DOCUMENTED,
     }
     if seen.outcome is Outcome.OK:
-        return DEAD_PORT.passed(seen.target, f"Port {port.number} takes connections.", **details)
+        return DEAD_PORT.passed(seen.target, f"Port {port.number} accepts connections.", **details)
     declared = sorted({number for each in service.workloads for one in each.containers for number in one.ports})
     evidence = [str(seen.detail["message"]), f"its pods declare: {', '.join(map(str, declared)) or 'no port'}"]
     if seen.detail["stand_in"] and isinstance(port.target, int):
-        evidence.append("a stand-in listens on the declared ports; the real program may listen on others")
+        evidence.append("a stand-in listens on the declared ports; the real application may listen on others")
         details["severity"] = Severity.WARNING
-    message = f"Port {port.number} leads to port {port.target}, which takes no connection."
+    message = f"Port {port.number} forwards to port {port.target}, which refuses connections or times out."
     return DEAD_PORT.failed(seen.target, message, *evidence, **details)

@@ -18,7 +18,7 @@ from sim.verdict import Fidelity
 _MOST_NAMES = 4
 
 BUSY = "of this machine's cores busy"
-FOR_A_STAND_IN = "Run its own program: --pull, --build, or --image NAME=REFERENCE."
+FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
 
 
 class Subjects:

@@ -13,6 +13,7 @@ from sim.checks.verify.live.durability import WRITES_LOST, judge_ledger, not_dri
 from sim.checks.verify.live.spared import judge_spared, reason_of
 from sim.checks.verify.live.subjects import Subjects, busy_note, doubt_of, is_shared, log_lines
 from sim.history import Observation, Outcome, only
+from sim.manifests.audit.rules import budgets
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity, Status
@@ -22,7 +23,9 @@ SINGLE_POINT = Rule(
     Step.SURVIVES,
     Severity.WARNING,
     "Single points of failure",
-    "Run two replicas or more, with a PodDisruptionBudget.",
+    finds="A workload has only one pod. The finding gives the downtime that sim measured in each drill.",
+    reason="Every node drain, crash or node failure makes the workload unavailable until its replacement is Ready.",
+    mend="Set replicas to 2 or more, and add a PodDisruptionBudget.",
 )
 INTERRUPTED = Rule(
     "service-interrupted",
@@ -30,28 +33,43 @@ INTERRUPTED = Rule(
     Severity.WARNING,
     "A workload with several pods stops answering",
     promise="Workloads with several pods keep answering",
+    finds="During a drill, all pods of a replicated workload stopped at once, or it did not answer for 2 s although "
+    "a pod was left. On a busy machine such a gap is not checked.",
+    reason="The replicas do not give the availability that they are there for: one drain or rollout still causes "
+    "downtime.",
+    mend="Add a PodDisruptionBudget and topologySpreadConstraints, and roll out with maxUnavailable: 0.",
 )
 NO_RETURN = Rule(
     "does-not-recover",
     Step.SURVIVES,
     Severity.ERROR,
-    "A workload does not come back",
-    "Fix what its event or its log names.",
-    "Workloads come back by themselves",
+    "A workload does not recover",
+    promise="Workloads recover by themselves",
+    finds="After a drill, a workload does not get all of its pods back, is not Ready again although its server is, "
+    "or does not finish its rollout.",
+    reason="A routine restart, drain or deployment becomes an outage that needs manual repair.",
+    mend="It started once, so look in the quoted event or log for state from that run: a lock file, lost data, a "
+    "held volume.",
 )
 DRAIN_BLOCKED = Rule(
     "drain-blocked",
     Step.SURVIVES,
     Severity.ERROR,
-    "A node cannot be drained",
-    "Let its PodDisruptionBudget allow one eviction: maxUnavailable: 1, or more replicas than minAvailable.",
+    budgets.DRAIN_BLOCKED.title,
+    finds=budgets.DRAIN_BLOCKED.finds,
+    reason=budgets.DRAIN_BLOCKED.reason,
+    mend="Let its PodDisruptionBudget allow one eviction: maxUnavailable: 1, or more replicas than minAvailable.",
 )
 CANNOT_MOVE = Rule(
     "pod-cannot-move",
     Step.SURVIVES,
     Severity.WARNING,
-    "A pod is down for as long as its node is",
-    "Remove what ties it to one node: the scheduler's message names it.",
+    "A pod cannot move to another node",
+    finds="A pod's PVC is bound to a `local` or `hostPath` PersistentVolume, or its replacement was unschedulable "
+    "while its node was cordoned.",
+    reason="The pod is down for as long as its node is, during every node upgrade, and permanently if the node is "
+    "lost.",
+    mend="Relax the nodeSelector or nodeAffinity that ties it to one node, or use a network-attached volume.",
 )
 DRAINED, EVICTED = "node drained", "pods evicted"
 """The aspect of ``drain-blocked``, whether an eviction was refused or not tried."""
@@ -80,7 +98,7 @@ def judge_survives(observations: Sequence[Observation], inventory: Inventory) ->
     predicted = {each.subject for each in spared if each.status is Status.FAIL}
     yield from spared
     for server in inventory.operated:
-        yield predicted_loss(server, subjects) or not_drilled(server, "an operator makes its pods", subjects)
+        yield predicted_loss(server, subjects) or not_drilled(server, "an operator creates its pods", subjects)
     for subject, seen in by_workload(observations).items():
         before = next(iter(only(seen, ops.SUBJECT)), None)
         yield from _never_evicted(seen, subjects)
@@ -140,7 +158,7 @@ def _never_evicted(seen: Sequence[Observation], subjects: Subjects) -> Iterator[
         message = "Its pod would never be evicted, although all its pods are ready."
         evidence = (
             reason_of(each).why,
-            f"so these drills were left out: {', '.join(e.detail['drill'] for e in blocked)}",
+            f"so these drills were skipped: {', '.join(e.detail['drill'] for e in blocked)}",
         )
         yield DRAIN_BLOCKED.failed(each.target, message, *evidence, aspect=DRAINED, place=subjects.place(each.target))
 
@@ -151,13 +169,13 @@ def _bound_to_node(
     subject, stranded = before.target, [why for each in drills if (why := each.injected.detail.get("stranded"))]
     details: Details = {"place": subjects.place(subject)}
     if volume := before.detail.get("node_bound"):
-        details["mend"] = "Use a storage class whose volumes can be attached to other nodes, or replicate the data."
+        details["mend"] = "Use a StorageClass whose volumes can be attached to other nodes, or replicate the data."
         yield CANNOT_MOVE.failed(subject, f"Its data is on {volume}, which stays on its node.", *stranded, **details)
     elif stranded and not shared and any(each in stranded[0] for each in _OF_THESE_NODES):
-        message = "Its new pod fitted on no other node during the drain, but your nodes may be other than these three."
+        message = "Its new pod was unschedulable during the drain, but your nodes may differ from sim's three."
         yield CANNOT_MOVE.unknown(subject, message, stranded[0], **details | _NOT_CHECKED)
     elif stranded:
-        message = "Its new pod fitted on no other node for as long as its node was cordoned."
+        message = "Its new pod was unschedulable for as long as its node was cordoned."
         yield CANNOT_MOVE.failed(subject, message, stranded[0], **details)
 
 
@@ -180,7 +198,7 @@ def _recoveries(before: Observation, drills: Sequence[Drill], subjects: Subjects
         elif not drill.took_place:
             yield NO_RETURN.unknown(subject, f"The drill did not take place ({drill.name}).", refusal, **details)
         elif drill.healed.outcome is not Outcome.OK and drill.facts.judges_recovery:
-            what = drill.facts.not_back or f"It is not back ({drill.name})"
+            what = drill.facts.not_back or f"It did not recover ({drill.name})"
             yield not_back(drill.healed, what, details, subjects)
 
 
@@ -190,7 +208,7 @@ def not_back(seen: Observation, what: str, details: Details, subjects: Subjects)
     if doubt := doubt_of(cause):
         return NO_RETURN.unknown(subject, message, *evidence, doubt, **details)
     if cause["reason"] == "Unschedulable" and "anti-affinity" in cause["message"]:
-        details |= {"severity": Severity.WARNING, "mend": "Keep a node to spare, or set maxUnavailable to 1."}
+        details |= {"severity": Severity.WARNING, "mend": "Keep a spare node, or set maxUnavailable to 1."}
     elif cause["reason"] == "FailedAttachVolume":
         details |= {"mend": _VOLUME_IN_USE, "place": subjects.place(subject, "spec", "strategy")}
     elif cause.get("uncreated") and cause["reason"] in {"Unhealthy", "NotReady"}:
@@ -213,7 +231,9 @@ def _measured_by(before: Observation, drill: Drill) -> str:
         return "measured by acknowledged writes"
     how = f"connections to the Service {before.detail['service']}" if before.detail["service"] else "ready pods"
     how += f", since the proxy of {before.detail['mesh']} accepts every connection" if before.detail.get("mesh") else ""
-    starts = "; a stand-in starts sooner than a real program" * (before.detail["fidelity"] == Fidelity.STAND_IN.value)
+    starts = "; a stand-in starts sooner than a real application" * (
+        before.detail["fidelity"] == Fidelity.STAND_IN.value
+    )
     return f"measured by {how}{starts}"
 
 
@@ -250,7 +270,7 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
     if not drill.fewest_left:
         details["mend"] = drill.facts.all_at_once_fix
         return INTERRUPTED.failed(
-            subject, f"{what}; all {before.detail['wanted']} pods went at once.", *evidence, **details
+            subject, f"{what}; all {before.detail['wanted']} pods were down at once.", *evidence, **details
         )
     if _NOTICED_S <= outage_s < math.inf and (busy := busy_note(drill.healed.detail)):
         details["beyond_fidelity"] = True  # all pods restart on this one machine; a warning would not fail, either
@@ -259,6 +279,10 @@ def _with_several_pods(before: Observation, drill: Drill, subjects: Subjects) ->
         message = f"{drill.name.capitalize()}: a pod stayed Ready, but no request was sent."
         return INTERRUPTED.unknown(subject, message, *evidence, **details | _NOT_CHECKED)
     if outage_s >= _NOTICED_S:
-        details["mend"] = "Have its other pods take over." if subject in subjects.servers else _WITH_PODS_LEFT
+        details["mend"] = (
+            "Configure failover, so that another of its pods takes over."
+            if subject in subjects.servers
+            else _WITH_PODS_LEFT
+        )
         return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
     return INTERRUPTED.passed(subject, f"{what}.", *evidence, **details)

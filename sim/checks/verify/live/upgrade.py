@@ -24,19 +24,37 @@ BREAKS_REQUESTS = Rule(
     f"{predicted.PREFIX}breaks-requests",
     Step.SURVIVES,
     Severity.ERROR,
-    "A program fails requests after the upgrade",
-    "Make it work with the data, the schema and the accounts that the old side has left behind.",
-    "Programs answer after the upgrade",
+    "An application fails requests after the upgrade",
+    promise="Applications answer after the upgrade",
+    finds="With `--against`: a path that answered on the old version still fails 60 s after the new version was "
+    "applied over it.",
+    reason="Tests on an empty database pass, but production has the old version's schema and data, and fails as "
+    "soon as the release is deployed.",
+    mend="Add a migration for the schema, data or accounts that the old version has left behind.",
 )
 DOWNTIME = Rule(
     f"{predicted.PREFIX}downtime",
     Step.SURVIVES,
     Severity.WARNING,
     "A Service is down during the upgrade",
-    "Let its selector and its targetPort fit the old pods and the new, and roll out with maxUnavailable: 0.",
-    "Services stay up during the upgrade",
+    promise="Services stay up during the upgrade",
+    finds="With `--against`: while the new version is applied, a Service has no endpoints for 0.5 s, or fails every "
+    "request for 2 s. It is not checked where every rollout has that downtime.",
+    reason="A Service changes at once, but its pods are replaced gradually. Users see errors during this one release.",
+    mend="Keep its selector and targetPort valid for both old and new pods, and roll out with maxUnavailable: 0.",
 )
-NOT_TRIED = Rule(f"{predicted.PREFIX}not-tried", Step.SURVIVES, Severity.ERROR, "The upgrade was not tried")
+NOT_TRIED = Rule(
+    f"{predicted.PREFIX}not-tried",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "The upgrade was not tested",
+    finds="With `--against`: the upgrade drill could not run, for example because the old version is a report, or with "
+    "`--context`. This is not checked or UNKNOWN, and never fails.",
+    reason="Both versions may work on an empty cluster while the upgrade from one to the other loses data or is "
+    "rejected.",
+    mend="Give --against a Git revision or a path, and run on sim's own cluster.",
+    can_fail=False,
+)
 
 _NOT_CHECKED: Details = {"origin": Origin.SIM, "beyond_fidelity": True}
 _ERROR: Details = {"severity": Severity.ERROR}
@@ -75,7 +93,7 @@ def _update(seen: Observation, subjects: Subjects) -> Result | None:
     if seen.detail["code"] != _INVALID:  # such as a larger PVC, which depends on the storage class
         message = "sim's cluster did not accept its update, and yours may."
         return REJECTED.unknown(subject, message, seen.detail["message"], **details | _NOT_CHECKED)
-    message = "It cannot be applied over the old side, although it can on an empty cluster."
+    message = "It cannot be applied over the old version, although it can on an empty cluster."
     return REJECTED.failed(subject, message, seen.detail["message"], **details | _ERROR)
 
 
@@ -87,7 +105,7 @@ def _rollout(seen: Observation, subjects: Subjects) -> Result:
     if seen.outcome is Outcome.OK:
         how = "Its new pods became Ready." if cause["replaced"] else "It is Ready, and kept its pods."
         return STALLS.passed(subject, how, **details)
-    message = f"It starts on an empty cluster, but not over the old side: {cause['reason']}."
+    message = f"It starts on an empty cluster, but not over the old version: {cause['reason']}."
     evidence = (cause["message"], *log_lines(cause))
     if doubt := doubt_of(cause):
         return STALLS.unknown(subject, message, *evidence, doubt, **details)
@@ -139,14 +157,14 @@ def _logins(subject: str, tries: Sequence[Observation], subjects: Subjects) -> I
         return [f"{each.detail['account']}: {each.detail['message']}" for each in of]
 
     if refused:
-        message, details["severity"] = "It refuses accounts after the upgrade.", Severity.ERROR
+        message, details["severity"] = "It rejects logins after the upgrade.", Severity.ERROR
         if all(each.detail["is_stale"] for each in refused):
-            message = "It refuses the old password, and clients that still have it were not restarted."
+            message = "It rejects the old password, and clients that still have it were not restarted."
             details["mend"] = "Change their pod template with the Secret, such as by a checksum annotation."
         elif server.store.keeps_accounts:
-            message = "It refuses the new accounts: it has kept those with which its data directory was initialised."
+            message = "It rejects the new accounts: it has kept those with which its data directory was initialised."
         elif not refused[0].detail["replaced"]:
-            message = "It was not restarted, so it refuses the new password that each new client pod gets."
+            message = "It was not restarted, so it rejects the new password that each new client pod gets."
             details["mend"] = "Change its pod template with the Secret, such as by a checksum annotation."
             details["severity"] = Severity.ERROR if any(e.detail["in_use"] for e in refused) else Severity.WARNING
         yield BREAKS_LOGIN.failed(subject, message, *lines(refused), **details)
@@ -184,9 +202,9 @@ def _downtime(gap: Observation, seen: Sequence[Observation], began_s: float, sub
     if gap.outcome is Outcome.FAILED:
         message, details["severity"] = "It has no endpoint since the upgrade.", Severity.ERROR
     elif empty_s >= _NO_ENDPOINT_S:
-        message = f"It had no endpoint for {lasted(empty_s * 1000)} while the new side was applied."
+        message = f"It had no endpoint for {lasted(empty_s * 1000)} while the new version was applied."
     elif silent_s >= _NO_ANSWER_S:
-        message = f"Its requests failed for {lasted(silent_s * 1000)} while the new side was applied."
+        message = f"Its requests failed for {lasted(silent_s * 1000)} while the new version was applied."
         details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
         if busy_note(detail) and any(each.detail["failure"] == "timeout" for each in failing):
             return DOWNTIME.unknown(subject, message, *evidence, busy_note(detail), **details | _NOT_CHECKED)
@@ -194,7 +212,7 @@ def _downtime(gap: Observation, seen: Sequence[Observation], began_s: float, sub
         message = "Its requests failed during the upgrade, but some had done so before it, too."
         return DOWNTIME.unknown(subject, message, failures_in_words(doubtful), **details | _NOT_CHECKED)
     else:
-        answered = f", and {counted(len(requests), 'request')} met no gap" * bool(requests)
+        answered = f", and {counted(len(requests), 'request')} saw no downtime" * bool(requests)
         return DOWNTIME.passed(subject, f"It had an endpoint throughout{answered}.", *evidence, **details)
     if detail["expected"]:
         details |= {"severity": Severity.WARNING, "mend": ""}

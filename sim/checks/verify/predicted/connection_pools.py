@@ -24,7 +24,12 @@ POOLS_EXCEED_LIMIT = Rule(
     Severity.WARNING,
     "Clients may open more connections than their server accepts",
     promise="Connection pools fit their servers' limits",
-    reason="New pods get no connection just when the load is highest.",
+    finds="For all clients of a server, pods (at the HPA's `maxReplicas`) x processes x pool size exceeds the "
+    "server's connection limit. Pool sizes are read from variables such as `DB_POOL_SIZE`, URLs, flags, and mounted "
+    "YAML, `.properties` and `.env` files, but not from images. The server's host must be in a variable. No drill "
+    "measures this.",
+    reason='New pods get "too many connections" exactly when the load is highest and the HPA has scaled up.',
+    mend="Lower the pool size, raise max_connections, or add a pooler such as PgBouncer or ProxySQL.",
 )
 _MAXIMUM_OF = {"HorizontalPodAutoscaler": ("maxReplicas", 1), "ScaledObject": ("maxReplicaCount", 100)}
 """The field of each kind of autoscaler, and its default."""

@@ -13,8 +13,12 @@ NO_FAILOVER = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "No replica takes over from the primary",
-    "Read the monitors' logs of that time: they say why the election failed.",
-    "A replica takes over from the primary",
+    promise="A replica takes over from the primary",
+    finds="Step 1 warns if a Sentinel quorum or majority cannot be reached without the primary's pod. It is an "
+    "error if no replica takes over within 180 s in the `partition` drill.",
+    reason="The replicas are running, but all writes fail until the primary returns or somebody promotes a replica "
+    "by hand.",
+    mend="Look in the Sentinels' logs for -failover-abort: it says whether the quorum or a usable replica was missing.",
 )
 
 
@@ -28,7 +32,11 @@ def predict_failover(inventory: Inventory) -> Iterator[Result]:
         left = monitors - any(each.workload.id == cluster.server.workload.id for each in cluster.watchers)
         needed = max(watcher.monitor.quorum or 0, monitors // 2 + 1)
         if needed > left:
-            there = f"there are {monitors}" if left == monitors else f"{left} of {monitors} outlast the primary's pod"
+            there = (
+                f"there are {monitors}"
+                if left == monitors
+                else f"{left} of {monitors} survive the loss of the primary's pod"
+            )
             yield NO_FAILOVER.failed(
                 cluster.server.workload.id,
                 f"a failover needs {needed} {title}s to agree, and {there}",

@@ -15,6 +15,13 @@ UNSAFE_FLUSH = Rule(
     Severity.WARNING,
     "Writes are acknowledged before they are on disk",
     promise="Servers sync a write before they acknowledge it",
+    finds="Step 1 warns of a setting that acknowledges writes before they are on disk, and the `power-loss` drill "
+    "counts the lost writes. It is a warning where the setting bounds the loss, as Redis' `everysec` does, and for "
+    "MinIO; it is critical for `fsync=off`.",
+    reason="A pod restart does not show this, because the page cache survives. When a node crashes, committed "
+    "writes are lost, or the data files are corrupted.",
+    mend="Set innodb_flush_log_at_trx_commit=1 and sync_binlog=1, fsync=on and synchronous_commit=on, or "
+    "appendfsync always.",
 )
 
 
@@ -35,7 +42,7 @@ def named(found: Sequence[Unsynced]) -> str:
 
 def at_stake(found: Sequence[Unsynced]) -> list[str]:
     unbounded = "any write, and can leave its files corrupt"
-    return [f"with {each.setting} a power loss can take {each.window or unbounded}" for each in found]
+    return [f"with {each.setting} a power loss can lose {each.window or unbounded}" for each in found]
 
 
 def to_fix(server: Server, found: Sequence[Unsynced], inventory: Inventory) -> Details:

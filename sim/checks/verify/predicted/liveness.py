@@ -15,10 +15,13 @@ CASCADE = Rule(
     "liveness-cascades",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A liveness probe restarts pods while a dependency is away",
-    "Let the livenessProbe check only the process itself, and give calls to other servers a short time-out.",
-    "Liveness probes outlast a dependency's outage",
-    "A restart does not bring the dependency back. All replicas go down together, and return after their back-off.",
+    "A liveness probe restarts pods while a dependency is down",
+    promise="Liveness probes tolerate a dependency's outage",
+    finds="Step 1 warns of a liveness probe that calls another workload or requests a readiness path. It is an "
+    "error if the probe restarts pods during the `outage` or `hang` drill.",
+    reason="A restart does not bring the dependency back. All replicas go down together, and CrashLoopBackOff keeps "
+    "them down after the dependency has recovered.",
+    mend="Let the livenessProbe check only the process itself, and give calls to other servers a short timeout.",
 )
 # Spring Boot's sum of all health indicators, and paths that are made for readiness. Its own readiness group has none.
 _CHECKS_DEPENDENCIES = re.compile(r".*/actuator/health/?|(?!.*/actuator/).*/(?:ready|readyz|readiness)/?")

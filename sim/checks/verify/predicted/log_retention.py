@@ -18,7 +18,11 @@ LOG_FILLS_VOLUME = Rule(
     Severity.WARNING,
     "A server's log can fill its volume",
     promise="Servers' logs fit on their volumes",
-    reason="On a full volume the server accepts no writes, and may not start again.",
+    finds="A binary log, WAL, append-only file, oplog or Kafka's segments alone can fill the server's PVC, or would "
+    "at 2 kB a second within their retention period. No drill measures this.",
+    reason="On a full volume the server accepts no writes, and may not start again. That happens weeks after the "
+    "deployment.",
+    mend="Lower the log's retention, such as binlog_expire_logs_seconds or max_wal_size, or request a larger PVC.",
 )
 _LIGHT_LOAD_BYTES_PER_S = 2000
 """About five small commits a second. The real load is not in the manifests, so only a volume that this fills counts."""
@@ -37,10 +41,10 @@ def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventor
     details: Details = {"aspect": log.name, "place": inventory.locate(subject, *server.container.path)}
     needs = f"its {log.name} takes {size_text(log.least_bytes)} ({log.why})" if log.least_bytes else log.why
     if math.isinf(log.kept_s):
-        kept = "nothing of it is ever removed"
+        kept = "it is never purged"
     elif log.kept_s:
         period = counted(log.kept_s / DAY_S, "day") if log.kept_s >= DAY_S else f"{log.kept_s:.0f} s"
-        kept = f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} of it a second fill the volume"
+        kept = f"it is kept for {period}, so {size_text(volume_bytes / log.kept_s)} a second would fill the volume"
     else:
         kept = ""
     if log.least_bytes >= volume_bytes:

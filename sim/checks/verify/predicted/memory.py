@@ -15,8 +15,13 @@ OUTGROWS_LIMIT = Rule(
     "cache-outgrows-limit",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A cache is OOM-killed instead of evicting",
+    "A cache is OOMKilled instead of evicting keys",
     promise="A full cache stays within its memory limit",
+    finds="Step 1 warns if Redis' `maxmemory` is unset, or above 90 % of its memory limit. The `memory` drill fills "
+    "it; being OOMKilled is an error if it has an eviction policy.",
+    reason="Redis does not know its container's limit. It grows until the kernel kills it, and all of the cache's "
+    "traffic hits the database at once.",
+    mend="Set maxmemory well below resources.limits.memory and, for a cache, maxmemory-policy allkeys-lru.",
 )
 _LIMIT = ("resources", "limits", "memory")
 _ADVISED_SHARE = 0.6
@@ -48,9 +53,9 @@ def outgrows(bound: MemoryBound, limit_bytes: int) -> bool:
 def fate_when_full(bound: MemoryBound, limit_bytes: int) -> str:
     """Empty if its bound leaves room."""
     if outgrows(bound, limit_bytes):
-        return "it is OOM-killed once it is full"
+        return "it is OOMKilled once it is full"
     is_tight = 0 < _TIGHT_SHARE * limit_bytes < bound.size_bytes
-    return "with its overhead it is likely to be OOM-killed once it is full" * is_tight
+    return "with its overhead it is likely to be OOMKilled once it is full" * is_tight
 
 
 def mebibytes(size_bytes: float) -> str:

@@ -13,9 +13,13 @@ START_DEADLOCK = Rule(
     "restart-deadlock",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A StatefulSet does not come back after all its pods have stopped",
-    "Set podManagementPolicy to Parallel. The field is immutable: recreate the StatefulSet with --cascade=orphan.",
-    "StatefulSets come back after all their pods have stopped",
+    "A StatefulSet does not recover after all its pods have stopped",
+    promise="StatefulSets recover after all their pods have stopped",
+    finds="Step 1 warns of `podManagementPolicy: OrderedReady` with a RabbitMQ readiness probe that needs a booted "
+    "node. It is an error if the StatefulSet does not recover from the `full-stop` drill.",
+    reason="The first pod waits for its peers, and Kubernetes does not create them until it is Ready. After a "
+    "cluster-wide outage the server never starts again.",
+    mend="Set podManagementPolicy to Parallel. The field is immutable: recreate the StatefulSet with --cascade=orphan.",
 )
 
 

@@ -12,16 +12,24 @@ ON_ONE_NODE = Rule(
     "queue-on-one-node",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A queue lives on a single node of a cluster",
+    "A queue is on only one node of a cluster",
     promise="Queues are replicated",
+    finds="Step 1 warns of an unreplicated classic queue in the definitions of a RabbitMQ cluster. It is an error "
+    "if step 5 finds one on the running broker.",
+    reason="Clustering alone does not replicate messages. While that node is down, the queue can be neither "
+    "published to nor consumed.",
+    mend="Declare it with x-queue-type: quorum, or set the virtual host's default_queue_type to quorum.",
 )
 NOT_DURABLE = Rule(
     "queue-not-durable",
     Step.ACCEPTED,
     Severity.WARNING,
     "A queue does not survive a restart",
-    "Declare it as durable. Accept this finding if its messages may be lost.",
-    "Queues are durable",
+    promise="Queues are durable",
+    finds="A RabbitMQ queue is declared with `durable: false`, in the broker's definitions (step 1) or on the "
+    "running broker (step 5).",
+    reason="A broker restart deletes the queue and its messages, even persistent ones on a PVC.",
+    mend="Declare it with durable: true. Accept this finding if its messages may be lost.",
 )
 
 

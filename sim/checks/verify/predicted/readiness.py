@@ -14,9 +14,11 @@ EARLY_TRAFFIC = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "A new pod gets requests before it can answer",
-    "Add a readinessProbe that passes only once the program can serve requests.",
-    "New pods get requests only once they can answer",
-    "Each rollout sends requests to pods that are still starting, and stops the old ones meanwhile.",
+    promise="New pods get requests only once they can answer",
+    finds="Step 1 warns of a container that has no readiness probe, but a liveness probe that waits 10 s or more. "
+    "It is an error if requests to a new, Ready pod fail in a drill.",
+    reason="Each rollout sends requests to pods that are still starting, and stops the old pods meanwhile.",
+    mend="Add a readinessProbe that passes only once the application can serve requests.",
 )
 _SLOW_START_S = 10
 

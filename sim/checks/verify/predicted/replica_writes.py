@@ -13,8 +13,12 @@ WRITES_TO_REPLICAS = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "Writes through a Service reach read-only replicas",
-    "Let the Service select only the primary. If these clients only read, say so in its name, as in NAME-read.",
-    "Writes through a Service reach the primary",
+    promise="Writes through a Service reach the primary",
+    finds="Step 1 warns if a client's Service selects both the primary and its read-only replicas. It is an error "
+    "if writes through that Service are rejected in step 5.",
+    reason="The Service picks a pod for each connection, so writes fail at random, depending on where a client has "
+    "connected.",
+    mend="Let the Service select only the primary. If these clients only read, say so in its name, as in NAME-read.",
 )
 
 
@@ -27,7 +31,7 @@ def predict_replica_writes(inventory: Inventory) -> Iterator[Result]:
                 yield WRITES_TO_REPLICAS.failed(
                     written.service.id,
                     f"it selects the primary of {cluster.server.workload.name} and its replicas, which take no writes",
-                    f"named by {', '.join(written.clients)}",
+                    f"used by {', '.join(written.clients)}",
                     place=inventory.locate(written.service.id, "spec", "selector"),
                 )
 

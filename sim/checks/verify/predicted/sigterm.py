@@ -15,9 +15,12 @@ IGNORES_SIGTERM = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "A container does not stop on SIGTERM",
-    "Start the program with exec, so that it is PID 1, and have it shut down on SIGTERM.",
-    "Containers stop on SIGTERM",
-    "Every stop takes the whole grace period and ends with SIGKILL, so the program never finishes or saves its work.",
+    promise="Containers stop on SIGTERM",
+    finds="Step 1 warns if a shell stays PID 1 of a container and does not forward signals. Step 5 reports a "
+    "container that was killed at the end of its grace period.",
+    reason="Every stop takes the whole `terminationGracePeriodSeconds` and ends with SIGKILL, so the application "
+    "never finishes or saves its work.",
+    mend="Start the application with exec, so that it is PID 1, and have it shut down on SIGTERM.",
 )
 _SHELL = re.compile(r"(?:.*/)?(?:ba|a|da)?sh")
 _RUNS_A_SCRIPT = re.compile(r"-[a-z]*c[a-z]*")

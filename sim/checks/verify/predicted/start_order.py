@@ -17,19 +17,25 @@ GIVES_UP = Rule(
     "job-gives-up",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A Job fails for good when it starts before its server",
-    "Have it wait for the server, in its script or an init container, or raise backoffLimit.",
-    "Jobs outlast the start of their servers",
-    "On a first installation everything starts at once, and nothing runs a failed Job again.",
+    "A Job fails permanently if it starts before its server",
+    promise="Jobs wait for their servers to start",
+    finds="Step 1 warns of a Job that needs a server, and neither waits for it nor retries. It is an error if the "
+    "Job fails without its server in the `cold-start` drill and completes with it; for a Helm hook, a warning.",
+    reason="On a first installation everything starts at once. Nothing reruns a failed Job, so the migration or "
+    "setup never happens.",
+    mend="Have it wait for the server, in its script or an init container, or raise backoffLimit.",
 )
 DEADLOCK = Rule(
     "start-up-deadlock",
     Step.ACCEPTED,
     Severity.WARNING,
     "Workloads wait for each other to start",
-    "Let one of them become Ready without the other, and connect later.",
-    "Everything starts in any order",
-    "They run for as long as one of them does, and never start again once both have stopped.",
+    promise="Everything starts in any order",
+    finds="Step 1 warns of workloads whose init containers or probes wait for each other. It is an error if they "
+    "stay down after the `cold-start` drill.",
+    reason="Rolling updates work while one of them is running. Once both have stopped, or on a new cluster, neither "
+    "becomes Ready.",
+    mend="Remove the wait from the init container or readinessProbe of one of them, and have it connect later.",
 )
 _WAITS = re.compile(r"\b(?:until|while|for|sleep|dockerize)\b|wait|retr(?:y|ies)", re.IGNORECASE)
 _LOOPS = re.compile(r"\b(?:until|while)\b|\bwait-for")

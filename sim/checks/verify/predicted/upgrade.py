@@ -22,32 +22,48 @@ LOSES_DATA = Rule(
     Step.ACCEPTED,
     Severity.WARNING,
     "A server does not find its data after the upgrade",
-    "Keep the PVC, the subPath and the data directory as they are, or move the data before the server starts.",
-    "Data survives the upgrade",
+    promise="Data survives the upgrade",
+    finds="With `--against`: step 1 warns if a server gets another PVC, `subPath` or data directory. The upgrade "
+    "drill finds acknowledged writes missing, which is critical, or an error for Redis.",
+    reason="The server initialises an empty directory and becomes Ready, so the release looks successful while all "
+    "existing data is out of reach.",
+    mend="Keep the PVC, the subPath and the data directory as they are, or move the data before the server starts.",
 )
 BREAKS_LOGIN = Rule(
     f"{PREFIX}breaks-login",
     Step.ACCEPTED,
     Severity.WARNING,
-    "A server refuses an account after the upgrade",
-    "Change the account on the running server too, in a Job or a start-up script, and restart its clients.",
-    "Accounts work after the upgrade",
+    "A server rejects a login after the upgrade",
+    promise="Accounts work after the upgrade",
+    finds="With `--against`: step 1 warns if the initial user, password or database of a server on a PVC changes. "
+    "The upgrade drill finds that an account is rejected which worked before, or works on an empty volume.",
+    reason="Variables such as `MYSQL_PASSWORD` apply only to an empty data directory. Clients get the new password "
+    "while the server keeps the old one.",
+    mend="Change the account on the running server too (ALTER USER in a Job), and restart its clients.",
 )
 REJECTED = Rule(
     f"{PREFIX}rejected",
     Step.ACCEPTED,
     Severity.WARNING,
     "The API server rejects the update of an object",
-    "Keep the field as it is, or give the object a new name. Else plan to delete it and create it again.",
-    "The API server accepts every update",
+    promise="The API server accepts every update",
+    finds="With `--against`: step 1 warns of a changed immutable field, such as `spec.selector` or "
+    "`volumeClaimTemplates`. In the upgrade drill the API server rejects the update; sim then recreates the object "
+    "and continues.",
+    reason="The manifests work on an empty cluster, but the deployment to an existing one fails halfway.",
+    mend="Keep the immutable field as it is, or give the object a new name. Otherwise plan to delete and recreate it.",
 )
 STALLS = Rule(
     f"{PREFIX}does-not-finish",
     Step.ACCEPTED,
     Severity.WARNING,
     "A workload does not become Ready after the upgrade",
-    "It starts on an empty cluster: migrate what the old side has left behind, or let the old pod go first.",
-    "Workloads are Ready after the upgrade",
+    promise="Workloads are Ready after the upgrade",
+    finds="With `--against`: step 1 warns of another major version of PostgreSQL on the same volume. The upgrade "
+    "drill finds a workload that starts on an empty cluster, but not over the old version.",
+    reason="The rollout stalls in production. If the old pod has already stopped, the workload is down until you "
+    "roll back.",
+    mend="Migrate the data that the old version has left behind, or stop the old pod first with strategy Recreate.",
 )
 
 

@@ -115,7 +115,7 @@ def _fixed_replicas(audited: Audited) -> Iterator[Remark]:
         workload = audited.workloads.get(target)
         replicas = at(audited.objects[workload.id], "spec", "replicas") if workload else None
         if workload and replicas is not None:
-            message = f"spec.replicas: each apply sets {replicas} again, whatever its autoscaler has decided"
+            message = f"spec.replicas: each apply sets {replicas} again, overriding its HPA"
             yield Remark(workload.id, message, ("spec", "replicas"))
 
 
@@ -182,77 +182,92 @@ RULES = (
     Rule(
         "autoscaler-without-target",
         Severity.ERROR,
-        "An autoscaler has nothing to scale",
-        "The workload keeps its number of pods under any load.",
-        "Name the workload's kind and name, and put the autoscaler into its namespace.",
-        _scale_target,
+        "An HPA's target does not exist",
+        finds="The `scaleTargetRef` of a HorizontalPodAutoscaler refers to a workload that is not in its namespace.",
+        reason="The HPA reports FailedGetScale, and the intended workload keeps its number of pods under any load.",
+        mend="Set scaleTargetRef to the workload's kind and name, and put the HPA into the workload's namespace.",
+        check=_scale_target,
     ),
     Rule(
         "autoscalers-overlap",
         Severity.ERROR,
-        "Two autoscalers have one target",
-        "Both stop scaling, with the condition AmbiguousSelector.",
-        "Keep one, and give it the metrics of both.",
-        _scaled_twice,
+        "Two HPAs have the same target",
+        finds="Two HorizontalPodAutoscalers have the same workload in `scaleTargetRef`.",
+        reason="Both stop scaling, with the reason AmbiguousSelector, so the workload does not grow under load.",
+        mend="Keep one HPA, and list the metrics of both in its spec.metrics.",
+        check=_scaled_twice,
     ),
     Rule(
         "metric-without-request",
         Severity.ERROR,
-        "An autoscaler has nothing to measure",
-        "Utilization is a share of the request. One container without a request, a limit or a LimitRange's default "
-        "makes it unknown for the whole pod, and nothing is scaled.",
-        "Request that resource in every container of the pod.",
-        _scaling_metric,
+        "An HPA scales on a resource that has no request",
+        finds="A HorizontalPodAutoscaler has a `Utilization` target for CPU or memory, and a container of the pod "
+        "has no request, limit or LimitRange default for that resource.",
+        reason="Utilization is a percentage of the request. One container without it makes the metric unknown for "
+        "the whole pod, and the HPA does not scale on it.",
+        mend="Set resources.requests for that resource in every container of the pod, sidecars included.",
+        check=_scaling_metric,
     ),
     Rule(
         "affinity-without-pods",
         Severity.ERROR,
-        "An affinity or a spread matches no pod",
-        "With a required affinity the pods are never scheduled. An anti-affinity, a preference or a spread that "
-        "matches nothing is a warning: all replicas may then run on one node.",
-        "Select the labels that the pods have.",
-        _affinity,
+        "An affinity or a spread constraint matches no pods",
+        finds="The `labelSelector` of a required pod affinity matches no pod. It is a warning for an anti-affinity, "
+        "a preferred affinity or a topology spread constraint.",
+        reason="With a required affinity the pods stay Pending. The others have no effect, so all replicas may run "
+        "on one node.",
+        mend="Set the labelSelector to labels that the intended pods have.",
+        check=_affinity,
     ),
     Rule(
         "rollout-stops-all",
         Severity.WARNING,
         "A rolling update leaves a Service without pods",
-        "Every update is an outage until the new pod is ready, and one that never gets ready has replaced the last "
-        "good pod.",
-        "Set maxUnavailable to 0, or run more replicas.",
-        _rollout,
+        finds="The `maxUnavailable` of a rolling update covers all replicas of a workload behind a Service.",
+        reason="Every update causes downtime until a new pod is Ready. If the new version never becomes Ready, no "
+        "working pod is left.",
+        mend="Set strategy.rollingUpdate.maxUnavailable to 0, or run more replicas.",
+        check=_rollout,
     ),
     Rule(
         "shared-pods",
         Severity.WARNING,
         "A workload selects the pods of another",
-        "Autoscalers and `kubectl logs` use that selector, and mix the pods of both. It cannot be changed later.",
-        "Add a label that differs to the selector and the pod template of each.",
-        _shared_pods,
+        finds="The `spec.selector` of a workload also matches the pod template of another workload.",
+        reason="HPAs and `kubectl logs` use that selector, and mix the pods of both. The selector is immutable, so "
+        "a later fix means recreating the workload.",
+        mend="Add a distinguishing label, such as app.kubernetes.io/component, to the selector and the pod template "
+        "of each.",
+        check=_shared_pods,
     ),
     Rule(
         "single-writer-volume",
         Severity.WARNING,
-        "An update waits for a volume",
-        "One node at a time can mount the claim. A second pod on another node never starts, and on the same node two "
-        "programs write the same files.",
-        "Use strategy Recreate with one replica, or a StatefulSet with a claim for each pod.",
-        _single_writer,
+        "Several pods need one ReadWriteOnce volume",
+        finds="A Deployment mounts a PVC that only one node can attach, and has several replicas or a rolling "
+        "update that starts the new pod first.",
+        reason="A second pod on another node never starts (Multi-Attach error), so the rollout stalls. On the same "
+        "node, two processes write the same files.",
+        mend="Use strategy Recreate with one replica, or a StatefulSet with volumeClaimTemplates.",
+        check=_single_writer,
     ),
     Rule(
         "replicas-reset",
         Severity.WARNING,
-        "Manifests and an autoscaler both set the replicas",
-        "Each deployment scales the workload back, also under peak load.",
-        "Remove spec.replicas.",
-        _fixed_replicas,
+        "Both the manifest and an HPA set the replicas",
+        finds="A workload has `spec.replicas`, and is also the target of a HorizontalPodAutoscaler.",
+        reason="Each apply scales the workload back to that number, also under peak load, until the HPA reacts.",
+        mend="Remove spec.replicas from the workload; the HPA's minReplicas sets the minimum.",
+        check=_fixed_replicas,
     ),
     Rule(
         "image-not-pinned",
         Severity.WARNING,
-        "An image has no fixed version",
-        "A restart may upgrade the program, replicas may differ, and a rollback restores nothing.",
-        "Name a version or a digest.",
-        _image,
+        "An image is not pinned to a version",
+        finds="A container's image has no tag or the tag `latest`, and no digest.",
+        reason="Any pod restart may upgrade the application, replicas may run different versions, and a rollback "
+        "does not restore the old one.",
+        mend="Use a version tag or a digest (NAME@sha256:DIGEST).",
+        check=_image,
     ),
 )

@@ -24,7 +24,7 @@ def _drain(audited: Audited) -> Iterator[Remark]:
         budget = budgets[known]
         if evicted and unscaled and (key == "maxUnavailable" or isinstance(spec.get(key), str)):
             message = f"{key}: {spec[key]} cannot be computed over the pods of {unscaled.id}: while one exists, "
-            yield Remark(known, f"{message}no pod of the budget may be evicted", ("spec", key))
+            yield Remark(known, f"{message}no pod of the PDB may be evicted", ("spec", key))
         elif budget.pods and not budget.evictable and all(each.id.kind != "DaemonSet" for each in selected):
             pods = f"none of its {budget.pods} pods may" if budget.pods > 1 else "its only pod may not"
             yield Remark(known, f"{pods} be evicted: a drain never ends", ("spec", key))
@@ -32,8 +32,8 @@ def _drain(audited: Audited) -> Iterator[Remark]:
             continue
         shared = [each for each in evicted if first.setdefault(each.id, known) != known]
         if shared:
-            message = f"the pods of {shared[0].id} are also under budget {first[shared[0].id].name}"
-            yield Remark(known, f"{message}: a pod under two budgets cannot be evicted", _SELECTOR)
+            message = f"the pods of {shared[0].id} are also under PDB {first[shared[0].id].name}"
+            yield Remark(known, f"{message}: a pod under two PDBs cannot be evicted", _SELECTOR)
 
 
 def _idle(audited: Audited) -> Iterator[Remark]:
@@ -45,22 +45,25 @@ def _idle(audited: Audited) -> Iterator[Remark]:
 DRAIN_BLOCKED = Rule(
     "drain-blocked",
     Severity.ERROR,
-    "Nodes cannot be drained",
-    "A node upgrade waits for ever for an eviction that is never allowed. That is so when a budget needs every pod; "
-    "when a pod is under two budgets; and when maxUnavailable or a percentage covers pods of a Job or a DaemonSet, "
-    "which have no number of replicas. A topology's budget that would block is not rendered; that is a warning "
-    "if another environment has enough replicas for it.",
-    "Run more replicas or need fewer; give each pod one budget, and a Job's pods labels of their own.",
-    _drain,
+    "A PodDisruptionBudget blocks node drains",
+    finds="A PodDisruptionBudget never allows an eviction: it requires every pod, a pod is selected by two PDBs, or "
+    "`maxUnavailable` or a percentage covers pods of a Job or a DaemonSet. A topology's PDB that would block is "
+    "not rendered; that is a warning if another environment has enough replicas for it."
+    " Step 5 of `sim verify` reports it when a real eviction is blocked although all pods are Ready.",
+    reason="`kubectl drain` retries the eviction forever, so node upgrades and scale-downs hang, or end by force.",
+    mend="Set maxUnavailable: 1, or run more replicas than minAvailable. Select each pod by one PDB, and no Job's "
+    "pods.",
+    check=_drain,
 )
 RULES = (
     DRAIN_BLOCKED,
     Rule(
         "budget-without-pods",
         Severity.WARNING,
-        "A disruption budget protects no pod",
-        "A drain may evict all pods of the workload that was meant at once.",
-        "Select the labels of the workload's pod template.",
-        _idle,
+        "A PodDisruptionBudget selects no pods",
+        finds="The selector of a PodDisruptionBudget matches no pod template in its namespace.",
+        reason="The intended workload is not protected: a node drain may evict all of its pods at once.",
+        mend="Set the PDB's spec.selector to the labels of the workload's pod template.",
+        check=_idle,
     ),
 )

@@ -167,46 +167,56 @@ OVERLAP = Rule(
     "applications-overlap",
     Severity.WARNING,
     "Two GitOps objects deploy the same manifests",
-    "Each takes the objects from the other, both stay out of sync, and pruning one deletes what the other needs.",
-    "Give each a folder of its own, or exclude the inner folder from the outer one.",
-    _overlap,
+    finds="Two Argo CD Applications or other GitOps objects deploy the same manifests to the same place, also when "
+    "one folder contains the other.",
+    reason="Each takes ownership of the objects from the other, both stay out of sync, and pruning one deletes what "
+    "the other needs.",
+    mend="Give each its own path, or exclude the inner folder from the outer one (directory.exclude in Argo CD).",
+    check=_overlap,
 )
 RULES = (
     Rule(
         "resource-missing",
         Severity.ERROR,
         "A custom resource refers to one that does not exist",
-        "Its operator never makes the Secret, certificate, route or release. Checked: secret stores and their "
-        "credentials, issuers, Traefik's middlewares and TLS options, Argo CD's projects, Flux's sources. It is an "
-        "error if the manifests have that name in another namespace or as the other kind, and otherwise a warning.",
-        "Add it to that namespace, or use its cluster-wide kind and say so in `kind`.",
-        _missing,
+        finds="A custom resource refers to a secret store or its credentials, an issuer, a Traefik middleware or "
+        "TLS option, an Argo CD project or a Flux source that is not in the manifests. It is an error if that name "
+        "exists in another namespace or as the other kind (Issuer and ClusterIssuer), and otherwise a warning.",
+        reason="The API server accepts the resource, but its operator never creates the Secret, certificate, route "
+        "or release.",
+        mend="Add it to that namespace, or use the cluster-scoped kind and set `kind` in the reference.",
+        check=_missing,
     ),
     Rule(
         "secret-owned-twice",
         Severity.ERROR,
-        "Two objects define one Secret",
-        "An ExternalSecret replaces the Secret's keys with its own, and each apply writes the others back. Pods get "
-        "whichever came last, or miss a key.",
-        "Keep one source, or set creationPolicy: Merge.",
-        _owned_twice,
+        "Two objects define the same Secret",
+        finds="An ExternalSecret creates a Secret that the manifests also contain, or that another object also "
+        "creates.",
+        reason="The ExternalSecret replaces the Secret's keys with its own, and each apply writes the others back. "
+        "Pods get whichever came last, or miss a key.",
+        mend="Keep one source, or set target.creationPolicy: Merge in the ExternalSecret.",
+        check=_owned_twice,
     ),
     Rule(
         "broker-too-old-for-operator",
         Severity.ERROR,
         "A RabbitmqCluster's image cannot pass its operator's startup probe",
-        "From 2.22 on the operator probes an HTTP path that RabbitMQ has only from 4.2.4 on. No node becomes ready, "
-        "and each is restarted after five minutes. An older operator works until it is upgraded.",
-        f'Annotate the RabbitmqCluster with `{LEGACY_PROBE}: "true"`.',
-        _never_ready,
+        finds="A RabbitmqCluster has an image older than RabbitMQ 4.2.4. From version 2.22 on, the Cluster Operator "
+        "probes an HTTP path that such an image does not have.",
+        reason="No node becomes Ready, and each is restarted after five minutes. With an older operator the cluster "
+        "works until the operator is upgraded.",
+        mend=f'Annotate the RabbitmqCluster with `{LEGACY_PROBE}: "true"`.',
+        check=_never_ready,
     ),
     Rule(
         "application-not-permitted",
         Severity.ERROR,
-        "An Application's project does not permit it",
-        "Argo CD marks it with InvalidSpecError and never syncs it.",
-        "Add the namespace to the project's destinations, or the repository to its sourceRepos.",
-        _not_permitted,
+        "An Application's AppProject does not permit it",
+        finds="The destination namespace or the repository of an Argo CD Application is not allowed by its AppProject.",
+        reason="Argo CD marks the Application with InvalidSpecError and never syncs it, so nothing is deployed.",
+        mend="Add the namespace to the AppProject's destinations, or the repository to its sourceRepos.",
+        check=_not_permitted,
     ),
     OVERLAP,
 )

@@ -150,75 +150,95 @@ RULES = (
         "data-not-persistent",
         Severity.WARNING,
         "A server's data is lost with its pod",
-        "A node drain, an eviction or any update deletes it. A Redis without a volume or with saving switched off "
-        "counts as a cache. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
-        "Mount a PersistentVolumeClaim there; in a StatefulSet, use volumeClaimTemplates.",
-        _not_persistent,
+        finds="A server's data directory is not on a PVC, but on an emptyDir or the container's filesystem. A Redis "
+        "without a volume, or with saving turned off, counts as a cache. Checked: "
+        + ", ".join(store.title for store in STORES.values())
+        + ".",
+        reason="A node drain, an eviction or any rollout replaces the pod, and the new one starts with an empty "
+        "data directory.",
+        mend="Mount a PersistentVolumeClaim there; in a StatefulSet, use volumeClaimTemplates.",
+        check=_not_persistent,
     ),
     Rule(
         "storage-class-empty",
         Severity.WARNING,
-        "A PVC asks for a volume without a StorageClass",
-        "An empty name is not the default class. The PVC stays Pending, and its pod too, unless the cluster has a "
-        "PersistentVolume without a class. Custom resources and the Helm values of GitOps objects are checked as well.",
-        "Remove storageClassName to get the default class, or name a class.",
-        _without_class,
+        "A PVC has an empty storageClassName",
+        finds='A PVC, a custom resource or the Helm values of a GitOps object set `storageClassName: ""`.',
+        reason="An empty name turns dynamic provisioning off; it does not mean the default class. The PVC and its "
+        "pod stay Pending unless the cluster has a PersistentVolume without a class.",
+        mend="Remove storageClassName to get the default StorageClass, or set it to an existing one.",
+        check=_without_class,
     ),
     Rule(
         "data-directory-shared",
         Severity.ERROR,
         "Several database servers use one data directory",
-        "Their pods mount the same PVC. On one node they can corrupt it; on two, the second never starts.",
-        "Run one replica. For more, use a StatefulSet with volumeClaimTemplates, and set up replication.",
-        _shared_directory,
+        finds="Several pods of a database server mount the same PVC as their data directory.",
+        reason="On one node the servers can corrupt the files, or the second fails on the lock. On two nodes the "
+        "second pod never starts.",
+        mend="Run one replica. For more, use a StatefulSet with volumeClaimTemplates, and set up replication.",
+        check=_shared_directory,
     ),
     Rule(
         "database-replicas-diverge",
         Severity.WARNING,
         "A Deployment runs several copies of a database",
-        "They do not replicate. A Service spreads connections over them, so a row that was written seems to vanish.",
-        "Run one replica, or a cluster that an operator manages.",
-        _diverging,
+        finds="A Deployment of a database server has more than one replica, each with its own data.",
+        reason="The copies do not replicate. The Service spreads connections over them, so a row that was just "
+        "written seems to vanish.",
+        mend="Set replicas to 1, or run a replicated cluster with an operator.",
+        check=_diverging,
     ),
     Rule(
         "data-directory-not-empty",
         Severity.WARNING,
-        "A database may refuse its new volume",
-        "A new ext4 disk has the directory `lost+found`, and the server does not initialise a data directory with "
-        "anything in it. Volumes that are plain directories, as on sim's own cluster, do not show that.",
-        "Mount a subdirectory with subPath, or move the data directory below the mount path, as with PGDATA.",
-        _lost_and_found,
+        "A database may fail to initialise its new volume",
+        finds="A PVC is mounted directly at a data directory that the server needs to be empty. Volumes that are "
+        "plain directories, as on sim's own cluster, do not show the problem.",
+        reason="A new ext4 volume contains `lost+found`, so the server refuses to initialise it and the pod goes "
+        "into CrashLoopBackOff.",
+        mend="Mount a subdirectory with subPath, or move the data directory below the mount path, as with PGDATA.",
+        check=_lost_and_found,
     ),
     Rule(
         "bucket-public",
         Severity.WARNING,
         "A script makes a bucket public",
-        "`mc anonymous set` lets everyone who reaches the store use the bucket; `download` also lists its objects.",
-        "Remove the command and hand out presigned URLs, unless all of the bucket is meant for everyone.",
-        _public_bucket,
+        finds="A command or script in the manifests runs `mc anonymous set` to open a bucket.",
+        reason="Anyone who can reach the object store can use the bucket without credentials; `download` also lets "
+        "them list its objects.",
+        mend="Remove the command and hand out presigned URLs, unless all of the bucket is meant for everyone.",
+        check=_public_bucket,
     ),
     Rule(
         "password-literal",
         Severity.WARNING,
         "A password is written outside a Secret",
-        "Everyone who may read the repository, the workload or the ConfigMap has it. The audit never prints it.",
-        "Take it from a Secret with secretKeyRef, and change it.",
-        _literal_password,
+        finds="A password or key is written in plain text in an environment variable, a command or a ConfigMap. sim "
+        "never prints it.",
+        reason="Anyone who can read the repository, the workload or the ConfigMap has the password. RBAC rules for "
+        "Secrets do not protect it.",
+        mend="Read it from a Secret with valueFrom.secretKeyRef, and rotate it.",
+        check=_literal_password,
     ),
     Rule(
         "secret-in-manifest",
         Severity.WARNING,
-        "A secret is in the manifests",
-        "Base64 is no encryption, and the repository's history keeps the value.",
-        "Let an ExternalSecret or a SealedSecret make it, and change the values.",
-        _plain_secret,
+        "A Secret's values are in the manifests",
+        finds="A Secret has unencrypted values in `data` or `stringData`.",
+        reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
+        "keeps them.",
+        mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",
+        check=_plain_secret,
     ),
     Rule(
         "placeholder-value",
         Severity.WARNING,
         "A value is still a placeholder",
-        "A value such as `change-me` or `your-key` is deployed as it is, and is known to everyone.",
-        "Set the real value, in the overlay or the values file.",
-        _placeholder,
+        finds="A value looks like a placeholder, such as `change-me`, `your-key` or `TODO`.",
+        reason="It is deployed as it is. As a password it is known to everyone, and as an address or key it does "
+        "not work.",
+        mend="Set the real value, in the overlay or the values file.",
+        check=_placeholder,
     ),
 )

@@ -54,10 +54,11 @@ RULES = (
         "probe-creates-erlang-cookie",
         Severity.WARNING,
         "An early probe as root can crash RabbitMQ's first start",
-        f"RabbitMQ's CLI tools create `{_COOKIE}` when it is missing. If a probe as root gets there first, "
-        f"the server cannot read the file and exits with `{_COOKIE}: eacces`. sim's own build of the image writes the "
-        "cookie first, so a local run does not show this.",
-        "Set runAsUser: 999 (with fsGroup: 999 for the volume), or use a tcpSocket probe on the AMQP port.",
-        _early_probe,
+        finds="An exec probe runs one of RabbitMQ's CLI tools as root shortly after the container starts. sim's own "
+        "build of the image writes the cookie first, so a local run does not show this.",
+        reason=f"The tools create `{_COOKIE}` when it is missing. If the probe gets there first, the file belongs to "
+        f"root, and the server exits with `{_COOKIE}: eacces`.",
+        mend="Set runAsUser: 999 (with fsGroup: 999 for the volume), or use a tcpSocket probe on the AMQP port.",
+        check=_early_probe,
     ),
 )

@@ -210,37 +210,45 @@ RULES = (
     Rule(
         "host-blocked",
         Severity.ERROR,
-        "Policies block a host that a pod is configured to use",
-        "Its connections time out. It is a warning if the program may not use the name: one from a whole ConfigMap "
-        "(`envFrom`) or a script, or one outside the cluster.",
-        "Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
-        _blocked,
+        "NetworkPolicies block a host that a pod is configured to use",
+        finds="A pod's configuration has a host name that NetworkPolicies do not let it connect to. It is a warning "
+        "if the application may not use the name: one from a whole ConfigMap (`envFrom`) or a script, or one "
+        "outside the cluster.",
+        reason="The packets are dropped, so the application sees connection timeouts, and no event points to the "
+        "policy.",
+        mend="Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
+        check=_blocked,
     ),
     Rule(
         "dns-blocked",
         Severity.ERROR,
-        "Policies keep pods from resolving names",
-        "The first egress policy on a pod also closes DNS, so even the allowed connections fail. It is a warning if no "
-        "variable of the pod names a host.",
-        "Allow egress to kube-system on port 53, UDP and TCP.",
-        _dns_blocked,
+        "NetworkPolicies block DNS",
+        finds="A pod is isolated for egress, and no rule allows UDP port 53 to the cluster's DNS. It is a warning "
+        "if none of the pod's variables has a host name.",
+        reason="The first egress policy on a pod also blocks DNS. No name resolves, so even the allowed connections "
+        "fail.",
+        mend="Allow egress to kube-system on port 53, UDP and TCP.",
+        check=_dns_blocked,
     ),
     Rule(
         "host-without-service",
         Severity.WARNING,
-        "A host name belongs to no Service",
-        "Unless the cluster has that Service already, the name does not resolve. Names are taken from variables, from "
-        "URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret. A short "
-        "name resolves only in the pod's own namespace.",
-        "Use the Service's name, with its namespace if that is another; kustomize renames nothing inside values.",
-        _without_service,
+        "A host name matches no Service",
+        finds="A cluster-internal host name matches no Service in the manifests. Names are read from variables, "
+        "from URLs and database clients in commands, and, if they contain `.svc`, from every ConfigMap and Secret.",
+        reason="Unless the cluster already has that Service, the name does not resolve. A short name resolves only "
+        "in the pod's own namespace, and Kustomize does not rename hosts inside values.",
+        mend="Use the Service's name after any namePrefix, as NAME.NAMESPACE if it is in another namespace.",
+        check=_without_service,
     ),
     Rule(
         "host-port-unknown",
         Severity.WARNING,
         "An address has a port that its Service does not have",
-        "Connections to it time out. Clients use the Service's port, not the container's.",
-        "Correct the address, or add the port to the Service.",
-        _wrong_port,
+        finds="A `host:port` address or URL in the configuration has a port that is not among the ports of that "
+        "Service.",
+        reason="A Service forwards only its own ports, so connections to any other fail, usually with a timeout.",
+        mend="Use the Service's port in the address, not the container's, or add that port to the Service.",
+        check=_wrong_port,
     ),
 )

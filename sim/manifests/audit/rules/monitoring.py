@@ -87,18 +87,23 @@ RULES = (
     Rule(
         "monitor-not-selected",
         Severity.WARNING,
-        "Prometheus does not pick up a monitor or its rules",
-        "Nothing is scraped and no alert fires, without any message. The selectors are those of a Prometheus resource, "
-        "or of a GitOps object's values for kube-prometheus-stack.",
-        "Give it the labels that the selector asks for.",
-        _not_selected,
+        "Prometheus does not select a monitor or its rules",
+        finds="A ServiceMonitor, PodMonitor or PrometheusRule lacks the labels that Prometheus selects. The "
+        "selectors are read from a Prometheus resource, or from a GitOps object's values for kube-prometheus-stack.",
+        reason="The operator ignores the object without any message, so nothing is scraped or its alerts never fire.",
+        mend="Add the labels that the selector requires to its metadata.labels; for kube-prometheus-stack, release: "
+        "RELEASE.",
+        check=_not_selected,
     ),
     Rule(
         "monitor-blocked",
         Severity.WARNING,
-        "Policies shut out the monitoring",
-        "The target is down for Prometheus, or never found. Alerts on its metrics cannot fire.",
-        "Admit Prometheus' namespace on the container's port, and allow its egress there and to the API server.",
-        _blocked,
+        "NetworkPolicies block Prometheus",
+        finds="NetworkPolicies do not let Prometheus connect to the metrics port of a monitored pod, or to the API "
+        "server.",
+        reason="The target is down for Prometheus, or is never discovered. Alerts on its metrics cannot fire.",
+        mend="Allow ingress from Prometheus' namespace on the container's port, and its egress there and to the API "
+        "server.",
+        check=_blocked,
     ),
 )

@@ -101,27 +101,31 @@ RULES = (
     Rule(
         "role-missing",
         Severity.WARNING,
-        "A role is bound that does not exist",
-        "The binding is accepted and grants nothing: the program gets 403.",
-        "Correct roleRef; a Role must be in the binding's namespace.",
-        _role,
+        "A binding refers to a role that does not exist",
+        finds="The `roleRef` of a RoleBinding or ClusterRoleBinding refers to a role that is not in the manifests.",
+        reason="The API server accepts the binding, but it grants no permissions: the application gets 403 Forbidden.",
+        mend="Correct roleRef; a Role must be in the binding's namespace.",
+        check=_role,
     ),
     Rule(
         "binding-without-pods",
         Severity.WARNING,
-        "A role is bound to an account that no pod uses",
-        "The ServiceAccount does not exist, or no pod names it. The pods that were meant run as `default`, without "
-        "the role.",
-        "Set serviceAccountName in the pods and the right namespace in the subject, or remove the binding.",
-        _account,
+        "A role is bound to a ServiceAccount that no pod uses",
+        finds="The ServiceAccount in a binding's `subjects` does not exist, or no pod has it as its "
+        "`serviceAccountName`.",
+        reason="The intended pods run as the `default` ServiceAccount, without the permissions, and get 403 Forbidden.",
+        mend="Set serviceAccountName in the pods and the right namespace in the subject, or remove the binding.",
+        check=_account,
     ),
     Rule(
         "role-too-wide",
         Severity.WARNING,
-        "A ServiceAccount may read all Secrets, or more",
-        "Whoever takes over one such pod has the credentials of all others. Operators and ingress controllers may need "
-        "that; applications do not, for the kubelet mounts their Secrets.",
-        "Remove the rule, or limit it with resourceNames.",
-        _wide,
+        "A ServiceAccount has overly broad permissions",
+        finds="A ServiceAccount may do everything, read every Secret, impersonate every ServiceAccount or exec into "
+        "every pod, in a namespace or the cluster.",
+        reason="An attacker who takes over one such pod gets the credentials of all others. Operators and ingress "
+        "controllers may need that; applications do not, because the kubelet mounts their Secrets.",
+        mend="Remove the rule from the role, or limit it with resourceNames.",
+        check=_wide,
     ),
 )

@@ -137,29 +137,35 @@ def _root_refused(audited: Audited) -> Iterator[Remark]:
 POD_REFUSED = Rule(
     "pod-refused",
     Severity.ERROR,
-    "A namespace refuses its pods",
-    "The workload is accepted, so the deployment looks done, but no pod is ever created: Pod Security, a LimitRange or "
-    "the validation of the pod itself refuses it. A LimitRange's default limit below a container's request is enough.",
-    "Change the pod as the message says, or the namespace's label or LimitRange.",
-    _violations,
+    "Admission rejects a workload's pods",
+    finds="A workload's pods violate the Pod Security level of their namespace or a LimitRange, or are invalid "
+    "themselves. A LimitRange's default limit below a container's request is enough.",
+    reason="The API server accepts the workload, so the deployment looks successful, but no pod is ever created. "
+    "Only a FailedCreate event shows it.",
+    mend="Set the reported securityContext or resources fields, or relax the namespace's Pod Security label or "
+    "LimitRange.",
+    check=_violations,
 )
 RULES = (
     POD_REFUSED,
     Rule(
         "root-refused",
         Severity.ERROR,
-        "A container must not run as the user that it names",
-        "The API server accepts the pod, and the kubelet refuses to start the container: CreateContainerConfigError.",
-        "Name another user, or set runAsNonRoot: false for this container.",
-        _root_refused,
+        "A container has runAsNonRoot, but runs as root",
+        finds="A container's effective securityContext has both `runAsNonRoot: true` and `runAsUser: 0`.",
+        reason="The API server accepts the pod, but the kubelet does not start the container: "
+        "CreateContainerConfigError.",
+        mend="Set runAsUser to a UID other than 0, or set runAsNonRoot: false for this container.",
+        check=_root_refused,
     ),
     Rule(
         "container-privileged",
         Severity.WARNING,
         "An application runs privileged or as root",
-        "Whoever takes over a privileged container has its node, and every Secret of the pods there. DaemonSets and "
-        "init containers are not reported.",
-        "Remove the setting, and add the single capabilities that the program needs.",
-        _privileged,
+        finds="A container has `privileged: true` or `runAsUser: 0`. DaemonSets and init containers are not reported.",
+        reason="An attacker who takes over a privileged container controls its node, and the Secrets of every pod "
+        "there. Running as root makes a container escape easier.",
+        mend="Remove the setting, and list only what the application needs in securityContext.capabilities.add.",
+        check=_privileged,
     ),
 )

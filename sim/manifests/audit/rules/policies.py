@@ -39,7 +39,7 @@ def _ignored_rules(audited: Audited) -> Iterator[Remark]:
     for known, policy in audited.isolation.policies.items():
         for direction, rules in ((Direction.INGRESS, policy.ingress), (Direction.EGRESS, policy.egress)):
             if rules and direction not in policy.policy_types:
-                message = f"its {direction} rules are ignored, for policyTypes lacks {direction.title()}"
+                message = f"its {direction} rules are ignored because policyTypes lacks {direction.title()}"
                 yield Remark(known, message, ("spec", "policyTypes"))
 
 
@@ -200,61 +200,74 @@ RULES = (
     Rule(
         "deny-all-voided",
         Severity.ERROR,
-        "A policy allows what deny-all is there to forbid",
-        "Policies only add to each other, so one that opens every port of every pod makes the deny-all and all "
-        "narrower rules pointless. Opening only the namespace to itself is a warning, unless other policies name "
-        "pairs of pods in it.",
-        "Remove the rule, or limit it to the pods and ports that need it.",
-        _voided,
+        "A NetworkPolicy allows what a default deny should block",
+        finds="Beside a default-deny NetworkPolicy, another one opens every port of every pod. Opening a namespace "
+        "only to itself is a warning, unless other policies allow specific pairs of pods in it.",
+        reason="NetworkPolicies are additive: a connection that any of them allows is allowed. The default deny and "
+        "all narrower rules then isolate nothing.",
+        mend="Remove the rule, or limit it to the pods and ports that need it.",
+        check=_voided,
     ),
     Rule(
         "namespace-renamed",
         Severity.ERROR,
-        "A policy names a namespace that kustomize renames",
-        "Kustomize changes the namespace of objects, but not in a policy's selectors, which then match nothing.",
-        "Patch the selector in the overlay, or select the namespace by a label of your own.",
-        _renamed_namespace,
+        "A NetworkPolicy selects a namespace that Kustomize renames",
+        finds="A `namespaceSelector` has the name that a namespace has in the base, and the overlay gives that "
+        "namespace another name.",
+        reason="Kustomize changes `metadata.namespace`, but not label selectors. The rule matches nothing, and the "
+        "connections that it should allow time out.",
+        mend="Patch the namespaceSelector in the overlay, or select the namespace by a label of your own.",
+        check=_renamed_namespace,
     ),
     Rule(
         "policy-without-pods",
         Severity.WARNING,
-        "A network policy selects no pod",
-        "The pods that were meant are either unprotected, or lack what this policy allows.",
-        "Select the labels of the pod template, and put the policy into its namespace.",
-        _idle,
+        "A NetworkPolicy selects no pods",
+        finds="The `podSelector` of a NetworkPolicy matches no pod template in its namespace.",
+        reason="The intended pods are either not isolated at all, or lack the connections that this policy should "
+        "allow.",
+        mend="Set podSelector to the labels of the pod template, and put the NetworkPolicy into the pods' namespace.",
+        check=_idle,
     ),
     Rule(
         "peer-without-pods",
         Severity.WARNING,
-        "A policy's peer matches nothing",
-        "The rule allows nothing. Kubernetes gives a namespace only the label `kubernetes.io/metadata.name`; `name` is "
-        "there only if you set it. A peer without namespaceSelector means the policy's own namespace.",
-        "Use the labels that the pods have; select a namespace by kubernetes.io/metadata.name.",
-        _peer_idle,
+        "A NetworkPolicy's peer matches nothing",
+        finds="A `from` or `to` entry matches no pod or no namespace. A namespace has only the label "
+        "`kubernetes.io/metadata.name` unless you add others, and a peer without `namespaceSelector` means the "
+        "policy's own namespace.",
+        reason="The entry allows nothing, so the connections that it was written for time out.",
+        mend="Use the labels that the pods have; select a namespace by kubernetes.io/metadata.name.",
+        check=_peer_idle,
     ),
     Rule(
         "policy-one-sided",
         Severity.WARNING,
         "Only one end allows a connection",
-        "A connection needs the source's egress and the destination's ingress. This one times out.",
-        "Add the matching rule to a policy of the other end, with the container's port.",
-        _one_sided,
+        finds="A NetworkPolicy allows a connection as egress of the source or as ingress of the destination, but "
+        "the other end is isolated and has no matching rule.",
+        reason="A connection needs both the source's egress and the destination's ingress, so this one times out.",
+        mend="Add the matching rule to a NetworkPolicy of the other end, with the container's port.",
+        check=_one_sided,
     ),
     Rule(
         "server-unreachable",
         Severity.WARNING,
-        "Policies let nobody reach a server",
-        "The pods are behind a Service, or are a database or broker, and every connection to them times out. They "
-        "still get ready, because probes pass policies.",
-        "Add an ingress rule for its clients, with the container's port, not the Service's.",
-        _closed,
+        "NetworkPolicies block every client of a server",
+        finds="Pods that are behind a Service, or that run a database or broker, are isolated for ingress, and no "
+        "rule allows their port.",
+        reason="Every connection to them times out. They still become Ready, because NetworkPolicies do not block "
+        "the kubelet's probes.",
+        mend="Add an ingress rule for its clients, with the container's port, not the Service's.",
+        check=_closed,
     ),
     Rule(
         "policy-rules-ignored",
         Severity.WARNING,
-        "A policy has rules for a direction that it does not name",
-        "That direction is neither restricted nor opened by this policy.",
-        "Add the direction to policyTypes.",
-        _ignored_rules,
+        "A NetworkPolicy has rules that its policyTypes omit",
+        finds="A NetworkPolicy has `ingress` or `egress` rules, but `policyTypes` does not list that direction.",
+        reason="The rules are ignored: the policy neither restricts nor allows anything in that direction.",
+        mend="Add the direction (Ingress or Egress) to spec.policyTypes.",
+        check=_ignored_rules,
     ),
 )

@@ -65,7 +65,7 @@ def _service_port(audited: Audited) -> Iterator[Remark]:
         selected = audited.selecting[known][1]
         named = isinstance(target, str) and not target.isdecimal()
         if named and selected and all(each.id in written and target not in _names(each) for each in selected):
-            yield Remark(known, f"targetPort {target}: no container of its pods names a port so", path)
+            yield Remark(known, f"targetPort {target}: no container of its pods has a port of that name", path)
 
 
 def _undeclared(audited: Audited) -> Iterator[Remark]:
@@ -133,42 +133,52 @@ RULES = (
     Rule(
         "service-port-unknown",
         Severity.ERROR,
-        "A Service names a port that its pods do not have",
-        "That port of the Service has no endpoints.",
-        "Use the name under the container's `ports`, or the number.",
-        _service_port,
+        "A Service targets a port that its pods do not have",
+        finds="A Service's `targetPort` is a name that no container of the selected pods gives to a port.",
+        reason="That port of the Service has no endpoints, so connections to it are refused although the pods are "
+        "Ready.",
+        mend="Set targetPort to a name in the container's `ports`, or to the port number.",
+        check=_service_port,
     ),
     Rule(
         "backend-port-unknown",
         Severity.ERROR,
-        "A route names a port that its Service does not have",
-        "Its requests get 503 or 404.",
-        "Name the Service's own port, not the container's.",
-        _backend_port,
+        "A route uses a port that its Service does not have",
+        finds="The backend port of an Ingress or another route is not among the ports of its Service.",
+        reason="The ingress controller has no endpoints for the route, and answers its requests with 503 or 404.",
+        mend="Use the Service's spec.ports[].port or its name, not the container's port.",
+        check=_backend_port,
     ),
     Rule(
         "probe-port-unknown",
         Severity.ERROR,
-        "A probe names a port that its container does not have",
-        "The kubelet cannot run the probe: the pod never gets ready, or is never checked.",
-        "Use a name under that container's `ports`, or the number.",
-        _probe_port,
+        "A probe uses a port name that its container does not have",
+        finds="A probe refers to a port by a name that is not in the `ports` of the same container.",
+        reason="The kubelet cannot run the probe. With a readiness or startup probe the pod never becomes Ready; a "
+        "liveness probe never checks it.",
+        mend="Set the probe's port to a name in that container's `ports`, or to the port number.",
+        check=_probe_port,
     ),
     Rule(
         "monitor-port-unknown",
         Severity.ERROR,
-        "A monitor names a port that its targets do not have",
-        "Prometheus scrapes nothing, and reports no error. It is a warning if another endpoint of the monitor matches.",
-        "Name the port of the Service (for a PodMonitor, of the container); a number does not work there.",
-        _monitor_port,
+        "A monitor uses a port that its targets do not have",
+        finds="The `port` of a ServiceMonitor or PodMonitor endpoint is not the name of a port of its targets. It "
+        "is a warning if another endpoint of the monitor matches.",
+        reason="Prometheus scrapes nothing there and reports no error, so alerts on those metrics never fire.",
+        mend="Set port to the name of the Service's port (for a PodMonitor, the container's); a number does not "
+        "work there.",
+        check=_monitor_port,
     ),
     Rule(
         "port-undeclared",
         Severity.WARNING,
         "A Service or a probe uses a port that no container declares",
-        "The containers declare other ports, and no command, variable or mounted file mentions this one. If nothing "
-        "listens there, connections are refused. A Service without targetPort uses its own port.",
-        "Correct the number, or declare the port.",
-        _undeclared,
+        finds="A `targetPort` or a probe has a port number that the containers do not declare, although they "
+        "declare others, and no command, variable or mounted file mentions it. A Service without `targetPort` uses "
+        "its own `port`.",
+        reason="If nothing listens on that port, connections through the Service are refused, or the probe fails.",
+        mend="Correct the number, or add it as a containerPort if the application listens there.",
+        check=_undeclared,
     ),
 )

@@ -49,12 +49,12 @@ def _unexpanded(audited: Audited) -> Iterator[Remark]:
         for index, (path, each) in enumerate(listed):
             for name in _REFERENCE.findall(str(each.get("value"))):
                 if first.get(name, -1) > index and not container.spec.get("envFrom"):
-                    message = f"{each.get('name')}: $({name}) stays as it is, for {name} is defined after it"
+                    message = f"{each.get('name')}: $({name}) is not expanded because {name} is defined after it"
                     yield Remark(workload.id, message, (*path, "value"))
         for key in PROBES:
             for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
                 if name in container.variables and name not in literal:
-                    message = f"{key}: $({name}) does not get its value, for a probe sees only literal variables"
+                    message = f"{key}: $({name}) is not expanded because a probe sees only literal variables"
                     yield Remark(workload.id, message, (*container.path, key, "exec", "command"))
 
 
@@ -63,18 +63,23 @@ RULES = (
         "liveness-before-start",
         Severity.WARNING,
         "A probe kills a container that is still starting",
-        "The container is restarted before it can answer, again and again. The time that it needs is taken from its "
-        f"readiness probe's delay; MySQL and RabbitMQ are expected to need more than {_SLOW_START_S} s at times.",
-        "Add a startupProbe whose periodSeconds times failureThreshold covers the slowest start.",
-        _killed_early,
+        finds="A liveness or startup probe gives up before the container is expected to have started. The expected "
+        f"time is the readiness probe's delay; MySQL and RabbitMQ are assumed to need more than {_SLOW_START_S} s at "
+        "times.",
+        reason="The kubelet restarts the container before it can answer, again and again. For a database this "
+        "happens when it hurts most: during crash recovery.",
+        mend="Add a startupProbe whose periodSeconds times failureThreshold covers the slowest start.",
+        check=_killed_early,
     ),
     Rule(
         "variable-not-expanded",
         Severity.WARNING,
-        "A $(VARIABLE) is not replaced by its value",
-        "In `env` only earlier variables are expanded, and in a probe's command only those with a literal value. The "
-        "program gets the wrong text, often as its password.",
-        "Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
-        _unexpanded,
+        "A $(VARIABLE) is not expanded",
+        finds="A value in `env` refers to a variable that is defined after it, or a probe's command refers to one "
+        "that has no literal `value`.",
+        reason="Kubernetes does not substitute the value there and reports nothing. The application or probe gets "
+        "the wrong text, often as its password.",
+        mend="Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
+        check=_unexpanded,
     ),
 )

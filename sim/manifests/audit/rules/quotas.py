@@ -62,7 +62,9 @@ def _unstated(known: ObjectId, key: str, workloads: Sequence[Workload], ranges: 
         for container in workload.containers:
             if ranges.resources(workload, container)[computed[1] or "requests"].get(computed[2]) is None:
                 which = f"{'init ' if container.init else ''}container {container.name}"
-                yield Remark(known, f"{key}: refuses {workload.id}, {which} states none", ("spec", "hard", key))
+                yield Remark(
+                    known, f"{key}: rejects the pods of {workload.id}, {which} sets none", ("spec", "hard", key)
+                )
 
 
 def _of_pod(workload: Workload, key: str, ranges: LimitRanges) -> float:
@@ -94,11 +96,14 @@ def _counted(audited: Audited) -> Mapping[str, Counter[str]]:
 QUOTA_EXCEEDED = Rule(
     "quota-exceeded",
     Severity.ERROR,
-    "A quota leaves no room for the workloads",
-    "Pods and claims beyond the quota are never created. A quota on CPU or memory also refuses every pod with a "
-    "container that states none, init containers included, unless a LimitRange has a default. A quota that only lacks "
-    "room for the extra pod of a rolling update is a warning.",
-    "Raise the quota, lower or state the resources, or add a LimitRange with defaults.",
-    _quota,
+    "A ResourceQuota is too small for the workloads",
+    finds="The workloads need more than a ResourceQuota allows, or a container (init containers included) sets no "
+    "request or limit for a resource that the quota covers and no LimitRange has a default. It is a warning if only "
+    "the extra pod of a rolling update does not fit.",
+    reason="The API server rejects the pods and PVCs that exceed the quota, so workloads run with too few replicas "
+    "and rollouts stall.",
+    mend="Raise spec.hard of the ResourceQuota, lower or set the containers' resources, or add a LimitRange with "
+    "defaults.",
+    check=_quota,
 )
 RULES = (QUOTA_EXCEEDED,)

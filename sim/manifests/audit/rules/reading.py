@@ -12,55 +12,73 @@ from sim.manifests.read.manifest_set import Cause
 NOT_BUILT = Rule(
     "build-failed",
     Severity.ERROR,
-    "A kustomization or a chart does not build",
-    "kustomize or helm stops, or a template was named without its chart. None of its objects can be deployed, and "
-    "none was audited. So does a GitOps object whose path is not in the repository.",
-    "Correct the named line, or build it yourself and name the result.",
+    "A kustomization or a Helm chart does not build",
+    finds="`kustomize build` or `helm template` fails, a Helm template is given without its chart, or a GitOps "
+    "object has a path that is not in the repository.",
+    reason="None of its objects can be deployed, and none of them was checked by the other rules.",
+    mend="Correct the reported line. If the build needs a plugin, run it yourself and give sim the rendered YAML.",
 )
 REFUSED = Rule(
     "manifest-refused",
     Severity.ERROR,
-    "An API server refuses a manifest",
-    "The file is no valid YAML, or a strict server-side dry run refuses the object: an unknown field, a wrong type, a "
-    "bad quantity, a mount without a volume. `kubectl apply` stops half-way. Without an API server only YAML, names, "
-    "labels, selectors, ports and network policies are checked, and the rule never counts as passed. A key that a "
-    "plain file has twice is a warning: kubectl takes the later value.",
-    "Correct the named field; `kubectl explain` says what it takes.",
-    lambda audited: audited.syntax.refused,
+    "The API server rejects a manifest",
+    finds="A file is not valid YAML, or a strict server-side dry run rejects an object: an unknown field, a wrong "
+    "type, an invalid quantity, a volumeMount without a volume. A duplicate key in a plain file is a warning, "
+    "because kubectl uses the last value. Without an API server, only YAML, names, labels, selectors, ports and "
+    "NetworkPolicies are checked, and the rule never counts as passed.",
+    reason="`kubectl apply` applies the other objects and fails on this one, which leaves the release half deployed.",
+    mend="Correct the reported field; `kubectl explain KIND.FIELD` shows its name and type.",
+    check=lambda audited: audited.syntax.refused,
 )
 DUPLICATED = Rule(
     "object-duplicated",
     Severity.ERROR,
-    "Two different objects have one name",
-    "kubectl lets the later one replace the earlier without a word; kustomize and helm refuse both.",
-    "Rename or remove one of them.",
+    "Two different objects have the same name",
+    finds="Two objects have the same kind, namespace and name, but different content.",
+    reason="With `kubectl apply` the later one silently overwrites the earlier one. Kustomize refuses to build them.",
+    mend="Change metadata.name of one of them, or remove it.",
 )
 SERVER_WARNING = Rule(
     "server-warning",
     Severity.WARNING,
-    "An API server warns of a manifest",
-    "The server accepts the object, and warns: of a deprecated field, a variable that is set twice, `100m` of memory.",
-    "Follow the server's advice.",
+    "The API server warns about a manifest",
+    finds="The API server accepts an object but returns a warning, for example about a deprecated field, a "
+    "duplicate environment variable, or `100m` of memory.",
+    reason="The object may not mean what its author intended (`100m` is a tenth of a byte), or a later Kubernetes "
+    "version may reject it.",
+    mend="Replace the deprecated field, remove the duplicate, or correct the unit (100Mi, not 100m).",
 )
 VALUE_IGNORED = Rule(
     "value-ignored",
     Severity.WARNING,
     "Helm ignores a value",
-    "No template reads this top-level key, so a misspelt setting or a switch such as `ingress.enabled` does nothing. "
-    "Or a key is given twice, and only the later one counts.",
-    "Correct the key, write the template, or remove the value.",
+    finds="No template of the chart reads a top-level key of a values file, or a values file has the same key twice.",
+    reason="Helm reports neither. A misspelt setting has no effect, so the release runs with the chart's default.",
+    mend="Spell the key as in the chart's values.yaml, add a template that reads it, or remove it.",
 )
 CONTRADICTION = Rule(
     "gitops-contradiction",
     Severity.WARNING,
     "A GitOps object contradicts what it deploys",
-    "A namespace in a manifest wins over an Application's destination. Whoever looks for them there finds none.",
-    "Name the namespace that the manifests have.",
+    finds="An Argo CD Application has one namespace in `spec.destination`, and its workloads set another in "
+    "`metadata.namespace`.",
+    reason="The namespace in the manifest wins. The workloads do not run where the Application says, and "
+    "`CreateNamespace=true` creates the wrong namespace.",
+    mend="Set spec.destination.namespace to the manifests' namespace, or remove metadata.namespace from them.",
 )
 UNAVAILABLE = result.Rule(
-    "source-unavailable", result.Step.ACCEPTED, Severity.WARNING, "All that is deployed could be read"
+    "source-unavailable",
+    result.Step.ACCEPTED,
+    Severity.WARNING,
+    "All sources of the deployment could be read",
+    finds="Part of the deployment is not in the files: a remote Kustomize base, a chart from a chart repository, "
+    "another Git repository, a plugin's output, or a value that is substituted later. This is reported as not "
+    "checked, and never fails.",
+    reason="No rule has seen those objects or fields, so a PASS says nothing about them.",
+    mend="Use --pull for chart dependencies and --set NAME=VALUE for missing values, or render the source and add "
+    "that path.",
+    can_fail=False,
 )
-"""It never fails."""
 RULE_OF_CAUSE: Mapping[Cause, result.Rule] = {
     Cause.UNAVAILABLE: UNAVAILABLE,
     Cause.OVERLAP: custom_resources.OVERLAP,

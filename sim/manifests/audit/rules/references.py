@@ -179,35 +179,43 @@ RULES = (
         "key-missing",
         Severity.ERROR,
         "A Secret or ConfigMap lacks a key that pods need",
-        "The container never starts: CreateContainerConfigError. The keys that an ExternalSecret or a SealedSecret "
-        "lists count. A subPath that is no key is a warning: the container starts without that file.",
-        "Correct the key or add it; or mark the reference as optional.",
-        _keys,
+        finds="A `secretKeyRef`, `configMapKeyRef` or volume item refers to a key that its Secret or ConfigMap does "
+        "not have. The keys that an ExternalSecret or a SealedSecret lists count. A `subPath` that is not a key is "
+        "a warning.",
+        reason="The container never starts (CreateContainerConfigError or FailedMount). With a wrong `subPath` it "
+        "starts with an empty directory in place of the file.",
+        mend="Correct the key or add it to the object, or set optional: true on the reference.",
+        check=_keys,
     ),
     Rule(
         "reference-missing",
         Severity.WARNING,
-        "Pods need something that does not exist",
-        "Unless the cluster has that ConfigMap, Secret, claim, ServiceAccount or PriorityClass, the pods never start. "
-        "An Ingress' certificate is checked as well.",
-        "Add the object to the same namespace, or audit the path that has it together with this one.",
-        _pod_references,
+        "Pods refer to an object that does not exist",
+        finds="A pod uses a ConfigMap, Secret, PVC, ServiceAccount or PriorityClass that is not in the manifests, "
+        "or an Ingress uses such a TLS Secret.",
+        reason="Unless the cluster already has the object, the pods are not created or never start. An Ingress "
+        "serves the controller's default certificate.",
+        mend="Add the object to the same namespace, or give sim the path that has it as well.",
+        check=_pod_references,
     ),
     Rule(
         "namespace-missing",
         Severity.WARNING,
         "Objects are in a namespace that is not created",
-        "The manifests create other namespaces, but not this one. On a new cluster all of its objects are refused. "
-        "The first of them is named.",
-        "Correct the name, or add the Namespace.",
-        _namespace_missing,
+        finds="The manifests create some Namespaces, but not the one that these objects are in. Only the first such "
+        "object is reported.",
+        reason="On a new cluster the API server rejects every object in that namespace. Often the name is misspelt.",
+        mend="Correct metadata.namespace, or add a Namespace object of that name.",
+        check=_namespace_missing,
     ),
     Rule(
         "namespace-omitted",
         Severity.WARNING,
         "One object lacks the namespace that the others have",
-        "It goes to the namespace of the current context, usually `default`, where the pods cannot use it.",
-        "Set metadata.namespace, or `namespace` in the kustomization or its generator.",
-        _namespace_omitted,
+        finds="An object has no `metadata.namespace`, although the objects beside it have one.",
+        reason="It is created in the namespace of the current kubectl context, usually `default`, where the pods "
+        "cannot use it.",
+        mend="Set metadata.namespace, or `namespace` in the kustomization or its generator.",
+        check=_namespace_omitted,
     ),
 )

@@ -160,52 +160,64 @@ RULES = (
     Rule(
         "service-without-pods",
         Severity.ERROR,
-        "A Service has no pods",
-        "Every connection to it is refused. Pods that an operator makes for a custom resource count, and so does a "
-        "namespace into which an Application or a HelmRelease installs.",
-        "Select labels of the pod template, not of the workload, and keep both in one namespace.",
-        _without_pods,
+        "A Service selects no pods",
+        finds="A Service's selector matches no pod template in its namespace. Pods that an operator creates for a "
+        "custom resource count, and so do those that an Application or a HelmRelease may install there.",
+        reason="The Service has no endpoints, so every connection to it is refused.",
+        mend="Set spec.selector to the labels in the workload's spec.template.metadata, and keep both in one "
+        "namespace.",
+        check=_without_pods,
     ),
     Rule(
         "address-taken",
         Severity.ERROR,
-        "Two objects claim one node port or one route",
-        "The second Service with a node port is refused. Two Ingresses with one host and path are a warning: the "
-        "controller refuses one, or picks one.",
-        "Give each its own, or remove one.",
-        _taken,
+        "Two objects use the same nodePort or route",
+        finds="Two Services set the same `nodePort`. Two Ingresses with the same host and path are a warning.",
+        reason="The API server rejects the second Service. An ingress controller rejects one of the Ingresses, or "
+        "sends all requests to one of them.",
+        mend="Give each Service its own nodePort, or omit the field; give each Ingress its own host or path.",
+        check=_taken,
     ),
     Rule(
         "selects-job",
         Severity.WARNING,
-        "A Service or a budget also selects a Job's pods",
-        "While the Job runs, some requests go to a pod that does not serve them, and a drain may evict the last "
-        "replica that does.",
-        "Give the Job's pods labels of their own.",
-        _selects_job,
+        "A Service or a PDB also selects a Job's pods",
+        finds="The selector of a Service or a PodDisruptionBudget matches the pods of a Job, as well as those of "
+        "the application.",
+        reason="While the Job runs, the Service sends requests to a pod that does not serve them, and the PDB lets "
+        "a drain evict the last replica that does.",
+        mend="Give the Job's pod template labels that the selector does not match.",
+        check=_selects_job,
     ),
     Rule(
         "backend-missing",
         Severity.WARNING,
-        "An Ingress leads nowhere",
-        "Its requests get 503 or 404. Traefik's IngressRoute and the routes of the Gateway API are checked as well.",
-        "Name a Service of the route's own namespace.",
-        _backend_missing,
+        "An Ingress routes to a Service that does not exist",
+        finds="The backend of an Ingress, a Traefik IngressRoute or a Gateway API route is a Service that is not in "
+        "the manifests.",
+        reason="Unless the cluster already has that Service, the ingress controller answers the route's requests "
+        "with 503 or 404.",
+        mend="Set the backend's name to a Service in the route's own namespace.",
+        check=_backend_missing,
     ),
     Rule(
         "monitor-without-target",
         Severity.WARNING,
         "A ServiceMonitor or PodMonitor selects nothing",
-        "Prometheus has no target, so not even `up == 0` raises an alert.",
-        "Select the Service's own labels, not its selector; name other namespaces in namespaceSelector.",
-        _monitor_idle,
+        finds="The selector of a ServiceMonitor matches no Service, or that of a PodMonitor no pod, in the "
+        "namespaces that it covers.",
+        reason="Prometheus has no target, so there are no metrics, and not even an alert on `up == 0` fires.",
+        mend="Match the Service's metadata.labels, not its selector; list other namespaces in namespaceSelector.",
+        check=_monitor_idle,
     ),
     Rule(
         "headless-service-missing",
         Severity.WARNING,
-        "A StatefulSet's pods have no host names",
-        "Names such as `db-0.db` come from the Service in serviceName. Without it the members cannot find each other.",
-        "Add that Service, with clusterIP: None.",
-        _governing,
+        "A StatefulSet's pods have no DNS names",
+        finds="A StatefulSet has several replicas, and the Service in its `serviceName` is not in the manifests.",
+        reason="DNS names such as `db-0.db` come from that Service. Without them the members of a cluster cannot "
+        "find each other.",
+        mend="Add a Service of that name with clusterIP: None that selects the StatefulSet's pods.",
+        check=_governing,
     ),
 )

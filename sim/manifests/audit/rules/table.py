@@ -27,7 +27,7 @@ GROUPS = {
     "Admission": (*pod_security.RULES, *quotas.RULES),
     "Services, routes and ports": (*services.RULES, *ports.RULES),
     "References": (*references.RULES, *custom_resources.RULES),
-    "Network policies and host names": (*policies.RULES, *hosts.RULES, *monitoring.RULES),
+    "NetworkPolicies and host names": (*policies.RULES, *hosts.RULES, *monitoring.RULES),
     "Availability": (*budgets.RULES, *availability.RULES, *probes.RULES, *erlang_cookie.RULES),
     "Data, secrets and permissions": (*data.RULES, *permissions.RULES),
 }

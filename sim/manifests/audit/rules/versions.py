@@ -60,8 +60,11 @@ NOT_SERVED = Rule(
     "api-not-served",
     Severity.ERROR,
     "An API version is no longer served",
-    "A current cluster answers `no matches for kind`.",
-    "Write the object in the named version; some of its fields may differ.",
-    _not_served,
+    finds="An object uses an `apiVersion` that Kubernetes has removed, such as `policy/v1beta1` or "
+    "`extensions/v1beta1`.",
+    reason="A current cluster rejects it with `no matches for kind`. On an older cluster, deployments fail after "
+    "the next upgrade.",
+    mend="Change apiVersion to the reported successor, and adapt the fields that differ in it.",
+    check=_not_served,
 )
 RULES = (NOT_SERVED,)

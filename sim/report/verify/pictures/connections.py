@@ -63,13 +63,19 @@ def _connection(
     ends = (detail["source"], probe.target, detail["port"])
     is_open = True if detail["reach"] in ARRIVES else False if detail["reach"] == Reach.DROPPED.value else None
     if policy := ignored(detail["source"]) or ignored(probe.target):
-        return Connection(*ends, detail["allowed"], None, f"{policy} decides too, and this cluster ignores it")
+        return Connection(
+            *ends, detail["allowed"], None, f"{policy} also applies, and this cluster does not enforce it"
+        )
     if rule := forbidden.get(connection_key(probe)):
         return Connection(*ends, expected_open=False, is_open=is_open, why=f"the rule {rule} forbids it")
     if variable := needed.get(ends):
-        return Connection(*ends, expected_open=True, is_open=is_open, why=f"the variable {variable} names it")
+        return Connection(*ends, expected_open=True, is_open=is_open, why=f"the variable {variable} refers to it")
     admitted = ", ".join(detail.get("admitted_by", ()))
     why = (
-        f"admitted by {admitted}" if admitted else "no policy closes it" if detail["allowed"] else "no policy opens it"
+        f"admitted by {admitted}"
+        if admitted
+        else "no NetworkPolicy blocks it"
+        if detail["allowed"]
+        else "no NetworkPolicy allows it"
     )
     return Connection(*ends, detail["allowed"], is_open, why)

@@ -77,7 +77,7 @@ def _start_cold(attempt: Attempt) -> Hits:
 
 def _let_them_try(attempt: Attempt, programs: Sequence[Workload], away: Collection[ObjectId]) -> None:
     platform, clock = attempt.platform, attempt.recorder.clock
-    platform.say("cold start: the programs and Jobs, without their servers")
+    platform.say("cold start: the applications and Jobs, without their servers")
     jobs = EarlyJobs(platform, attempt.recorder)
     jobs.start(away)
     poll(lambda: all(has_started(platform, each) for each in programs), clock, deadline_s=_STARTED_S)
@@ -103,7 +103,7 @@ DRILL = Drill(
     name="cold start",
     option="cold-start",
     facts=DrillFacts("everything was stopped and started again", stops_all_pods=True, judges_recovery=False),
-    does="Stops the programs and their servers, and starts the programs and the Jobs first",
+    does="Stops the applications and their servers, and starts the applications and the Jobs first",
     suits=_can_start_again,
     aim=_aim,
     inject=_start_cold,

@@ -174,7 +174,7 @@ def refusing(platform: Deployed, workload: Workload) -> Iterator[str]:
         for pod, port in open_ports:
             if not platform.relay.refusal(pod["status"]["podIP"], port):
                 raise RigError(f"Port {port} of {name_of(pod)} still accepts connections.")
-        yield f"{', '.join(map(name_of, pods))} refused and reset the programs' connections"
+        yield f"{', '.join(map(name_of, pods))} refused and reset the applications' connections"
 
 
 def _rules(ports: Collection[int], exempt: Collection[str]) -> str:

@@ -158,7 +158,7 @@ class _Eviction:
         evidence = f"evicted from {self.node}: {len(self.evicted)} of its pods"
         is_over = are_gone(self.platform, self.workload, self.evicted)
         if self.waits_for:
-            why = f"its PDB waited for pods that were not Ready while {self.waits_for} fitted on no other node"
+            why = f"its PDB waited for pods that were not Ready while {self.waits_for} was unschedulable"
             return Hit(self.began_s, evidence, is_over, why, left_out=True)
         by_budget = self.is_blocked and bool(_NAMES_A_PDB.search(self.refusal))
         return Hit(self.began_s, evidence, is_over, self.refusal, by_budget, self.stranded)
@@ -181,7 +181,7 @@ _DRAIN = Drill(
     effect=Effect.DISRUPTS_PODS,
     facts=DrillFacts(
         "a drain deleted its pod",
-        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or keep its pods apart by anti-affinity.",
+        all_at_once_fix="Add a PodDisruptionBudget with maxUnavailable: 1, or spread its pods with podAntiAffinity.",
         is_routine=True,
     ),
     does="Cordons the node, and evicts the pods",

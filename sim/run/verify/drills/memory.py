@@ -125,7 +125,7 @@ DRILL = Drill(
     name="memory filled",
     option="memory",
     facts=DrillFacts("its memory was filled", replaces_pod=False, stops_all_pods=True),
-    does="Writes keys until it evicts, refuses or is killed",
+    does="Writes keys until it evicts keys, rejects writes or is OOMKilled",
     suits=_suits,
     inject=_fill_all,
     writes_per_s=0.0,

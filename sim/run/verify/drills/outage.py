@@ -45,9 +45,7 @@ def _must_keep_running(survey: Survey, workload: Workload) -> Reason | None:
     is_cache = server and server.store.often_a_cache and stands_alone(survey, workload) and workload.id.kind != "Pod"
     if is_cache or can_be_scaled_to_zero(survey, workload):
         return None
-    return Reason(
-        "it cannot be stopped without a failover or a loss, and refusing its clients needs nodes of sim's own"
-    )
+    return Reason("it cannot be stopped without a failover or a loss, and blocking its clients needs sim's own nodes")
 
 
 @contextmanager
@@ -67,7 +65,7 @@ _REFUSAL = Drill(
     name="outage",
     option="outage",
     facts=DrillFacts("its clients' connections were reset", replaces_pod=False, stops_all_pods=True),
-    does="Refuses and resets the programs' connections to it, for longer than their liveness probes tolerate",
+    does="Refuses and resets the applications' connections to it, for longer than their liveness probes tolerate",
     suits=_is_needed,
     aim=in_turns,
     inject=_take_away,

@@ -110,7 +110,7 @@ class _Partition:
             if not self.cluster.watchers
             else rejoining.record(platform.recorder.of(ops.SURVIVES))
         )
-        return f"its pods were not one server before: {split.how}" if split else ""
+        return f"its pods did not form one cluster before: {split.how}" if split else ""
 
     def _pods(self, workloads: Sequence[Workload]) -> list[Object]:
         pods = {uid_of(pod): pod for each in workloads for pod in self.platform.view.pods(each)}

@@ -31,7 +31,7 @@ def effect_on(drill: Drill, survey: Survey, workload: Workload) -> Effect:
 
 def reason_to_spare(drill: Drill, survey: Survey, workload: Workload) -> Reason | None:
     if drill.needs_own_nodes and not survey.own_nodes:
-        return Reason("that needs nodes of sim's own")
+        return Reason("that needs sim's own nodes")
     if (own := drill.spares(survey, workload)) and not own.unless_disposable:
         return own
     if survey.consent:

@@ -12,8 +12,8 @@ from sim.run.verify.drills.drill import Drill
 DRILL = Drill(
     name=ops.UPGRADE,
     option=ops.UPGRADE,
-    facts=DrillFacts("the new side was applied"),
-    does="Applies the new side over the old side and its data",
+    facts=DrillFacts("the new version was applied"),
+    does="Applies the new version over the old version and its data",
     suits=lambda _survey, _workload: False,
     inject=lambda _attempt: {},
 )

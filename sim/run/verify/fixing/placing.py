@@ -40,13 +40,13 @@ class SourceEdit:
         """Keeps a byte order mark and CRLF. Raises NoPatchError."""
         text = _normal(raw)
         if "\r" in text or ("\r\n" in raw and raw.count("\r\n") != raw.count("\n")):
-            raise NoPatchError("its file has mixed line ends")
+            raise NoPatchError("its file has mixed line endings")
         if self.is_whole_file:
             text = _normal(self.value)
         elif self.verb is Verb.ADD_OBJECT:
             last = _SEPARATOR.split(text)[-1]
             if not text.endswith("\n") and _data_of(last) != _data_of(f"{last}\n"):
-                raise NoPatchError("a line end after its file's last line would change that value")
+                raise NoPatchError("a newline after its file's last line would change that value")
             text += "\n" * (not text.endswith("\n"))
             text += "---\n" * (not text.endswith("\n---\n")) + document(self.value, text)
         else:

@@ -19,7 +19,7 @@ _RULES = frozenset(
 )
 _ADVICE = (
     "They admit only the callers that the manifests name. Add the others, such as monitoring, backups and operators,"
-    " before you apply them. A policy that allows more still does."
+    " before you apply them. They do not block what another policy allows."
 )
 
 

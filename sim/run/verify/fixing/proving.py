@@ -231,7 +231,7 @@ def _static_fault(candidate: Candidate, trial: _Trial) -> str:
         return f"It could not be checked: {broken.message}"
     failures = trial.failures
     if left := next((failures[each.key] for each in candidate.findings if each.key in failures), None):
-        return f"The finding stays: {left.message}"
+        return f"The finding remains: {left.message}"
     units = {each.name: each for each in trial.units}
     for unit, change in candidate.changes:
         objects = units[unit.name].inventory.objects if unit.name in units else {}
@@ -247,7 +247,7 @@ def _static_fault(candidate: Candidate, trial: _Trial) -> str:
 def _live_fault(candidate: Candidate, trial: _Trial) -> str:
     failures = trial.failures
     candidate.after = [failures[each.key] for each in _measured(candidate) if each.key in failures]
-    return f"The finding stays: {candidate.after[0].message}" if candidate.after else ""
+    return f"The finding remains: {candidate.after[0].message}" if candidate.after else ""
 
 
 def _conclude(candidate: Candidate, results: Sequence[Result]) -> None:
@@ -261,7 +261,7 @@ def _conclude(candidate: Candidate, results: Sequence[Result]) -> None:
         doubts += [each for each in results if each.rule == unfinished(finding.rule.step)]
         passed = [each for each in same or own if each.status is Status.PASS]
         if doubts or not passed or (finding.rule.promise and not same):
-            candidate.why = f"The proof did not decide it: {doubts[0].message if doubts else 'nothing measured it.'}"
+            candidate.why = f"The proof is UNKNOWN: {doubts[0].message if doubts else 'nothing measured it.'}"
             return
         after.append(next((each for each in passed if each.key == finding.key), passed[0]))
     if after:

@@ -58,7 +58,7 @@ class Earlier:
         results = [each for each in live if not each.rule.name.startswith(OF_AN_UPGRADE)]
         for each in (each for each in results if is_undecided(each) and not each.subject):
             if each.rule.name not in OF_CONNECTIONS:
-                raise DoubtError(f"step {each.rule.step.number} of that run was cut short or showed nothing")
+                raise DoubtError(f"step {each.rule.step.number} of that run did not finish or had no evidence")
         places = evidence.inventory.locator if evidence else None
         anchors = [(*key, place) for key, place in places.known.items()] if isinstance(places, Places) else []
         return cls(

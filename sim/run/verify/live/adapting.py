@@ -25,15 +25,15 @@ from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity
 
 _NOT_APPLIED = {
-    "HorizontalPodAutoscaler": "the fewest replicas that it allows run, since this machine's load is not yours",
-    "CronJob": "it would start at a time of its own",
+    "HorizontalPodAutoscaler": "its minReplicas run, since this machine's load differs from yours",
+    "CronJob": "it would start on its own schedule",
     "Application": "it would deploy what Git has, not these files",
     "ApplicationSet": "it would deploy what Git has, not these files",
     "Kustomization": "it would deploy what Git has, not these files",
     "HelmRelease": "it would deploy a chart from elsewhere, not these files",
     "SealedSecret": "a Secret with generated values stands in for it",
-    "ValidatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
-    "MutatingWebhookConfiguration": "a stand-in may run in place of its server, and would refuse every request",
+    "ValidatingWebhookConfiguration": "a stand-in may run in place of its server, and would reject every request",
+    "MutatingWebhookConfiguration": "a stand-in may run in place of its server, and would reject every request",
     "APIService": "a stand-in may run in place of its server",
     "StorageClass": "PVCs get volumes of a class that the cluster has",
     "PersistentVolume": "PVCs get new, empty volumes",

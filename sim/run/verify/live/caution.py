@@ -55,9 +55,9 @@ def require_health(platform: Deployed) -> None:
     if causes:
         named = [each for each in platform.workloads if each.id in causes][:3]
         raise RigError(
-            f"A drill starts only from health, and {len(causes)} of the workloads are not healthy.",
+            f"All workloads must be Ready before a drill; not Ready: {len(causes)}.",
             evidence="; ".join(f"{each.name}: {platform.message_of(each, causes[each.id])}" for each in named),
-            next_step="fix them, or let their rollout finish",
+            next_step="check them with kubectl describe, or let their rollout finish",
         )
 
 

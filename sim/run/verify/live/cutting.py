@@ -37,7 +37,7 @@ def cut_off(
             for own, peers in sides:
                 code, said = cluster.in_network(own, ("nft", "-f", "-"), _script(peers, resets=with_resets))
                 if code and not with_resets:
-                    raise RigError(f"nft did not take the rules for {name_of(own)}.", evidence=said[-300:])
+                    raise RigError(f"nft did not accept the rules for {name_of(own)}.", evidence=said[-300:])
         yield stopped
 
 

@@ -244,7 +244,7 @@ def _may_be_the_cluster(cause: Cause) -> str:
     if cause.reason in {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"}:
         return "this cluster may lack the image or its pull secret: load it, or name another with --image"
     has_no_room = cause.reason == UNSCHEDULABLE and re.search("Insufficient|Too many pods|unbound", cause.message)
-    return "this cluster may lack the room or the volumes for it" if has_no_room else ""
+    return "this cluster may lack the capacity or the volumes for it" if has_no_room else ""
 
 
 def _cut_short(cause: Cause, allowed_s: float) -> Cause:

@@ -108,11 +108,12 @@ def _require_blocked(cluster: DrilledCluster, canary: Object) -> None:
     if status.get("phase") != "Succeeded":
         said = at(next(iter(status.get("containerStatuses", ())), {}), "state", "terminated", "message")
         raise RigError(
-            f"Egress from the namespace {namespace_of(canary)} is not shown to be blocked, so no workload was started.",
+            f"Egress from the namespace {namespace_of(canary)} could not be confirmed as blocked, so no workload "
+            "was started.",
             evidence=f"sim's canary: {str(said).strip() if said else status.get('conditions') or 'it did not run'}"[
                 :400
             ],
-            next_step="a cluster whose network plug-in enforces NetworkPolicy, such as kind 0.24 or later, or k3d",
+            next_step="a cluster whose network plugin enforces NetworkPolicy, such as kind 0.24 or later, or k3d",
         )
 
 

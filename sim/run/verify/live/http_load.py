@@ -55,7 +55,7 @@ def target_of(url: str, inventory: Inventory) -> Target:
         parts = urlsplit(url)
         host, number = parts.hostname or "", parts.port
     except ValueError as error:
-        raise BadInput("--url is no URL.", evidence=str(error), next_step=example) from None
+        raise BadInput("--url is not a valid URL.", evidence=str(error), next_step=example) from None
     if parts.scheme != "http" or parts.username is not None:
         raise BadInput("--url must begin with http://, and have no user.", next_step=example)
     named = {(each.id.created_in, each.id.name): each for each in inventory.services}

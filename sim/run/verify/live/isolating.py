@@ -37,13 +37,13 @@ def isolated(context: Verification) -> None:
     if why := cluster.left_out.get(Activity.LEDGERS):
         recorder.leave_out("the buckets", why)
     else:
-        platform.say("trying the buckets")
+        platform.say("testing bucket access")
         try_buckets(platform, recorder, remit.consent if remit else None)
     if why := cluster.left_out.get(Activity.PROBE):
         recorder.leave_out("the connections between pods", why, owed=True)
         return
     if cluster.shared:
-        recorder.leave_out("connections from other namespaces", "sim's pods are in one of the platform's")
+        recorder.leave_out("connections from other namespaces", "sim's pods run in one of the platform's namespaces")
 
     platform.say("probing between the pods")
     recorder.record(ops.PARTS, "", Outcome.OK, parts=parts_of(context))

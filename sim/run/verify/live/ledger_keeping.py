@@ -143,6 +143,6 @@ def keeping_ledgers(
         with platform.cluster.cleaning_up():
             ledgers.pool.shutdown(wait=consent is not None, cancel_futures=True)
             if consent is not None and servers:
-                platform.say("removing the ledgers")
+                platform.say("removing the test data")
                 with ThreadPoolExecutor(_AT_ONCE, thread_name_prefix="ledger") as pool:
                     list(pool.map(ledgers.remove_or_note, servers))

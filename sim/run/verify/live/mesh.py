@@ -24,4 +24,4 @@ def mesh_of(pod: Object) -> str:
 
 
 def accepts_everything(mesh: str) -> str:
-    return f"the proxy of {mesh} accepts every connection, whether or not a program does"
+    return f"the proxy of {mesh} accepts every connection, whether or not an application does"

@@ -104,11 +104,11 @@ def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iter
         for each in servers
         if (own := each.store.ledger) and not each.obstacle
     ]
-    yield from _part("Writes ledgers; undo: deleted", written)
+    yield from _part("Writes test data; undo: deleted", written)
     for each in planned:
         drill = each.drill
         lines = [_target(target, effect_on(drill, survey, target.workload)) for target in each.targets]
-        lines += (f"spares {one.id}: {why.why}{_lifted(one, why)}" for one, why in each.spared)
+        lines += (f"skips {one.id}: {why.why}{_lifted(one, why)}" for one, why in each.spared)
         yield from _part(f"Drill {drill.name!r}: {drill.does}; undo: {drill.undo}", lines)
     if any(each.targets for each in planned):
         yield from ("", "A pod that a drill has replaced is represented by its successor in the later ones.")

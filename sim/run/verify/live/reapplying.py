@@ -101,7 +101,7 @@ class Earlier:
         parts = [part for part in ("data", "stringData") if isinstance(wanted.get(part), dict)]
         kept = wanted | {part: {k: below(was, part).get(k, v) for k, v in wanted[part].items()} for part in parts}
         if kept != wanted:
-            self.platform.note(f"{known} keeps the values that it had on this cluster; for new ones leave out --reuse")
+            self.platform.note(f"{known} keeps the values that it had on this cluster; for new ones, omit --reuse")
         return kept
 
     def _update(self, known: ObjectId, was: Object, wanted: Object, create: Callable[[], Object]) -> Object:

@@ -133,7 +133,7 @@ class Rejoining:
         if written.outcome is Outcome.OK:
             self._marks.add(mark)
         if not self._marks:
-            return Split(f"it takes no write: {written.message}", is_known=False)
+            return Split(f"it accepts no writes: {written.message}", is_known=False)
         has: dict[str, set[str]] = {}
         for member, backend in replication.pods(self.server):
             try:

@@ -137,7 +137,7 @@ def closed_port(platform: Deployed, workload: Workload) -> str:
     for pod in platform.view.ready_pods(workload):
         for port in ports:
             if refusal := platform.relay.refusal(pod["status"]["podIP"], port):
-                return f"the pod is Ready, but port {port} takes no connection: {refusal}"
+                return f"the pod is Ready, but port {port} does not accept connections: {refusal}"
     return ""
 
 
@@ -166,7 +166,7 @@ class _Start:
         self._apply(known for known in self.objects if known.kind == NETWORK_POLICIES.kind)
         canaries = fencing.block_egress(platform.cluster, confinement, platform.workloads, self.objects.values())
         platform.note(
-            f"egress was blocked, but for DNS: {canaries} of {canaries} canaries proved it before any workload was"
+            f"egress was blocked except for DNS: {canaries} of {canaries} canaries proved it before any workload was"
             " applied, and each pod waited for it in an init container, which adds to its start"
         )
 
@@ -223,7 +223,7 @@ class _Start:
     def _start_the_others(self, failed: Iterable[Workload]) -> None:
         """An image may name a host that the manifests do not. A Job that has given up without it is applied again."""
         platform = self.platform
-        platform.note("a program did not start, so all other workloads were started too: it may need one of them")
+        platform.note("an application did not start, so all other workloads were started too: it may need one of them")
         jobs = [each for each in failed if each.id.kind == "Job"]
         for job in jobs:
             platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Foreground"})

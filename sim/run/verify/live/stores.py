@@ -51,7 +51,7 @@ def route_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool 
             deadline_s=_NO_BACKEND_S,
         )
         if not found:
-            raise Unreachable(f"{server.workload.name} has no ready pod that takes writes.")
+            raise Unreachable(f"{server.workload.name} has no ready pod that accepts writes.")
         turn = next(turns)
         backend = found[turn % len(found)]
         if direct and (endpoint := platform.cluster.endpoint(backend.address, backend.port)):

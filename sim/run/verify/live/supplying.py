@@ -166,8 +166,10 @@ class _Obtaining:
 
     def _not_pulled(self, reference: str) -> _Obtained:
         if can_be_pulled(reference):
-            return _Obtained(why_not="it is pulled only with consent", option=self._option(reference, "--pull"))
-        return _Obtained(why_not="its name is no image that can be pulled", option=self._option(reference, "--image"))
+            return _Obtained(
+                why_not="it is pulled only with --pull or your confirmation", option=self._option(reference, "--pull")
+            )
+        return _Obtained(why_not="its name is not a valid image reference", option=self._option(reference, "--image"))
 
     def _pull(self, reference: str) -> _Obtained:
         image = parse_image(reference)

@@ -71,7 +71,7 @@ def survives(context: Verification) -> None:
     _record_plan(platform, planned, alike)
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
     with keeping_ledgers(platform, consent, servers, reused=context.options.reuse) as ledgers:
-        platform.say("trying the ledgers")
+        platform.say("testing write access")
         ledgers.try_all(recorder, servers)
         if any(each.targets for each in planned):
             with observing(platform, recorder, context.options, survey.needs) as clients:

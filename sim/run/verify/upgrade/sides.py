@@ -67,16 +67,16 @@ class Upgrade:
     def _why_not(self) -> str:
         new, old = self.new, self.old
         if new.options.shared or new.options.deploy:
-            return "with --context sim deploys nothing" if new.options.shared else "it needs clusters of sim's own"
+            return "with --context sim deploys nothing" if new.options.shared else "it needs sim's own cluster"
         if old is None:
-            return "the old side is a report, which has no manifests to deploy"
+            return "the old version is a report, which has no manifests to deploy"
         if self._earlier(new.units[0]) is not old.units[0]:
-            return "the old side does not have this unit"
+            return "the old version does not have this unit"
         if not (new.manifests.is_whole and old.manifests.is_whole):
             return "not all manifests could be read, and the missing ones would count as removed"
         if not old.inventory.workloads:
-            return "the old side has no workloads"
-        return "both sides have the same objects" * (old.inventory.objects == new.inventory.objects)
+            return "the old version has no workloads"
+        return "both versions have the same objects" * (old.inventory.objects == new.inventory.objects)
 
     def _earlier(self, unit: Unit) -> Unit | None:
         """The old side's unit of that name, or its only one for the only one."""

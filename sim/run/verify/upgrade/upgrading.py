@@ -129,7 +129,7 @@ class _Upgrade:
         ran = {each.id for each in before.workloads if before.view.is_complete(each)}
         self.pods = {uid_of(pod) for each in before.workloads for pod in before.view.pods(each)}
         awaited = [each for each in after.workloads if self._is_awaited(each, ran)]
-        after.say("upgrade: writing to the old side")
+        after.say("upgrade: writing to the old version")
         servers = self._prepare_servers(touched)
         routes = find_routes(before, recorder, self.old.options)
         with ExitStack() as load:
@@ -164,7 +164,7 @@ class _Upgrade:
         is_broken = any(each.id == workload.id for each in self.before.workloads) and workload.id not in ran
         is_broken &= not runs_again
         if is_broken and self.update.changes(workload.id):
-            detail = {"fidelity": self.after.fidelity(workload).value, "not_shown": "its old side was not running"}
+            detail = {"fidelity": self.after.fidelity(workload).value, "not_shown": "its old version was not running"}
             self.recorder.record(ops.UPGRADED, str(workload.id), Outcome.INDETERMINATE, **detail)
         return not is_broken and str(workload.id) not in self.never_start
 
@@ -180,7 +180,7 @@ class _Upgrade:
             if each.old.workload.id in usable and each.new.workload.id in real:
                 servers.append(each)
             elif each.had_lasting_data:
-                self._not_read(each, why_not_written(before, each.old) or "it did not run as itself on both sides")
+                self._not_read(each, why_not_written(before, each.old) or "its real image did not run in both versions")
 
         def prepare(each: Succession) -> None:
             tries = [(*one, dict[str, object]()) for one in accounts_of(each.old, before.inventory).items()]
@@ -190,7 +190,7 @@ class _Upgrade:
             elif each.had_lasting_data and try_ledger(before, replace(recorder, history=History()), each.old):
                 self.written.append(each.new.workload.id)
             elif each.had_lasting_data:
-                self._not_read(each, "the old side took no write that all its pods have")
+                self._not_read(each, "the old version accepted no write that reached all its pods")
 
         _for_each(prepare, servers)
         return servers
@@ -201,7 +201,7 @@ class _Upgrade:
     def _apply(self, awaited: Sequence[Workload]) -> dict[ObjectId, Cause]:
         """Twice it waits: a client may be Ready with its new pods before its server has stopped."""
         after, update = self.after, self.update
-        after.say("upgrade: applying the new side")
+        after.say("upgrade: applying the new version")
         update.apply()
         applied = [each for each in awaited if each.id not in update.stuck]
         causes = after.wait_for(applied, update.is_done, "upgrade")
@@ -225,7 +225,7 @@ class _Upgrade:
         """Why it proves nothing that this workload runs."""
         live = self.after.view.controller(workload)
         if live and holds_updates_back(live):
-            return "its update strategy holds the new pods back"
+            return "its update strategy does not replace the old pods"
         earlier = next((each for each in self.before.workloads if each.id == workload.id), workload)
         is_other = [each.image for each in earlier.containers] != [each.image for each in workload.containers]
         if is_other and self.after.fidelity(workload) is Fidelity.SAME_SOFTWARE:
@@ -259,9 +259,9 @@ class _Upgrade:
         stops = all(services.stops_in_every_rollout(each, side) for one, side in sides for each in one.workloads)
         servers = {each.workload.id for each in after.inventory.servers}
         if gap.since_s is None and (stops or any(e.id in servers and e.replicas == 1 for e in gap.old.workloads)):
-            return "it has one pod on the old side too, so each rollout does that"
+            return "it has one pod on the old version too, so each rollout does that"
         if gap.since_s is None and gap.old.selects_one_pod:
-            return "it selects one pod on the old side too, so each rollout does that"
+            return "it selects one pod on the old version too, so each rollout does that"
         for each in (each for each in after.workloads if str(each.id) in needed and each.id not in own):
             goes_down = each.id in servers or services.stops_in_every_rollout(each, after.inventory)
             if (goes_down or each.id in self.update.recreated) and self._is_replaced(each):

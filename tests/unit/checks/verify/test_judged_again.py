@@ -83,7 +83,7 @@ def test_the_folder_is_judged_to_the_same_document_and_exit_code(options: tuple[
         "recorded_verdict": recorded["verdict"],
         "differences": [],
     }
-    assert "2 of 2 workloads ran their own program" in " ".join(_judge().stdout.split())
+    assert "2 of 2 workloads ran their own application" in " ".join(_judge().stdout.split())
 
 
 def test_accepted_findings_and_the_old_side_are_kept() -> None:
@@ -115,7 +115,7 @@ def test_no_value_of_a_secret_a_variable_or_a_command_is_stored() -> None:
 @pytest.mark.parametrize(
     ("file", "text", "words"),
     [
-        ("evidence.json", None, "cannot be judged again"),
+        ("evidence.json", None, "cannot be evaluated again"),
         ("evidence.json", "{", "damaged"),
         ("evidence.json", '{"schema": 1, "saved": 3}', "damaged"),
         ("evidence.json", '{"schema": 2}', "newer sim"),

@@ -41,7 +41,7 @@ def test_only_a_cache_that_must_get_there_and_was_killed_is_an_error(maxmemory_m
 def test_the_finding_names_the_limit_and_the_setting():
     (found,) = judged(0, "noeviction", "killed")
     assert (
-        found.message == "With a memory limit of 128Mi and no maxmemory, Redis was OOM-killed after 120Mi were written."
+        found.message == "With a memory limit of 128Mi and no maxmemory, Redis was OOMKilled after 120Mi were written."
     )
 
 

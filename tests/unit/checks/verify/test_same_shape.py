@@ -41,7 +41,7 @@ def test_a_twin_has_the_finding_at_its_own_place_and_without_numbers() -> None:
 def test_a_twin_of_a_healthy_server_passes_and_does_not_count_as_drilled() -> None:
     history = [seen(ops.CLUSTER, "", shared=False, command=""), *with_ledger(loses=False), stood_for()]
     assert outcomes(judged(history), "writes-lost") == [("PASS", "db"), ("PASS", "twin")]
-    assert "1 of 2 stateful servers were drilled, and stood for 1 more" in str(coverage_of(history, BOTH))
+    assert "1 of 2 stateful servers were drilled, representing 1 more" in str(coverage_of(history, BOTH))
 
 
 def test_a_twin_of_a_server_without_evidence_is_unknown() -> None:

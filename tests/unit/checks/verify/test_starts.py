@@ -79,8 +79,8 @@ def test_a_failure_has_its_log_and_the_field_to_change() -> None:
     [
         (WEB, {"reason": "Unhealthy", "outside_share": 0.9}, "busy"),
         (deployment("web", env=env(DB_HOST="db.example.com")), {"log": "no db.example.com"}, "outside the cluster"),
-        (deployment("web", env=env(DB_HOST="db")), {}, "leads to a stand-in"),
-        (WEB, {"log": "connect to db:5432: bad greeting"}, "its log names db"),
+        (deployment("web", env=env(DB_HOST="db")), {}, "points to a stand-in"),
+        (WEB, {"log": "connect to db:5432: bad greeting"}, "its log mentions db"),
         (deployment("web", securityContext={"privileged": True}), {}, "without the privileges"),
         (deployment("web", "mysql:5.7"), {"versions": {"main": "8.0.36"}}, "version 8.0.36, not 5.7"),
         (WEB, {"reason": "CreateContainerConfigError", "message": 'secret "sealed" not found'}, "operator"),

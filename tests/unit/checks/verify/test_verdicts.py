@@ -108,7 +108,7 @@ def test_the_coverage_counts_programs_that_ran_and_servers_whose_ledger_was_read
     assert coverage_of([], inventory) is None
     assert str(coverage_of(history, inventory)).endswith("; 0 of 3 stateful servers were drilled")
     drilled = coverage_of([*history, *with_ledger(loses=False)], inventory)
-    assert str(drilled) == "1 of 3 workloads ran their own program; 1 of 3 stateful servers were drilled"
+    assert str(drilled) == "1 of 3 workloads ran their own application; 1 of 3 stateful servers were drilled"
 
 
 def test_a_server_that_is_open_on_more_connections_is_worse() -> None:

@@ -53,7 +53,7 @@ def test_an_applications_helm_values_are_used(how, target):
 
 
 @pytest.mark.parametrize(
-    ("path", "words"), [("apps/wbe", "is no folder of this"), ("../other", "leaves the repository")]
+    ("path", "words"), [("apps/wbe", "is not a folder of this"), ("../other", "leaves the repository")]
 )
 def test_a_path_that_this_repository_lacks_is_an_error(path, words):
     (error,) = verified(IN_GIT | {"argocd/web.yaml": application("web", path)}).of("FAIL", "error")
@@ -63,7 +63,7 @@ def test_a_path_that_this_repository_lacks_is_an_error(path, words):
 def test_a_circle_of_applications_is_followed_once():
     files = {"one/two.yaml": application("two", "two") + app("web"), "two/one.yaml": application("one", "one")}
     found = verified(IN_GIT | files)
-    assert "a circle of Applications" in str(found.report["notes"])
+    assert "a cycle of Applications" in str(found.report["notes"])
     assert found.errors == []
 
 

@@ -11,7 +11,8 @@
     </testcase>
     <testcase classname="verify.starts" name="logs" time="0">
       <skipped message="It logs: Deployment shop/web: A stand-in ran.">Deployment shop/web: A stand-in ran.
-  About: a stand-in</skipped>
+  About: a stand-in
+Explain: sim docs logs</skipped>
     </testcase>
   </testsuite>
   <testsuite errors="0" failures="0" name="4 Isolated?" skipped="0" tests="1" time="0.00">
@@ -25,14 +26,16 @@
       <failure message="Writes are lost: Deployment shop/db: 4 of 4 rows were lost.">k8s/db.yaml:8: Deployment shop/db: 4 of 4 rows were lost.
   on an emptyDir
   Fix: Mount a PVC.
-  About: your manifests</failure>
+  About: your manifests
+Explain: sim docs lost</failure>
     </testcase>
     <testcase classname="verify.survives" name="alone" time="0">
       <system-out>Deployment shop/web: It was down.
   About: your manifests
 Deployment shop/db: It was down.
   Accepted: only a test
-  About: your manifests</system-out>
+  About: your manifests
+Explain: sim docs alone</system-out>
     </testcase>
   </testsuite>
 </testsuites>

@@ -7,17 +7,20 @@
     <testcase classname="verify.starts" name="waits" time="0">
       <error message="It waits: Deployment shop/web: It waits for a node.">Deployment shop/web: It waits for a node.
   0/3 nodes
-  About: your manifests</error>
+  About: your manifests
+Explain: sim docs waits</error>
     </testcase>
     <testcase classname="verify.starts" name="logs" time="0">
       <skipped message="It logs: Deployment shop/web: A stand-in ran.">Deployment shop/web: A stand-in ran.
-  About: a stand-in</skipped>
+  About: a stand-in
+Explain: sim docs logs</skipped>
     </testcase>
   </testsuite>
   <testsuite errors="1" failures="0" name="4 Isolated?" skipped="0" tests="1" time="0.00">
     <testcase classname="verify.isolated" name="isolated-unfinished" time="0">
       <error message="The step did not finish: The step has no results.">The step has no results.
-  About: your manifests</error>
+  About: your manifests
+Explain: sim docs isolated-unfinished</error>
     </testcase>
   </testsuite>
   <testsuite errors="0" failures="1" name="5 Survives?" skipped="0" tests="2" time="61.00">
@@ -25,14 +28,16 @@
       <failure message="Writes are lost: Deployment shop/db: 4 of 4 rows were lost.">k8s/db.yaml:8: Deployment shop/db: 4 of 4 rows were lost.
   on an emptyDir
   Fix: Mount a PVC.
-  About: your manifests</failure>
+  About: your manifests
+Explain: sim docs lost</failure>
     </testcase>
     <testcase classname="verify.survives" name="alone" time="0">
       <system-out>Deployment shop/web: It was down.
   About: your manifests
 Deployment shop/db: It was down.
   Accepted: only a test
-  About: your manifests</system-out>
+  About: your manifests
+Explain: sim docs alone</system-out>
     </testcase>
   </testsuite>
 </testsuites>

@@ -42,7 +42,7 @@ def surge_first(found: Finding) -> Change:
 
 def recreate(found: Finding) -> Change:
     if found.known.kind != "Deployment" or found.workload.replicas > 1:
-        raise NoPatchError("Run one replica with strategy Recreate, or a StatefulSet with a claim for each pod.")
+        raise NoPatchError("Run one replica with strategy Recreate, or a StatefulSet with volumeClaimTemplates.")
     edits = tuple(found.turn_into(_STRATEGY, {"type": "Recreate"}))
     return Change("Stop the old pod before the new one mounts its volume", edits, "Each update has downtime.")
 
@@ -111,7 +111,7 @@ def second_replica(found: Finding) -> Change | None:
     if found.servers:
         return None
     raise NoPatchError(
-        "If two copies of the program can run at once: set replicas to 2, add a PodDisruptionBudget with"
+        "If two copies of the application can run at once: set replicas to 2, add a PodDisruptionBudget with"
         " maxUnavailable: 1, and a topologySpreadConstraint on kubernetes.io/hostname with ScheduleAnyway."
     )
 

@@ -32,13 +32,15 @@ def startup_probe(found: Finding) -> Change:
                 edits += [found.set((*path, key), value, suits_all=True) for key, value in patience.items()]
             else:
                 edits.append(found.set(path, _check_of(container, "livenessProbe") | patience))
-    return Change("Give slow starters a startupProbe", tuple(edits))
+    return Change("Add a startupProbe to containers that start slowly", tuple(edits))
 
 
 def readiness_probe(found: Finding) -> Change:
     container = _main(found)
     if container.spec.get("readinessProbe"):
-        raise NoPatchError("Its readinessProbe passes too early: let it request a path that needs the started program.")
+        raise NoPatchError(
+            "Its readinessProbe passes too early: let it request a path that needs the started application."
+        )
     check = _check_of(container, "livenessProbe") or _port_check(found, container)
     edit = found.set((*container.path, "readinessProbe"), check | {"periodSeconds": 5})
     return Change("Add a readinessProbe", (edit,))
@@ -53,7 +55,7 @@ def own_liveness(found: Finding) -> Change:
     path = (*probed[0].path, "livenessProbe")
     timing = {key: value for key, value in value_at(found.data, path).items() if key not in _ACTIONS}
     edits = found.turn_into(path, _port_check(found, probed[0]) | timing)
-    return Change("Let the livenessProbe check only the program's own port", tuple(edits))
+    return Change("Let the livenessProbe check only the application's own port", tuple(edits))
 
 
 def expand_in_shell(found: Finding) -> Change:
@@ -84,7 +86,7 @@ def exec_program(found: Finding) -> Change:
         if script and script["program"].split()[0] not in _NO_PROGRAM and _is_whole(script["head"]):
             text = f"{script['head']}exec {script['program']}{script['end']}"
             edit = found.set((*container.path, key, len(words) - 1), text, suits_all=True)
-            return Change("Start the program with exec, so that it gets SIGTERM", (edit,))
+            return Change("Start the application with exec, so that it gets SIGTERM", (edit,))
     raise NoPatchError(found.result.mend)
 
 

@@ -66,7 +66,7 @@ def _volume(found: Finding, server: Server) -> Iterator[Edit]:
     listed = listed_at(found.data, volumes)
     path, old = next((each for each in listed if server.data and each[1].get("name") == server.data.volume), ((), {}))
     if server.data and (server.data.kind != "emptyDir" or value_at(old, ("emptyDir", "medium"))):
-        raise NoPatchError(f"If its data has to last, replace the volume {server.data.volume} with a PVC.")
+        raise NoPatchError(f"If its data must persist, replace the volume {server.data.volume} with a PVC.")
     taken = {each.get("name") for _, each in listed} | {each.volume for each in server.container.mounts}
     name = server.data.volume if server.data else "server-data" if "data" in taken else "data"
     size = value_at(old, ("emptyDir", "sizeLimit")) or _SIZE

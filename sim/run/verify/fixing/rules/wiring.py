@@ -32,11 +32,11 @@ def service_port(found: Finding) -> Change:
         if target not in declared and target not in declared.values():
             alike = {n: name for n, name in free.items() if n == port.get("port") or name == port.get("name")}
             if isinstance(target, int) and target in probed:
-                raise NoPatchError(f"Its probes use port {target}, too. If the program listens there, declare it.")
+                raise NoPatchError(f"Its probes use port {target}, too. If the application listens there, declare it.")
             edits.append(found.set((*path, "targetPort"), _the_one(alike or free, target, "targetPort")))
     if not edits or len({str(each.value) for each in edits}) < len(edits):
         raise NoPatchError(found.result.mend)
-    return Change("Lead Services to the port that their pods declare", tuple(edits))
+    return Change("Point Services to the port that their pods declare", tuple(edits))
 
 
 def probe_port(found: Finding) -> Change:
@@ -48,7 +48,9 @@ def probe_port(found: Finding) -> Change:
         for path, port in _probed(container):
             if port not in numbers and port not in container.ports.values():
                 if isinstance(port, int) and port in served:
-                    raise NoPatchError(f"Its Service uses port {port}, too. If the program listens there, declare it.")
+                    raise NoPatchError(
+                        f"Its Service uses port {port}, too. If the application listens there, declare it."
+                    )
                 edits.append(found.set(path, _the_one(container.ports, port, "the probe's port")))
     return Change("Probe the port that the container declares", tuple(edits))
 
@@ -123,7 +125,9 @@ def _ports(found: Finding) -> Sequence[tuple[FieldPath, dict[str, Any]]]:
 def _the_one(ports: Mapping[int, str], wrong: object, what: str) -> int | str:
     """By name if the wrong one was."""
     if not ports:
-        raise NoPatchError(f"If the program listens on port {wrong}, declare it. If not, correct {what} or remove it.")
+        raise NoPatchError(
+            f"If the application listens on port {wrong}, declare it. If not, correct {what} or remove it."
+        )
     if len(ports) > 1:
         listed = ", ".join(f"{number} ({name})" if name else str(number) for number, name in ports.items())
         raise NoPatchError(f"Set {what} to the one that was meant in place of {wrong}: {listed}.")
