@@ -5,10 +5,11 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Mapping, Sequence
 
+from sim.manifests.audit.model import Rule as AuditRule
 from sim.result import Rule
 
 _COLUMNS = 80
-_NEVER_FAILS = "This rule never fails, so there is nothing to accept."
+_NEVER_FAILS = "Only a FAIL can be accepted, and this rule never reports one."
 _ACCEPT = "Add this to sim-accepted.yaml, which `sim verify` reads:"
 _HEAD = """\
 # Rules
@@ -47,7 +48,8 @@ def accepting_entry(name: str) -> str:
 
 
 def explanation_text(rule: Rule) -> str:
-    blocks = [f"{rule.name} ({_severity(rule)}, step {rule.step.number} of sim verify)\n{_wrapped(rule.title, '')}"]
+    commands = "sim audit, " * isinstance(rule, AuditRule) + f"sim verify step {rule.step.number}"
+    blocks = [f"{rule.name} ({_severity(rule)}; {commands})\n{_wrapped(rule.title, '')}"]
     blocks += (f"{label}\n{_wrapped(text)}" for label, text in _parts(rule))
     entry = textwrap.indent(accepting_entry(rule.name), "  ")
     blocks.append("To accept it\n" + (f"{_wrapped(_ACCEPT)}\n\n{entry}" if rule.can_fail else _wrapped(_NEVER_FAILS)))
@@ -81,7 +83,7 @@ def _parts(rule: Rule) -> list[tuple[str, str]]:
 
 
 def _severity(rule: Rule) -> str:
-    return rule.severity if rule.can_fail else "never fails"
+    return rule.severity if rule.can_fail else "never a FAIL"
 
 
 def _wrapped(text: str, indent: str = "  ") -> str:

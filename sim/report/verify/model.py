@@ -187,7 +187,7 @@ class Report:
             changes = self.against.changes
             parts = [f"{len(changes.worse)} worse" if changes.worse else "Nothing worse"]
             parts += [f"{len(changes.better)} better"] * bool(changes.better)
-            parts += [f"{len(changes.undecided)} undecided"] * bool(changes.undecided)
+            parts += [f"{len(changes.undecided)} UNKNOWN"] * bool(changes.undecided)
             return f"{', '.join(parts)} against {self.against.name}; {counted(changes.unchanged, 'finding')} unchanged."
         text = _tally([*self.failures, *self.undecided] if self.status is Status.FAIL else self.results)
         ran = f" in {len(self.steps)} of the {len(Step)} steps" * (len(self.steps) < len(Step) - (not self.topology))
@@ -225,10 +225,10 @@ class Report:
         status, text = step_status(run.results, strict=self.strict), _tally(run.results)
         if self.against:
             changes = self.against.changes
-            sides = {"worse": changes.worse, "better": changes.better, "undecided": changes.undecided}
+            sides = {"worse": changes.worse, "better": changes.better, "UNKNOWN": changes.undecided}
             counts = {word: sum(each.rule.step is run.step for each in own) for word, own in sides.items()}
             text = ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "no change"
-            status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["undecided"] else Status.PASS
+            status = Status.FAIL if counts["worse"] else Status.UNKNOWN if counts["UNKNOWN"] else Status.PASS
         text += f"; {carried} carried over" if (carried := sum(bool(e.carried_from) for e in run.results)) else ""
         warned = status is Status.PASS and any(each.rule.step is run.step for each in self.failures)
         return StepLine(run.step, "warning" if warned else status.lower() if status else "beyond", text, run.duration_s)

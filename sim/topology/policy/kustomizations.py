@@ -240,7 +240,7 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
     name = text if resource else text.rpartition("=")[2]
     path = _existing(kustomization.file.parent, text) or _existing(kustomization.file.parent, name)
     if path is not None and path.is_file() and entry.path[0] in _PLUG_INS and not _is_built_in(path):
-        _leave_out(kustomization, entry, f"{shown(text)} is a plug-in: none is run")
+        _leave_out(kustomization, entry, f"{shown(text)} is a plugin: none is run")
     elif path is not None and path.is_file():
         kustomization.files.add(path)
         if resource and _is_wide(path):

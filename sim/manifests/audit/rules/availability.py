@@ -244,7 +244,7 @@ RULES = (
         "single-writer-volume",
         Severity.WARNING,
         "Several pods need one ReadWriteOnce volume",
-        finds="A Deployment mounts a PVC that only one node can attach, and has several replicas or a rolling "
+        finds="A workload mounts a PVC that only one node can attach, and has several replicas or a rolling "
         "update that starts the new pod first.",
         reason="A second pod on another node never starts (Multi-Attach error), so the rollout stalls. On the same "
         "node, two processes write the same files.",

@@ -54,7 +54,7 @@ def _unexpanded(audited: Audited) -> Iterator[Remark]:
         for key in PROBES:
             for name in _REFERENCE.findall(" ".join(texts(at(container.spec, key, "exec", "command")))):
                 if name in container.variables and name not in literal:
-                    message = f"{key}: $({name}) is not expanded because a probe sees only literal variables"
+                    message = f"{key}: $({name}) does not get its value because a probe sees only literal variables"
                     yield Remark(workload.id, message, (*container.path, key, "exec", "command"))
 
 
@@ -74,7 +74,7 @@ RULES = (
     Rule(
         "variable-not-expanded",
         Severity.WARNING,
-        "A $(VARIABLE) is not expanded",
+        "A $(VARIABLE) does not get its value",
         finds="A value in `env` refers to a variable that is defined after it, or a probe's command refers to one "
         "that has no literal `value`.",
         reason="Kubernetes does not substitute the value there and reports nothing. The application or probe gets "

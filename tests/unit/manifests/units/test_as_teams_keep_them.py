@@ -109,7 +109,7 @@ def test_a_kustomization_is_built_without_what_is_remote_secret_or_a_plug_in(tar
     Path("run.sh").chmod(0o755)
     found = verified({})
     assert found.errors == [("service-port-unknown", "web.yaml")] * (target != "http")
-    assert all(words in found.not_read for words in ("is remote", "is a plug-in", "secret.env"))
+    assert all(words in found.not_read for words in ("is remote", "is a plugin", "secret.env"))
 
 
 def test_a_file_outside_its_folder_is_a_warning_and_outside_the_repository_it_is_not_read():
