@@ -67,6 +67,7 @@ def up(
         from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
         from sim.backends.kubernetes.status import cluster_status  # noqa: PLC0415
         from sim.backends.preparing import read_topology_file  # noqa: PLC0415
+        from sim.topology.load import same_platform  # noqa: PLC0415
 
     options.check_stack_name(name)
     wanted = options.split_names(controllers)
@@ -80,7 +81,7 @@ def up(
         if cluster_state.is_kept(spec.name):
             running = open_cluster(spec.name)
             other_nodes = (nodes or zones) and spec.node_zones != running.cluster.nodes
-            if other_nodes or (topology_path and spec.topology != running.cluster.topology):
+            if other_nodes or (topology_path and not same_platform(spec.topology, running.cluster.topology)):
                 raise BadInput(
                     f"Cluster {spec.name!r} is up with {'other nodes' if other_nodes else 'another topology'}.",
                     next_step=f"sim cluster down --stack {spec.name}, or another name",

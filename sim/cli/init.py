@@ -65,7 +65,7 @@ def init(*, paths: tuple[Path, ...], values: tuple[Path, ...], output: Path, for
         raise BadInput(f"{output} exists.", next_step="another file with --output, or --force")
     files = [compose_files(path) for path in paths]
     if any(files) and (not all(files) or values):
-        raise BadInput("Compose files and manifests are two descriptions.", next_step="name only one of them")
+        raise BadInput("sim init reads either Compose files or manifests, not both.", next_step="name only one of them")
     composed = [file for own in files for file in own]
     with spinner("reading"):
         units = _units(paths, values, has_compose=bool(composed))
@@ -161,7 +161,7 @@ def _remember(topology: Path | None, paths: Sequence[Path], units: Sequence[Unit
 def _print_summary(drafted: Drafted, output: Path, remembered: bool) -> None:
     click.echo(f"{output}: {drafted.guesses} guesses to check, each in a comment")
     rows = [("Services", ", ".join(drafted.services) or "none"), ("Servers", ", ".join(drafted.servers) or "none")]
-    for title, text in (*rows, *(("Left out", note) for note in drafted.left_out)):
+    for title, text in (*rows, *(("Skipped", note) for note in drafted.left_out)):
         click.echo(wrapped(text, f"{title:<13}", " " * 13))
     named = "" if remembered else f" --topology {shlex.quote(str(output))}"
     one = next((key for key in drafted.services if key != "gateway"), "")

@@ -34,7 +34,7 @@ _ANY_REPOSITORY = "https://git.example.com/platform.git"
 
 @click.group()
 def render() -> None:
-    """Write what is derived: Compose, Kustomize, Prometheus, boards, policies, the contract, the scenarios."""
+    """Generate files from the topology: Compose, Kustomize, Prometheus, dashboards, NetworkPolicies, references."""
 
 
 @render.command()
@@ -42,12 +42,12 @@ def render() -> None:
 @options.topology_option
 @options.environment_option
 @click.option(
-    "--local", is_flag=True, help="With this machine's images, databases initialised, instead of the documented ones."
+    "--local", is_flag=True, help="Use the images that this machine has or can build, not the documented ones."
 )
 def compose(*, directory: Path, topology_path: Path | None, environment: EnvironmentName, local: bool) -> None:
-    """Write compose.yaml and .env: fresh secrets, beside those that are there already.
+    """Write compose.yaml, and .env with generated secrets. Existing secrets are kept.
 
-    Then, in DIR: docker compose up --wait. Network policies are not enforced there, as they are by `sim up`.
+    Then run `docker compose up --wait` in DIR. Unlike `sim up`, Compose does not enforce NetworkPolicies.
     """
     document = read_topology_file(topology_path)
     environment = chosen_environment(document.topology, environment)
@@ -82,9 +82,9 @@ def prometheus(*, directory: Path, topology_path: Path | None, environment: Envi
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 @options.topology_option
 def boards(*, directory: Path, topology_path: Path | None) -> None:
-    """Write the documented Grafana boards, one JSON file each, to import or to provision.
+    """Write the documented Grafana dashboards, one JSON file each, to import or to provision.
 
-    They ask any Prometheus that scrapes the platform's servers: choose it above the board.
+    They query any Prometheus that scrapes the platform's servers: select it at the top of the dashboard.
     """
     from sim.topology.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
 
@@ -97,7 +97,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
 @options.topology_option
 @options.environment_option
 def policies(*, directory: Path, topology_path: Path | None, environment: EnvironmentName) -> None:
-    """Write the network policies: manifests that kubectl takes, one file a namespace."""
+    """Write the NetworkPolicies as manifests for kubectl, one file for each namespace."""
     document = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)
@@ -117,13 +117,13 @@ def policies(*, directory: Path, topology_path: Path | None, environment: Enviro
 @click.option(
     "--small",
     is_flag=True,
-    help="Also an overlay NAME-small on top of each: one replica each and quick probes, for `sim cluster up`.",
+    help="Add an overlay NAME-small for each environment, with one replica and quick probes, for `sim cluster up`.",
 )
 def kustomize(*, directory: Path, topology_path: Path | None, repository: str, small: bool) -> None:
     """Write the manifests for Kubernetes: a base, an overlay for each environment, and what supports them.
 
     Then, for example: kubectl diff -k DIR/k8s/overlays/production. No secret is written, only names in a vault.
-    Files that are not rendered, or were edited since, are never overwritten.
+    Files that you wrote or edited are never overwritten.
     """
     from sim.manifests.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
     from sim.manifests.render.owned_files import write_owned  # noqa: PLC0415
@@ -199,10 +199,11 @@ def audit_rules(*, directory: Path) -> None:
 @render.command()
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def fields(*, directory: Path) -> None:
-    """Write topology-fields.md, every key of a topology file."""
-    from sim.manifests.render.field_reference import render_fields  # noqa: PLC0415 - only this command needs it
+    """Write the reference pages and JSON Schemas of topology files, sim.toml and sim-accepted.yaml."""
+    from sim.report.file_reference.files import reference_files  # noqa: PLC0415 - only this command needs them
 
-    _write(directory / "topology-fields.md", render_fields(), 0o644)
+    for name, content in reference_files().items():
+        _write(directory / name, content, 0o644)
 
 
 def _keep_secrets(path: Path, plan: Plan) -> None:

@@ -33,6 +33,7 @@ from sim.cli.spinner import say, spinner
 from sim.cli.status_view import server_lines, status_document
 from sim.cli.welcome import SecureAddress
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
+from sim.topology.load import same_platform
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
@@ -132,7 +133,7 @@ def _require_same(running: RunningCluster, document: TopologyFile, options: Stac
         (earlier.images, earlier.state.plan.environment) == (options.images, planned.environment)
         and {server.name for server in earlier.state.plan.servers} == {server.name for server in planned.servers}
     )
-    if cluster.topology != document.text or not same:
+    if not (same and same_platform(cluster.topology, document.text)):
         raise BadInput(
             f"Cluster {cluster.id!r} is up with another {'topology' if same else 'configuration of the platform'}.",
             next_step=f"sim cluster down --stack {cluster.id}, or another --stack name",

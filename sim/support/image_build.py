@@ -7,8 +7,21 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-EXAMPLE = '{"example.org/web" = "services/web", worker = {context = ".", dockerfile = "worker.Dockerfile"}}'
-_TEXTS = frozenset({"context", "dockerfile", "target"})
+from sim.support.keys import Key
+
+_STRING = {"type": "string"}
+BUILD_KEYS: Mapping[str, Key] = {
+    "context": Key(_STRING, '"services/web"', "The folder of the build context. Default: the folder of this file."),
+    "dockerfile": Key(
+        _STRING, '"docker/web.Dockerfile"', "The path of the Dockerfile, relative to `context`. Default: `Dockerfile`."
+    ),
+    "target": Key(_STRING, '"runtime"', "The stage of a multi-stage Dockerfile to build. Default: the last."),
+    "args": Key(
+        {"type": "object", "additionalProperties": _STRING},
+        '{MODE = "test"}',
+        "Values for the Dockerfile's `ARG` instructions. Put numbers in quotes.",
+    ),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +40,7 @@ def are_builds(setting: object) -> bool:
             return isinstance(given, str)
         arguments = given.get("args", {})
         texts = [value for key, value in given.items() if key != "args"]
-        is_known = given.keys() <= {*_TEXTS, "args"} and isinstance(arguments, dict)
+        is_known = given.keys() <= BUILD_KEYS.keys() and isinstance(arguments, dict)
         return is_known and all(isinstance(each, str) for each in (*texts, *arguments.values()))
 
     return isinstance(setting, dict) and all(map(is_build, setting.values()))

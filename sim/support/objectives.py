@@ -6,12 +6,28 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from sim.support.keys import Key
+
 ANY = "*"
-OBJECTIVES_EXAMPLE = (
-    "{db = {p99_ms = 50, rate_per_s = 100, error_share = 0.01}}; only p99_ms is needed, and a rate is 5 to 2000"
-)
-_BOUNDS = {"p99_ms": (0.001, math.inf), "rate_per_s": (5, 2000), "error_share": (0, 0.99)}
-"""At a lower rate a 99th percentile would take minutes; a higher one is more than one Python process sends."""
+OBJECTIVE_KEYS: Mapping[str, Key] = {
+    "p99_ms": Key(
+        {"type": "number", "minimum": 0.001},
+        "50",
+        "Required. The highest acceptable 99th percentile of response times, in milliseconds.",
+    ),
+    "rate_per_s": Key(
+        # At a lower rate a 99th percentile would take minutes; a higher one is more than one Python process sends.
+        {"type": "number", "minimum": 5, "maximum": 2000},
+        "100",
+        "The requests per second at which it is measured, from 5 to 2000. Default: 25 for a server, 40 for `--url`.",
+    ),
+    "error_share": Key(
+        {"type": "number", "minimum": 0, "maximum": 0.99},
+        "0.001",
+        "The highest acceptable fraction of failed requests. Default: `0.01`, which is 1 %.",
+    ),
+}
+OBJECTIVES_HINT = "; only p99_ms is required, and rate_per_s is 5 to 2000"
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,14 +41,19 @@ class Objective:
 
 def are_objectives(value: object) -> bool:
     def is_one(given: object) -> bool:
-        if not isinstance(given, dict) or "p99_ms" not in given or not given.keys() <= _BOUNDS.keys():
+        if not isinstance(given, dict) or "p99_ms" not in given or not given.keys() <= OBJECTIVE_KEYS.keys():
             return False
         return all(
-            type(each) in {int, float} and math.isfinite(each) and _BOUNDS[key][0] <= each <= _BOUNDS[key][1]
+            type(each) in {int, float} and math.isfinite(each) and _is_in_range(key, each)
             for key, each in given.items()
         )
 
     return isinstance(value, dict) and all(map(is_one, value.values()))
+
+
+def _is_in_range(key: str, number: float) -> bool:
+    bounds = OBJECTIVE_KEYS[key].schema
+    return bool(bounds["minimum"] <= number <= bounds.get("maximum", math.inf))
 
 
 def keys_for(name: str, namespace: str) -> tuple[str, ...]:

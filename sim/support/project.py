@@ -14,25 +14,79 @@ from typing import Any
 from sim.errors import BadInput
 from sim.support import image_build
 from sim.support.decoding import UndecodableError, decode_text
-from sim.support.objectives import OBJECTIVES_EXAMPLE, Objective, are_objectives
+from sim.support.image_build import BUILD_KEYS
+from sim.support.keys import TEXT, TEXTS, Key, table_of
+from sim.support.objectives import OBJECTIVE_KEYS, OBJECTIVES_HINT, Objective, are_objectives
 
 FILE, PYPROJECT = "sim.toml", "pyproject.toml"
 STACK_VARIABLE = "SIM_STACK"
 FILE_VARIABLE = "SIM_PROJECT"
 """Names the settings' file; empty for no settings."""
 _MENTIONS_SIM = re.compile(r"^\s*\[\s*tool\s*\.\s*sim\b", re.MULTILINE)
-_EXAMPLES = {
-    "topology": '"topology.yaml"',
-    "stack": '"shop"',
-    "objectives": OBJECTIVES_EXAMPLE,
-    "services": '["gateway", "products"]',
-    "ports": "{gateway = 8080}",
-    "compare": "false",
-    "pull": "true",
-    "build": image_build.EXAMPLE,
-    "units": '["k8s/overlays/production", "k8s/overlays/staging"]',
-    "verify": '["k8s/overlays/production"]',
-    "urls": '["http://web.shop/products?page=2"]',
+SETTINGS: Mapping[str, Key] = {
+    "topology": Key(
+        TEXT,
+        '"topology.yaml"',
+        "The topology file for all commands and the pytest fixtures, like `--topology`. Default: the packaged one.",
+    ),
+    "stack": Key(
+        TEXT,
+        '"shop"',
+        "The name that `sim up` gives the stack and that the other commands use, like `--stack`."
+        " `SIM_STACK` takes precedence.",
+    ),
+    "services": Key(
+        TEXTS,
+        '["gateway", "products"]',
+        "The services and servers that `sim up` starts, together with what they need, like `--only`. Default: all.",
+    ),
+    "ports": Key(
+        {"type": "object", "additionalProperties": {"type": "integer"}},
+        "{gateway = 8080}",
+        "The ports of 127.0.0.1 on which `sim up` publishes servers, like `--port`. A key is a server's name, or"
+        ' `"NAME:PORTNAME"` for one of its other ports. Default: any free port.',
+    ),
+    "verify": Key(
+        TEXTS,
+        '["k8s/overlays/production"]',
+        "The manifests, kustomizations, charts or repositories that `sim verify` checks when it is given no PATH.",
+    ),
+    "units": Key(
+        TEXTS,
+        '["k8s/overlays/production", "k8s/overlays/staging"]',
+        "The units that `sim verify` checks when it is given no PATH, like `--unit`. The live steps run on the first."
+        " Default: all that it finds.",
+    ),
+    "compare": Key(
+        {"type": "boolean"},
+        "false",
+        "With `false`, `sim verify` compares the manifests with a topology only if it is given `--topology` or"
+        " `--env`. Default: `true`.",
+    ),
+    "pull": Key(
+        {"type": "boolean"},
+        "true",
+        "With `true`, `sim verify` may pull and run any image that the manifests name, and fetch the dependencies of"
+        " charts, like `--pull`. Default: `false`, which pulls only official images.",
+    ),
+    "build": Key(
+        {"type": "object", "additionalProperties": {**table_of(BUILD_KEYS), "type": ["string", "object"]}},
+        '{"example.org/web" = "services/web", worker = {context = ".", dockerfile = "worker.Dockerfile"}}',
+        "How `sim verify --build` builds your images. A key is an image, with or without its tag, or the name of a"
+        " workload for its first container. A value is a folder with a Dockerfile, or a table.",
+    ),
+    "objectives": Key(
+        {"type": "object", "additionalProperties": {**table_of(OBJECTIVE_KEYS), "required": ["p99_ms"]}},
+        "{db = {p99_ms = 50, rate_per_s = 100, error_share = 0.01}}",
+        "The response times and error rates that step 6 of `sim verify` requires. A key is the name of a server's"
+        ' workload or of a Service, `"NAMESPACE/NAME"`, or `"*"` for all others.',
+    ),
+    "urls": Key(
+        {"type": "array", "items": {"type": "string", "pattern": "^http://"}},
+        '["http://web.shop/products?page=2"]',
+        "Additional URLs that `sim verify` requests during its drills. Each begins with `http://`, and its host is a"
+        " Service of the manifests.",
+    ),
 }
 _CHECKS: Mapping[str, Callable[[object], bool]] = {
     "objectives": are_objectives,
@@ -99,11 +153,12 @@ def _project(file: Path, settings: Any) -> Project:
     if not isinstance(settings, dict):
         raise BadInput(f"{file}: tool.sim is not a table.", next_step="[tool.sim], with the settings below it")
     for key, value in settings.items():
-        if key not in _EXAMPLES:
-            near = difflib.get_close_matches(key, _EXAMPLES, n=1) or _EXAMPLES
+        if key not in SETTINGS:
+            near = difflib.get_close_matches(key, SETTINGS, n=1) or SETTINGS
             raise BadInput(f"{file}: sim has no setting {key!r}.", next_step=", ".join(near))
         if not _is_valid(key, value):
-            raise BadInput(f"{file}: {key} cannot be {value!r}.", next_step=f"{key} = {_EXAMPLES[key]}")
+            hint = OBJECTIVES_HINT if key == "objectives" else ""
+            raise BadInput(f"{file}: {key} cannot be {value!r}.", next_step=f"{key} = {SETTINGS[key].example}{hint}")
 
     def beside(path: str) -> Path:
         return Path(os.path.relpath(file.parent / path))

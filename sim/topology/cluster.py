@@ -1,4 +1,4 @@
-"""The documented parts that need a Kubernetes cluster: ingress, policies, roles, backups, dashboards, rollout.
+"""The documented parts that need a Kubernetes cluster: ingress, backups, placement, autoscaling, rollout.
 
 sim starts the ingress controller, Fail2Ban, Jaeger and a log agent (``servers``), and the vault on request. The others
 are part of the topology because manifests for a cluster and the expected network isolation come from the same file as
@@ -11,176 +11,144 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from sim.topology.fields import MAX_REPLICAS, DnsLabel, DurationS, Frozen, MemoryBytes, Port, Resources, Section
+from sim.topology.fields import DnsLabel, DurationS, Frozen, Resources, Section
 
 EnvironmentName = Annotated[str, Field(pattern=r"^[A-Za-z0-9]([-_.A-Za-z0-9]*[A-Za-z0-9])?$", max_length=63)]
 """A key of ``environments``, with a name chosen by the file's author, and a value of ``--env``."""
 
-# The possible ends of a network rule. Each name is a group of pods, which follows from the rest of the file.
-Peer = Literal[
-    "every-pod",
-    "cluster-dns",
-    "ingress-controller",
-    "gateway",
-    "microservices",
-    "own-database",
-    "broker",
-    "broker-nodes",
-    "cache",
-    "cache-users",
-    "object-store",
-    "object-store-metrics",
-    "bucket-users",
-    "tracing-users",
-    "jaeger",
-    "fluentbit",
-    "prometheus",
-    "mysql-exporter",
-    "databases",
-    "metrics-endpoints",
-    "monitoring-namespace",
-]
-
 
 class RateLimit(Frozen):
-    """The limit per client; 0 requests per second means no limit."""
+    """A token bucket for each client."""
 
-    requests_per_s: int = Field(alias="requestsPerSecond", ge=0)
-    burst: int = Field(ge=1)
+    requests_per_s: int = Field(
+        alias="requestsPerSecond",
+        ge=0,
+        description="The sustained rate that one client may send. 0 turns the limit off.",
+    )
+    burst: int = Field(ge=1, description="How many requests one client may send at once.")
 
 
 class Ban(Frozen):
-    """A client is banned for ``ban_time_s`` when ``max_retry`` of its requests within ``find_time_s`` got ``status``.
+    """A Fail2Ban jail.
 
-    ``path`` counts only requests for it and all below it. The names are those of Fail2Ban's options.
+    It bans a client for ``banTime`` when ``maxRetry`` of its requests within ``findTime`` got ``status``.
     """
 
-    name: DnsLabel
-    status: int = Field(ge=400, le=599)
-    path: str = Field(default="", pattern=r"^(/[A-Za-z0-9._~/-]*)?$")
-    max_retry: int = Field(alias="maxRetry", ge=1)
-    find_time_s: DurationS = Field(alias="findTime", ge=1)
-    ban_time_s: DurationS = Field(alias="banTime", ge=1)
+    name: DnsLabel = Field(description="The name of the jail, which must be unique.")
+    status: int = Field(ge=400, le=599, description="The HTTP status that counts as a failure in Traefik's access log.")
+    path: str = Field(
+        default="",
+        pattern=r"^(/[A-Za-z0-9._~/-]*)?$",
+        description="Only requests for this path and below it count. Default: all requests.",
+    )
+    max_retry: int = Field(alias="maxRetry", ge=1, description="The number of failures that causes a ban.")
+    find_time_s: DurationS = Field(alias="findTime", ge=1, description="The time window in which failures are counted.")
+    ban_time_s: DurationS = Field(alias="banTime", ge=1, description="How long the client's address stays blocked.")
 
 
 class Ingress(Frozen):
-    """The ingress for external traffic (section 3, layer 2).
+    """The routes and middlewares of the ingress controller, which is always Traefik."""
 
-    ``paths`` are those that it routes to the gateway, with all below them; ``/`` is the root alone. Empty: every path.
-    """
-
-    controller: str
-    namespace: DnsLabel
-    tls_termination: bool = Field(alias="tlsTermination")
-    https_redirect: bool = Field(alias="httpsRedirect")
-    routing: tuple[Literal["host", "path"], ...]
-    paths: tuple[Annotated[str, Field(pattern=r"^/[A-Za-z0-9._~/-]*$")], ...] = ()
-    balancing: tuple[Literal["wrr", "drr"], ...]
-    health_checks: bool = Field(alias="healthChecks")
-    circuit_breaker: bool = Field(alias="circuitBreaker")
-    rate_limit: RateLimit | None = Field(default=None, alias="rateLimit")
-    bans: tuple[Ban, ...] = ()
-    certificate_issuer: str = Field(alias="certificateIssuer")
-    section: Section = ""
-
-
-class NetworkRule(Frozen):
-    """Traffic that the network policies allow.
-
-    ``resolves`` is the contradiction because of which a default rule was added.
-    """
-
-    name: DnsLabel
-    sources: tuple[Peer, ...] = Field(alias="from", min_length=1)
-    destinations: tuple[Peer, ...] = Field(alias="to", min_length=1)
-    ports: tuple[Port, ...] = Field(min_length=1)
-    protocols: tuple[Literal["TCP", "UDP"], ...] = ("TCP",)
-    resolves: str | None = None
-    section: Section = ""
-
-
-class NetworkPolicies(Frozen):
-    """Deny all traffic in both directions in the main namespace, then allow the rules' traffic (section 10)."""
-
-    default_deny: DnsLabel = Field(alias="defaultDeny")
-    rules: tuple[NetworkRule, ...]
-    section: Section = ""
-
-
-class Role(Frozen):
-    name: DnsLabel
-    access: Literal["read", "full"]
-    environments: tuple[EnvironmentName, ...]
-
-
-class AccessControl(Frozen):
-    """RBAC (section 10)."""
-
-    service_account_per_service: bool = Field(alias="serviceAccountPerService")
-    automount_token: bool = Field(alias="automountToken")
-    roles: tuple[Role, ...]
-    section: Section = ""
-
-
-class PodSecurity(Frozen):
-    """Requirements for every container; the Pod Security level is set per environment (section 10)."""
-
-    privileged: bool
-    host_namespaces: bool = Field(alias="hostNamespaces")
-    read_only_root: bool = Field(alias="readOnlyRoot")
-    run_as_non_root: bool = Field(alias="runAsNonRoot")
+    controller: str = Field(
+        description="The name of the controller's Service, and its label `app.kubernetes.io/name` in a cluster."
+    )
+    namespace: DnsLabel = Field(
+        description="The controller's namespace, one of `namespaces`. Its pods are the `ingress-controller` of"
+        " network rules."
+    )
+    tls_termination: bool = Field(
+        alias="tlsTermination",
+        description="Whether Traefik serves HTTPS. This also renders a cert-manager Certificate for each"
+        " environment's `ingressHost`.",
+    )
+    https_redirect: bool = Field(
+        alias="httpsRedirect", description="Whether requests over plain HTTP are redirected to HTTPS."
+    )
+    routing: tuple[Literal["host", "path"], ...] = Field(
+        description="Documentation only: routes always match `ingressHost` and `paths`."
+    )
+    paths: tuple[Annotated[str, Field(pattern=r"^/[A-Za-z0-9._~/-]*$")], ...] = Field(
+        default=(),
+        description="The path prefixes that are routed to the gateway; `/` matches only the root. Default: every path.",
+    )
+    balancing: tuple[Literal["wrr", "drr"], ...] = Field(
+        description="Documentation only: Traefik always uses its default, weighted round robin."
+    )
+    health_checks: bool = Field(
+        alias="healthChecks",
+        description="Whether Traefik checks the gateway's pods in a local stack. In a cluster, the readiness probe"
+        " does that.",
+    )
+    circuit_breaker: bool = Field(
+        alias="circuitBreaker", description="Whether the route has Traefik's `circuitBreaker` middleware."
+    )
+    rate_limit: RateLimit | None = Field(
+        default=None,
+        alias="rateLimit",
+        description="Adds Traefik's `rateLimit` middleware, which answers 429 before a request reaches the gateway.",
+    )
+    bans: tuple[Ban, ...] = Field(
+        default=(), description="The jails of Fail2Ban. They take effect if `servers` has `fail2ban`."
+    )
+    certificate_issuer: str = Field(
+        alias="certificateIssuer",
+        description="The name of the ClusterIssuer in the rendered Certificates. A local stack uses its own"
+        " certificate authority.",
+    )
     section: Section = ""
 
 
 class OtherServer(Frozen):
-    """The server of a kind that has no section of its own. The kind's planning reads it.
+    """A server that needs only a name, an image and a port.
 
-    ``image`` is empty where the image lock alone says what runs, ``port`` 0 for a server that listens on none.
+    It runs in a local stack; ``sim render kustomize`` does not write it.
     """
 
-    name: DnsLabel
-    image: str = ""
-    port: int = Field(default=0, ge=0, le=65535)
-    resources: Resources = Resources()
+    name: DnsLabel = Field(description="Its DNS name, and its name in commands such as `sim logs`.")
+    image: str = Field(default="", description="The image to run. Default: the one in sim's image lock.")
+    port: int = Field(
+        default=0,
+        ge=0,
+        le=65535,
+        description="Its main port: HTTPS for Traefik, the UI for Jaeger, metrics for the log agent, the API for"
+        " Vault. Only `fail2ban` has none.",
+    )
+    resources: Resources = Field(default=Resources(), description="The requests and limits of its container.")
     section: Section = ""
-
-
-class ExternalSecrets(Frozen):
-    """``vault`` is the backend that sim starts where it is needed."""
-
-    store: DnsLabel
-    backends: tuple[str, ...]
-    refresh_s: DurationS = Field(alias="refreshInterval")
-    vault: OtherServer | None = None
-    section: Section = ""
-
-
-class Security(Frozen):
-    network_policies: NetworkPolicies = Field(alias="networkPolicies")
-    access_control: AccessControl | None = Field(default=None, alias="accessControl")
-    pod_security: PodSecurity | None = Field(default=None, alias="podSecurity")
-    external_secrets: ExternalSecrets | None = Field(default=None, alias="externalSecrets")
-
-    @property
-    def vault(self) -> OtherServer | None:
-        return self.external_secrets.vault if self.external_secrets else None
 
 
 class Backups(Frozen):
-    """The documented backups of production databases (section 5).
+    """The backups of the MySQL servers, for ``sim backup`` and the rendered CronJob."""
 
-    ``bucket`` holds them in the object store. ``binary_log``: the databases of ``environments`` keep the binary log
-    that recovery to a point in time needs, although the documented flag turns it off (C6).
-    """
-
-    environments: tuple[EnvironmentName, ...]
-    interval_s: DurationS = Field(alias="interval")
-    target: str
-    retention_s: DurationS = Field(alias="retention")
-    point_in_time_recovery: bool = Field(alias="pointInTimeRecovery")
-    restore_test_interval_s: DurationS = Field(alias="restoreTestInterval")
-    bucket: DnsLabel = "backups"
-    binary_log: bool = Field(default=False, alias="binaryLog")
+    environments: tuple[EnvironmentName, ...] = Field(
+        description="The environments whose overlay has the CronJob `mysql-backup`, and to which `binaryLog` applies."
+    )
+    interval_s: DurationS = Field(
+        alias="interval",
+        description="The time between two full backups of `sim backup --schedule` and of the CronJob. The CronJob"
+        " runs at least daily.",
+    )
+    target: str = Field(description="Documentation only: the kind of storage that holds the backups.")
+    retention_s: DurationS = Field(
+        alias="retention", description="How long the bucket keeps a backup, rounded to whole days."
+    )
+    point_in_time_recovery: bool = Field(
+        alias="pointInTimeRecovery",
+        description="Whether `sim verify` reports your manifests if they turn off a binary log that the topology"
+        " keeps. To keep the log, set `binaryLog`.",
+    )
+    restore_test_interval_s: DurationS = Field(
+        alias="restoreTestInterval", description="Documentation only: how often a restore should be tested."
+    )
+    bucket: DnsLabel = Field(
+        default="backups", description="The private bucket in the object store that holds the backups. sim creates it."
+    )
+    binary_log: bool = Field(
+        default=False,
+        alias="binaryLog",
+        description="Whether the MySQL servers of `environments` keep a binary log, even if their `args` turn it off."
+        " Point-in-time recovery needs it.",
+    )
     section: Section = ""
 
     @property
@@ -189,105 +157,105 @@ class Backups(Frozen):
         return max(1, round(self.retention_s / 86_400))
 
 
-class ServiceMonitor(Frozen):
-    """How Prometheus discovers the microservices (section 9)."""
-
-    name: DnsLabel
-    selector: dict[str, str]
-    port_name: str = Field(alias="portName")
-    path: str
-    interval_s: DurationS = Field(alias="interval")
-    section: Section = ""
-
-
-class Grafana(Frozen):
-    name: DnsLabel
-    port: Port
-    replicas: int = Field(ge=1, le=MAX_REPLICAS)
-    storage_bytes: MemoryBytes = Field(alias="storage")
-    resources: Resources
-    data_sources: tuple[str, ...] = Field(alias="dataSources")
-    dashboards: tuple[str, ...]
-    section: Section = ""
-
-
-class Jaeger(Frozen):
-    name: DnsLabel
-    spans: tuple[str, ...]
-    section: Section = ""
-
-
-class FluentBit(Frozen):
-    name: DnsLabel
-    kind: Literal["DaemonSet"]
-    sources: tuple[str, ...]
-    sink: str
-    section: Section = ""
-
-
-class Observability(Frozen):
-    """Dashboards, traces and logs (section 9)."""
-
-    service_monitor: ServiceMonitor | None = Field(default=None, alias="serviceMonitor")
-    grafana: Grafana | None = None
-    jaeger: Jaeger | None = None
-    fluentbit: FluentBit | None = Field(default=None, alias="fluentBit")
-
-
 class Runtime(Frozen):
-    """The framework and the PHP version of all microservices (section 3)."""
+    """What the services are written in. To run an application, set its own ``framework``."""
 
-    framework: str
-    php: str
+    framework: str = Field(description="Documentation only: the services' framework and its version.")
+    php: str = Field(description="Documentation only: the services' PHP version.")
     section: Section = ""
 
 
 class Spread(Frozen):
-    """The placement of replicas on zones and nodes (sections 6 and 12)."""
+    """The placement of pods on zones and nodes."""
 
-    over_zones: bool = Field(default=False, alias="overZones")
-    prefer_different_nodes: bool = Field(default=False, alias="preferDifferentNodes")
-    databases_pinned_to_zone: bool = Field(default=False, alias="databasesPinnedToZone")
-    broker_anti_affinity: bool = Field(default=False, alias="brokerAntiAffinity")
+    over_zones: bool = Field(
+        default=False,
+        alias="overZones",
+        description="Renders a preferred topology spread constraint by zone for the gateway and the services. A local"
+        " stack then has three zones for the zone faults, instead of one.",
+    )
+    prefer_different_nodes: bool = Field(
+        default=False,
+        alias="preferDifferentNodes",
+        description="Renders a preferred topology spread constraint by node for the gateway and the services.",
+    )
+    databases_pinned_to_zone: bool = Field(
+        default=False,
+        alias="databasesPinnedToZone",
+        description="Documentation only: whether each database stays in the zone of its volume.",
+    )
+    broker_anti_affinity: bool = Field(
+        default=False,
+        alias="brokerAntiAffinity",
+        description="Renders a required pod anti-affinity, so that each RabbitMQ pod needs its own node.",
+    )
     section: Section = ""
 
 
 class Kustomize(Frozen):
-    """The folders of the Kustomize manifests (section 4)."""
+    """The folders of the rendered manifests, relative to the output folder."""
 
-    base: str
-    overlays: dict[EnvironmentName, str]
-    manifests: tuple[str, ...]
+    base: str = Field(description="The folder of the base that all overlays share.")
+    overlays: dict[EnvironmentName, str] = Field(
+        description="The folder of each environment's overlay. Default: `k8s/overlays/<environment>`."
+    )
+    manifests: tuple[str, ...] = Field(
+        description="The folders of the shared parts. sim recognizes each by its last component: `messaging`,"
+        " `monitoring`, `security` or `argocd`."
+    )
     section: Section = ""
 
 
 class NotSimulated(Frozen):
-    """A documented component that sim does not start, and the reason."""
+    """A component of the platform that a local stack does not run."""
 
-    name: str
-    what: str
-    reason: str
+    name: str = Field(description="The component's unique name in reports.")
+    what: str = Field(description="What it does in the real platform.")
+    reason: str = Field(description="Why it does not run, and what takes its place.")
     section: Section = ""
 
 
 class Autoscaler(Frozen):
-    """One row of the HPA table (section 12). ``service`` is a service, ``gateway``, or ``others``."""
+    """A HorizontalPodAutoscaler (HPA)."""
 
-    service: str
-    min_replicas: int = Field(alias="minReplicas", ge=1)
-    max_replicas: int = Field(alias="maxReplicas", ge=1)
-    cpu_percent: int = Field(alias="cpuPercent", ge=1, le=100)
-    memory_percent: int = Field(alias="memoryPercent", ge=1, le=100)
+    service: str = Field(
+        description="The key of the service to scale, or `gateway`, or `others` for all that have no entry."
+    )
+    min_replicas: int = Field(
+        alias="minReplicas",
+        ge=1,
+        description="The fewest pods to which it scales down. It takes the place of the environment's `replicas`.",
+    )
+    max_replicas: int = Field(
+        alias="maxReplicas", ge=1, description="The most pods to which it scales up; at least `minReplicas`."
+    )
+    cpu_percent: int = Field(
+        alias="cpuPercent",
+        ge=1,
+        le=100,
+        description="The target for average CPU utilization, as a percentage of the pods' requests.",
+    )
+    memory_percent: int = Field(
+        alias="memoryPercent",
+        ge=1,
+        le=100,
+        description="The target for average memory utilization, as a percentage of the pods' requests.",
+    )
     section: Section = ""
 
 
 class DisruptionBudget(Frozen):
-    """A PodDisruptionBudget of policy/v1 (section 12)."""
+    """A PodDisruptionBudget (PDB). It is rendered only for environments in which it allows at least one eviction."""
 
-    service: str
-    min_available: int = Field(alias="minAvailable", ge=0)
+    service: str = Field(description="The key of the service whose pods it protects, or `gateway`.")
+    min_available: int = Field(
+        alias="minAvailable", ge=0, description="The number of pods that must stay Ready during an eviction."
+    )
     unhealthy_pod_eviction_policy: Literal["IfHealthyBudget", "AlwaysAllow"] = Field(
-        default="IfHealthyBudget", alias="unhealthyPodEvictionPolicy"
+        default="IfHealthyBudget",
+        alias="unhealthyPodEvictionPolicy",
+        description="`AlwaysAllow` lets a pod that is not Ready be evicted at any time; `IfHealthyBudget` only while"
+        " `minAvailable` is met.",
     )
     section: Section = ""
 
@@ -307,11 +275,17 @@ class DisruptionBudget(Frozen):
 
 
 class Sync(Frozen):
-    """The ArgoCD sync policy of one environment (section 11)."""
+    """The sync policy of one environment's Argo CD Application."""
 
-    environment: EnvironmentName
-    automated: bool
-    prune: bool
-    self_heal: bool = Field(alias="selfHeal")
-    approval: bool = False
+    environment: EnvironmentName = Field(description="The key in `environments` whose overlay the Application deploys.")
+    automated: bool = Field(description="Whether Argo CD syncs each commit without being asked.")
+    prune: bool = Field(description="Whether an automated sync deletes objects that are no longer in Git.")
+    self_heal: bool = Field(
+        alias="selfHeal", description="Whether an automated sync reverts changes that were made in the cluster."
+    )
+    approval: bool = Field(
+        default=False,
+        description="States that self-healing should wait for an approval. Argo CD has no such setting, so nothing is"
+        " rendered; the scenario `kubernetes/gitops-approval` shows what happens instead.",
+    )
     section: Section = ""

@@ -53,7 +53,7 @@ def argument_findings(topology: Topology) -> Iterator[Finding]:
             if name == "--port" and not given and index + 1 < len(args):
                 at, given = index + 1, args[index + 1]
             if name == "--port" and given != str(port):
-                yield Finding((server, "args", at), f"expected {port}, as {server}.port has it, found {shown(given)}")
+                yield Finding((server, "args", at), f"expected {port}, to match {server}.port, found {shown(given)}")
 
 
 def scrape_findings(topology: Topology) -> Iterator[Finding]:
@@ -80,7 +80,7 @@ def scrape_findings(topology: Topology) -> Iterator[Finding]:
             message = f"expected {known}, where target '{job.target}' serves metrics, found {job.port}"
             yield Finding((*root, index, "port"), message)
         if job.interval_s <= 0:
-            yield Finding((*root, index, "interval"), "expected more than no time at all")
+            yield Finding((*root, index, "interval"), "expected a duration above 0s")
 
 
 def ingress_findings(topology: Topology) -> Iterator[Finding]:
@@ -131,7 +131,7 @@ def alert_findings(topology: Topology) -> Iterator[Finding]:
             yield Finding((*rule_root, index, "expr"), f"{rule.name}: {problem}: {shown(rule.expr)}")
         if rule.severity not in routed:
             message = (
-                f"expected a severity that a route takes, found {shown(rule.severity)}: no receiver would hear of it"
+                f"expected a severity that has a route, found {shown(rule.severity)}: no receiver would be notified"
             )
             yield Finding((*rule_root, index, "severity"), message)
 

@@ -1,13 +1,14 @@
 # The documented e-commerce platform, as data.
 #
-# This file is the single source of truth: what is started, what is expected, what is rendered for a cluster. Copy it, edit
-# it, and give it to any command with --topology FILE. Each entry cites the section of the document it comes from
-# (table-of-contents numbering). "Open:" marks a value the document does not give, and why this one was chosen.
+# This file defines what sim starts, what its scenarios expect, and what it renders for a cluster. To change it, write a
+# file with `extends: ecommerce` or edit a copy, and pass it with --topology FILE; `sim docs topology-fields` explains
+# every key. Each entry cites its section of the document. "Open:" marks a value that the document does not give, and
+# says why this one was chosen. C1, C2, ... refer to `contradictions` at the end.
 
 schema: 1
 name: ecommerce
 kubernetes: "1.28+"  # section 1
-clusterDomain: cluster.local  # sections 6 and 9 spell names under it
+clusterDomain: cluster.local  # sections 6 and 9 use names below it
 
 namespaces:  # `main` is the base; each environment renames it (section 4)
   - {name: e-commerce, role: main, section: "1"}
@@ -33,11 +34,11 @@ environments:
     storage: persistentVolume
     autoscaling: false
     ingressHost: staging.votredomaine.com
-    # Open: section 10 gives staging no pod security level, and none is invented here.
+    # Open: section 10 gives staging no Pod Security Standard, so none is enforced.
     section: "4"
   production:
     namespace: e-commerce-prod
-    replicas: 3  # "3+": the autoscaler's floor takes over from there (section 12)
+    replicas: 3  # "3+": the HPA's minReplicas takes over from there (section 12)
     limits: {memory: 1Gi, cpu: 500m}  # "1Gi+" and "500m+"
     storage: persistentVolume
     autoscaling: true
@@ -51,16 +52,16 @@ ingress:  # layer 2
   tlsTermination: true
   httpsRedirect: true
   routing: [host, path]
-  # Open: which paths lead inside. Those that the gateway has; `/` is its index alone.
+  # Open: which paths are routed. These are the gateway's; `/` matches only the root.
   paths: [/, /api, /docs, /health, /openapi.json]
   balancing: [wrr, drr]  # section 12, with health checks and circuit breaking; C30
   healthChecks: true  # C31
   circuitBreaker: true
-  # Open: limits at the ingress are documented without a figure. Twice the gateway's, whose refusal says when to come again;
-  # this one keeps floods away from it.
+  # Open: the ingress' rate limit is documented without a figure. It is twice the gateway's, so that ordinary clients get
+  # the gateway's 429 with Retry-After, and this limit only stops floods.
   rateLimit: {requestsPerSecond: 100, burst: 200}
-  # Open: Fail2Ban is documented without figures. Who is refused for a reason stays out for ten minutes; a customer who has
-  # forgotten a password gets ten tries, and a page full of broken links does not come near thirty.
+  # Open: Fail2Ban is documented without figures. A ban lasts ten minutes. A customer who has forgotten a password gets
+  # ten attempts, and a page full of broken links causes far fewer than thirty 404s.
   bans:
     - {name: logins, status: 401, path: /api/auth/login, maxRetry: 10, findTime: 10m, banTime: 10m}
     - {name: scans, status: 404, maxRetry: 30, findTime: 1m, banTime: 10m}
@@ -79,16 +80,16 @@ gateway:  # layer 4. `image` here or at a service runs the real one in place of 
   metricsPort: 9090
   serviceType: ClusterIP
   tracing: true  # section 9: spans start where requests enter
-  # Open: rate limiting is documented without a figure. A page of a shop asks a dozen things at once, and nobody turns
-  # pages ten times a second for long.
+  # Open: rate limiting is documented without a figure. One page of the shop makes about a dozen requests at once, and
+  # no customer loads several pages a second for long.
   rateLimit: {requestsPerSecond: 50, burst: 100}
-  # Open: how long a client waits. An answer over 1 s is already an alert (section 9); five times that is an outage.
+  # Open: the timeout. A response over 1 s already causes an alert (section 9); five times that is an outage.
   requestTimeout: 5s
-  # Open: what its users are promised. The document alerts on an answer over 1 s (section 9), without saying how many may
-  # take longer; 99 of 100 must not, and no more than one in a hundred may come to nothing.
+  # Open: the SLOs. The document alerts on responses over 1 s (section 9), but does not say how many may take longer.
+  # Here 99 % must be faster, and at most 1 % may fail.
   objectives: {p99: 1s, errorShare: 0.01}
-  maxInFlight: 256  # Open: requests waiting for one service; more would only wait for their time-out
-  maxBodySize: 1Mi  # Open: JSON alone; files go straight to the object store by pre-signed URL (section 7)
+  maxInFlight: 256  # Open: pending requests for one service; more would only time out
+  maxBodySize: 1Mi  # Open: JSON only; files go straight to the object store by pre-signed URL (section 7)
   duties:
     - single entry point
     - routing and orchestration
@@ -99,7 +100,7 @@ gateway:  # layer 4. `image` here or at a service runs the real one in place of 
   section: "3"
 
 tokens:  # what auth signs and the gateway checks
-  # Open: JWTs are documented without issuer, audience or lifetime. A stolen access token is good for a quarter of an hour
+  # Open: JWTs are documented without issuer, audience or lifetime. A stolen access token is valid for 15 minutes
   # at most; a customer signs in again after a day.
   issuer: auth-service
   audience: e-commerce
@@ -248,7 +249,7 @@ services:
     metricsPath: /metrics
     section: "3"
 
-databaseServer:  # the shape all eleven share; section 5 shows it for auth
+databaseServer:  # the settings that all eleven share; section 5 shows it for auth
   image: mysql:8.0
   args:
     - --default-authentication-plugin=mysql_native_password  # C2: only a server before 8.4 knows it
@@ -275,7 +276,7 @@ databaseServer:  # the shape all eleven share; section 5 shows it for auth
     expelTimeoutSeconds: 0  # Open: with MySQL's default of 5, writes pause far longer when the primary is lost
   section: "5"
 
-databases:  # keyed by owner: one service, one database. Secret and claim names follow the example of auth.
+databases:  # keyed by owner: one service, one database. Secret and PVC names follow the example of auth.
   auth:
     deployment: auth-service-mysql
     schema: auth_db
@@ -368,7 +369,7 @@ broker:
     - rabbitmq_peer_discovery_k8s
     - rabbitmq_federation
     - rabbitmq_shovel
-  config:  # rabbitmq.conf, as documented; text, so that what is written is what the node reads
+  config:  # rabbitmq.conf, as documented; quoted, so that the node reads exactly this text
     heartbeat: "60"
     frame_max: "131072"
     channel_max: "2047"
@@ -387,7 +388,7 @@ broker:
     - {name: ecommerce.fanout, type: fanout, purpose: broadcast to every queue}
     - {name: ecommerce.headers, type: headers, purpose: routing by attributes}
   deadLetterExchange: ecommerce.dead-letter  # Open: dead-letter queues are documented, their exchange's name is not.
-  messageTtl: 1d  # Open: expiry is documented without a value. A day outlives any outage worth riding out.
+  messageTtl: 1d  # Open: expiry is documented without a value. A day outlasts any ordinary outage.
   storage: 20Gi
   resources:
     requests: {memory: 1Gi, cpu: 500m}
@@ -406,7 +407,7 @@ objectStore:
   resources:
     requests: {memory: 256Mi, cpu: 100m}
     limits: {memory: 512Mi, cpu: 200m}
-  # Versioning and life-cycle rules are documented for the store as a whole. Open: which buckets, and after how many days a
+  # Versioning and lifecycle rules are documented for the store as a whole. Open: which buckets, and after how many days a
   # replaced version expires; all three, and the 30 days that backups are kept (section 5).
   buckets:
     - name: products
@@ -419,7 +420,7 @@ objectStore:
     - name: sav
       purpose: support attachments
       owner: sav
-      policy: private  # C3: the table's word against the setup job's
+      policy: private  # C3: as in the document's table, unlike its setup Job
       versioning: true
       noncurrentExpiryDays: 30
       section: "7"
@@ -453,7 +454,7 @@ cache:
   section: "8"
 
 # Open: images and versions of the monitoring stack (the document installs a chart), and its ports, which are the
-# defaults of each program.
+# defaults of each server.
 monitoring:
   namespace: monitoring
   prometheus:
@@ -488,8 +489,8 @@ monitoring:
     # A runbook is a page of this repository; in your copy give the address at which your team reads it.
     rules:
       - name: HighMemoryUsage
-        severity: info  # the autoscaler aims at the same 80 % (section 12): reaching it is worth a note, not a page
-        # Of a machine, or of what a container may use before it is killed. Series without a container are a pod's sums.
+        severity: info  # the HPA's target is the same 80 % (section 12), so reaching it should page nobody
+        # Of a node's memory, or of a container's limit. Series without a container are a pod's sums.
         expr: >-
           100 * (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes) > 80
           or 100 * (container_memory_working_set_bytes{container!=""} / (container_spec_memory_limit_bytes > 0)) > 80
@@ -499,16 +500,16 @@ monitoring:
         section: "9"
       - name: CrashLoop
         severity: critical
-        # Restarts of containers, as kube-state-metrics counts them: they tell of a process that dies before anybody could
-        # ask it. An increase is extrapolated a little: 3 stands for "more than 2". Where nothing counts restarts, uptimes
-        # that begin anew say as much of processes that live to be asked.
+        # Restarts of containers, as kube-state-metrics counts them: this catches a process that dies before its first
+        # scrape. increase() extrapolates a little, so 3 stands for "more than 2". Without kube-state-metrics, resets of
+        # uptime show the restarts of processes that live long enough to be scraped.
         expr: >-
           increase(kube_pod_container_status_restarts_total[15m]) >= 3
           or changes(process_start_time_seconds[15m]) > 2
           or resets(rabbitmq_erlang_uptime_seconds[15m]) > 2
           or resets(mysql_global_status_uptime[15m]) > 2
         for: 0s
-        summary: A server started again more than twice in 15 minutes
+        summary: A server restarted more than twice in 15 minutes
         runbook: docs/runbooks/alerts.md#crashloop
         section: "9"
       - name: DatabaseConnectionFailure
@@ -527,7 +528,7 @@ monitoring:
         section: "9"
       - name: SlowApiResponse
         severity: warning
-        # The gateway's histogram: what a client waits for.
+        # The gateway's histogram: the latency that clients see.
         expr: histogram_quantile(0.95, sum by (le) (rate(gateway_http_request_duration_seconds_bucket[5m]))) > 1
         for: 5m
         summary: One API response in twenty takes longer than 1 s
@@ -535,10 +536,10 @@ monitoring:
         section: "9"
       - name: CertificateExpired  # not among the document's examples, which promises automatic renewal
         severity: critical
-        # Traefik goes on telling the end of a certificate that it has replaced: the last one of each host counts.
+        # Traefik keeps exporting the expiry of a certificate that it has replaced, so only each host's latest counts.
         expr: max by (sans) (traefik_tls_certs_not_after) < time()
         for: 0s
-        summary: A certificate has run out, and clients refuse it
+        summary: A certificate has expired, and clients reject it
         runbook: docs/runbooks/alerts.md#certificateexpired
         section: "3"
       - name: CertificateRevoked  # not among them either
@@ -578,7 +579,7 @@ monitoring:
     port: 8080
     section: "9"
 
-servers:  # by kind, those that have no part of their own above
+servers:  # by kind, the servers that have no section above
   traefik:  # Open: image, port and resources, of which the document says nothing
     name: traefik
     image: traefik:v3.7.15
@@ -599,7 +600,7 @@ servers:  # by kind, those that have no part of their own above
     image: jaegertracing/jaeger:2.15.0
     port: 16686
     section: "9"
-  log-agent:  # observability.fluentBit, by the one image that does its work (C33). Open: the port of its metrics
+  log-agent:  # observability.fluentBit, for which syslog-ng stands in (C33). Open: the port of its metrics
     name: fluentbit
     port: 2020
     section: "9"
@@ -637,7 +638,7 @@ observability:
 security:
   networkPolicies:
     defaultDeny: deny-all-default
-    # What deny-all lets through. `resolves` marks a rule the document needs but does not write.
+    # The exceptions to deny-all. `resolves` marks a rule that the platform needs and the document lacks.
     rules:
       - {name: allow-dns, from: [every-pod], to: [cluster-dns], ports: [53], protocols: [UDP, TCP], section: "10"}
       - {name: allow-ingress-to-gateway, from: [ingress-controller], to: [gateway], ports: [8100], section: "10"}
@@ -733,38 +734,41 @@ gitops:
   - {environment: staging, automated: true, prune: true, selfHeal: true, section: "11"}
   - {environment: production, automated: true, prune: true, selfHeal: true, approval: true, section: "11"}
 
+# What a local stack (`sim up`) does not run. A cluster (`sim cluster up`) has more, as each reason says.
 notSimulated:
   - name: Laravel images
     what: the gateway's and the thirteen services' own images
-    reason: they are private; stand-ins keep their contract and make way for an `image` given here or to `sim up`
+    reason: they are private; stand-ins implement their contract, unless the topology or `sim up` names an `image`
     section: "3"
   - name: cert-manager
     what: Let's Encrypt certificates, renewed automatically
     reason: >-
-      it acts through the Kubernetes API and a public name, and a local stack has neither; an authority of its own issues
-      the certificate, and Traefik itself gets and renews another one by ACME (sim run 'edge/certificate-*')
+      it needs the Kubernetes API and a public host name; a local certificate authority issues the certificate, and
+      Traefik gets and renews another one by ACME (sim run 'edge/certificate-*'); on a cluster a stand-in issues it
     section: "3"
   - name: External Secrets
     what: secrets synchronised from Vault every hour
     reason: >-
-      it is a Kubernetes controller; here each stack generates its own secrets and forgets them when it ends, and the
-      scenarios of the vault do its work
+      it is a Kubernetes controller, so a local stack generates its own secrets; a cluster has a stand-in, or the real
+      operator with sim cluster up --with external-secrets
     section: "10"
   - name: Cilium
     what: network policies at layers 3, 4 and 7, encryption in transit
-    reason: it needs a cluster's nodes; the same policies are enforced by nftables in each pod, at layers 3 and 4
+    reason: the same policies are enforced at layers 3 and 4, by nftables in a local stack and by kube-router on a cluster
     section: "3"
   - name: OPA Gatekeeper
     what: admission control
-    reason: nothing is admitted without a Kubernetes API
+    reason: >-
+      a local stack has no API server; sim cluster up --with gatekeeper installs it, and the rendered manifests have
+      the documented rules as a ValidatingAdmissionPolicy
     section: "3"
   - name: MinIO console
     what: web interface on port 9001
-    reason: started with a MinIO image only; a stand-in speaks S3 and has no such console
+    reason: it runs only with real MinIO; an S3 stand-in has no such console
     section: "7"
   - name: Grafana
     what: dashboards over Prometheus
-    reason: it draws what Prometheus already answers and decides nothing
+    reason: it only displays what Prometheus stores; sim render boards writes its dashboards
     section: "9"
   - name: kube-state-metrics
     what: metrics about Kubernetes objects
@@ -774,16 +778,16 @@ notSimulated:
     section: "9"
   - name: ArgoCD
     what: synchronisation from Git, one application per environment
-    reason: it acts on a Kubernetes API; sim render kustomize writes its applications
+    reason: it needs the Kubernetes API; sim render kustomize writes its Applications, and on a cluster a stand-in syncs them
     section: "11"
-  - name: Autoscaler
+  - name: HPA and PDB
     what: HorizontalPodAutoscaler and PodDisruptionBudget
     reason: >-
-      no cluster acts on them here; sim capacity and throughput/autoscaling-live decide as the first would, drains keep
-      to the second
+      a local stack has no Kubernetes controllers, so sim models the HPA's decisions and its drains respect the PDB; on
+      a cluster (sim cluster up) the real controllers act on both
     section: "12"
 
-# Where the document disagrees with itself or with today's software, and what this file takes instead.
+# Where the document disagrees with itself or with today's software, and what this file uses instead.
 contradictions:
   - id: C1
     what: >-
@@ -795,7 +799,7 @@ contradictions:
     what: >-
       MySQL 8.4 and later abort on --default-authentication-plugin, and MySQL 8.0, which knows it, has had no more updates
       since April 2026.
-    default: The flag goes only to a server that knows it; leaving it out is reported.
+    default: The flag is passed only to a server that supports it; sim reports when it is omitted.
     section: "5"
   - id: C3
     what: The bucket table calls sav private; the setup job then opens it to anonymous download.
@@ -806,7 +810,7 @@ contradictions:
     default: Rules for exactly the documented users of each.
     section: "10"
   - id: C5
-    what: The development limit of 256Mi is less than a stock MySQL needs; the kernel kills it at start.
+    what: The development limit of 256Mi is less than a stock MySQL needs; it is OOMKilled at startup.
     default: The server's own documented limit; the environment's is applied on request and its outcome reported.
     section: "4"
   - id: C6
@@ -818,7 +822,7 @@ contradictions:
     default: Pinned mirrors first, then a stand-in that the report names.
     section: "7"
   - id: C8
-    what: The bucket setup job carries an administrator's password in clear, though no secret may be in Git.
+    what: The bucket setup job carries an administrator's password in plain text, though no secret may be in Git.
     default: Credentials generated for each stack.
     section: "7"
   - id: C9
@@ -875,9 +879,9 @@ contradictions:
     section: "6"
   - id: C18
     what: >-
-      A disruption budget of two available pods blocks every eviction where auth has one replica (development) or two
+      A PodDisruptionBudget with minAvailable 2 blocks every eviction where auth has one replica (development) or two
       (staging), so no node there can be drained.
-    default: The budget belongs to production, whose floor is three.
+    default: The PDB is rendered only for production, which has at least three.
     section: "12"
   - id: C19
     what: >-
@@ -887,9 +891,9 @@ contradictions:
     section: "8"
   - id: C20
     what: >-
-      Production promises three replicas or more of each service, but the autoscaler's row for the other services starts at
+      Production promises three replicas or more of each service, but the HPA for the other services starts at
       two.
-    default: The overlay's three where no autoscaler acts, the table's bounds where it does.
+    default: The overlay's three where there is no HPA, and the HPA's bounds where there is one.
     section: "12"
   - id: C21
     what: >-
@@ -899,9 +903,9 @@ contradictions:
     section: "10"
   - id: C22
     what: >-
-      Production enforces the restricted pod security level, which refuses pods without an explicit security context; the
+      Production enforces the restricted Pod Security Standard, which rejects pods without an explicit security context; the
       MySQL manifest has none.
-    default: What is rendered carries the context that restricted asks for.
+    default: The rendered pods have the securityContext that restricted requires.
     section: "10"
   - id: C23
     what: >-
@@ -913,7 +917,7 @@ contradictions:
     what: >-
       Self-healing in production is to wait for an approval, yet the Application shown heals automatically, and ArgoCD has
       no such approval to set.
-    default: The Application is rendered as shown; kubernetes/gitops-approval tries it with and without self-heal.
+    default: The Application is rendered as shown; kubernetes/gitops-approval tests it with and without self-heal.
     section: "11"
   - id: C25
     what: >-
@@ -923,9 +927,9 @@ contradictions:
     section: "6"
   - id: C26
     what: >-
-      mysqladmin ping and redis-cli ping succeed on a server that refuses their login, so the documented probes prove that a
+      mysqladmin ping and redis-cli ping succeed on a server that rejects their login, so the documented probes prove that a
       process listens, not that it can be used.
-    default: The rig waits for a login and an answer; the probes are rendered as documented.
+    default: sim waits for a login and a response; the probes are rendered as documented.
     section: "5"
   - id: C27
     what: >-
@@ -935,19 +939,19 @@ contradictions:
     section: "7"
   - id: C28
     what: >-
-      Deny-all stands in the main namespace only, so the object store in messaging would be open to every namespace;
-      shut to all but its users, it would be shut to Prometheus too, which is to scrape it and which no rule lets in.
+      Deny-all applies to the main namespace only, so the object store in messaging would be open to every namespace.
+      Closed to all but its users, it would also be closed to Prometheus, which must scrape it and which no rule allows.
     default: Ingress from the documented users of buckets and from Prometheus, and from nobody else.
     section: "10"
   - id: C29
     what: >-
-      A queue hands one publisher's messages to one consumer in their order, but RabbitMQ before 4.3, the documented one too,
-      not always: deliveries that a fault lost on their way are fetched anew and come last first.
+      A queue should deliver one publisher's messages to one consumer in order. RabbitMQ before 4.3, including the documented
+      version, does not always: deliveries that a fault lost in transit are fetched again and arrive in reverse order.
     default: As documented; consumers cannot rely on the order after a fault until the broker is 4.3.
     section: "6"
   - id: C30
     what: >-
-      Traefik is to balance by wrr and drr, but refuses a service whose strategy is drr: version 3 knows wrr, p2c, hrw and
+      Traefik is to balance by wrr and drr, but rejects a service whose strategy is drr: version 3 knows wrr, p2c, hrw and
       leasttime.
     default: wrr, which is its own default.
     section: "12"
@@ -966,7 +970,7 @@ contradictions:
   - id: C33
     what: >-
       FluentBit is to write every log into Redis Streams, but has no output for Redis: in a cluster it needs a plugin, or
-      something between that takes its lines by HTTP.
+      a relay that receives its lines by HTTP.
     default: syslog-ng, which has one, writes these streams from the same log files.
     section: "9"
   - id: C34

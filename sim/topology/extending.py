@@ -19,6 +19,11 @@ BASES: Mapping[str, dict[str, Plain]] = {
     },
 }
 """Name → how it differs from the packaged file."""
+EXTENDS_DESCRIPTION = (
+    "Inherits from a packaged topology, so that this file holds only the differences. `ecommerce` is the documented"
+    " platform; `ecommerce-servers` is the same without services, databases and buckets. Mappings are merged key by"
+    " key, a key without a value is removed, and a list replaces the inherited one."
+)
 
 
 def merged(base: Plain, patch: Plain) -> Plain:

@@ -14,8 +14,14 @@ DurationS = Annotated[float, BeforeValidator(parse_duration_s)]
 Port = Annotated[int, Field(ge=1, le=65535)]
 DnsLabel = Annotated[str, Field(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", max_length=63)]
 HostName = Annotated[str, Field(pattern=r"^[a-z0-9]([-_.a-z0-9]*[a-z0-9])?$", max_length=253)]
-Section = Annotated[str, Field(pattern=r"^\d{1,2}$")]
-"""The section of the document that states it; omitted in a topology without a document."""
+Section = Annotated[
+    str,
+    Field(
+        pattern=r"^\d{1,2}$",
+        description="The section of the platform's document that this entry comes from, as a number in quotes."
+        " Reports cite it, and it changes nothing that runs.",
+    ),
+]
 
 
 def _typed_dash(argument: str) -> str:
@@ -26,7 +32,7 @@ def _typed_dash(argument: str) -> str:
     bare = argument.lstrip("\u2010\u2011\u2012\u2013\u2014\u2212-")
     if argument.startswith("-") or bare == argument:
         return argument
-    raise ValueError(f"begins with a dash that is none to a program (U+{ord(argument[0]):04X}): write --{bare[:40]}")
+    raise ValueError(f"begins with a typographic dash (U+{ord(argument[0]):04X}), not a hyphen: write --{bare[:40]}")
 
 
 Argument = Annotated[str, AfterValidator(_typed_dash)]
@@ -46,10 +52,28 @@ class Frozen(BaseModel):
 
 
 class ResourceList(Frozen):
-    memory_bytes: MemoryBytes | None = Field(default=None, alias="memory")
-    cpu_cores: CpuCores | None = Field(default=None, alias="cpu")
+    """Memory and CPU, as in a container's ``resources``."""
+
+    memory_bytes: MemoryBytes | None = Field(
+        default=None,
+        alias="memory",
+        description="An amount of memory, such as `512Mi` or `2Gi`. A limit must be at least `6Mi`.",
+    )
+    cpu_cores: CpuCores | None = Field(
+        default=None, alias="cpu", description="An amount of CPU, in cores (`2`) or millicores (`250m`)."
+    )
 
 
 class Resources(Frozen):
-    requests: ResourceList = ResourceList()
-    limits: ResourceList = ResourceList()
+    """The ``resources`` of a server's container."""
+
+    requests: ResourceList = Field(
+        default=ResourceList(),
+        description="What the scheduler reserves for each pod in the rendered manifests. A request must not exceed"
+        " its limit.",
+    )
+    limits: ResourceList = Field(
+        default=ResourceList(),
+        description="The most that each pod may use. A local stack enforces them too, unless `--limits` says"
+        " otherwise.",
+    )

@@ -11,6 +11,7 @@ from sim.support.decoding import UndecodableError, decode_text
 from sim.topology.extending import BASES, EXTENDS, extended, merged
 from sim.topology.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
 from sim.topology.model import Topology
+from sim.topology.plain import at, entries
 from sim.topology.problems import Mark, Problem, refuse, spell_path
 from sim.topology.programs import GATEWAY_KEY, programs
 from sim.topology.references import reference_findings
@@ -46,6 +47,21 @@ def self_contained(text: str, topology: Topology, path: Path | None) -> tuple[st
         data = merged(data, {key: entry} if key == GATEWAY_KEY else {"services": {key: entry}})
     whole = plain_yaml(data)
     return whole, parse_topology(whole, str(path))
+
+
+def same_platform(one: str, other: str) -> bool:
+    """Whether two self-contained topologies differ only in comments and in prose for the reader.
+
+    A cluster that an earlier release left running has that release's wording of the packaged file.
+    """
+    return one == other or _without_prose(one) == _without_prose(other)
+
+
+def _without_prose(text: str) -> Plain:
+    data = read_marked(text).data
+    rules = entries(at(data, "monitoring", "prometheus", "rules"))
+    bare: Plain = [merged(rule, {"summary": None, "runbook": None}) for rule in rules]
+    return merged(data, {"notSimulated": None, "contradictions": None, "monitoring": {"prometheus": {"rules": bare}}})
 
 
 def topology_text(path: Path | None = None) -> str:

@@ -320,12 +320,12 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str) -> Problem:
     if "\t" in indent:
         return Problem(Mark(mark.line, indent.index("\t") + 1), (), "a tab indents this line: expected spaces")
     if line.lstrip().startswith("```"):
-        return Problem(mark, (), "a Markdown code fence: leave out the lines that begin with ```")
+        return Problem(mark, (), "a Markdown code fence: remove the lines that begin with ```")
     before = "\n".join([*lines[: mark.line - 1], line[: mark.column - 1]])
     odd = _ODD_SPACE_AFTER_KEY.search(before)
     if odd:
         place_before = before[: odd.start(1)]
         mark = Mark(place_before.count("\n") + 1, len(place_before) - place_before.rfind("\n"))
-        return Problem(mark, (), f"a space that is not an ordinary one (U+{ord(odd[1]):04X}): type it anew")
+        return Problem(mark, (), f"a space that is not an ordinary one (U+{ord(odd[1]):04X}): retype it")
     reason = ", ".join(part for part in (error.problem, error.context) if part)
     return Problem(mark, (), f"not valid YAML: {shown(reason, quoted=False, width=_REASON_WIDTH)}")

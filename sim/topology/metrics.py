@@ -53,16 +53,16 @@ def nobody_gives(topology: Topology, series: Series) -> str:
         return f"no scrape job is called {series.job}"
     owner = next((name for prefix, name in _OF_OTHERS.items() if series.metric.startswith(prefix)), "")
     if owner:
-        return f"{owner} would, and no scrape job asks it"
+        return f"{owner} exports it, and is not scraped"
     target = target_of(series.metric)
     if target and target not in {job.target for job in jobs}:
-        return f"no scrape job asks {target}"
+        return f"no scrape job has the target {target}"
     return ""
 
 
 def spelled(lacking: Sequence[Series], why: str = "") -> str:
-    """The message text: ``no target gives a, b (because …)``."""
-    return f"no target gives {', '.join(map(str, lacking))}{f' ({why})' if why else ''}"
+    """The message text: ``no target exports a, b (because …)``."""
+    return f"no target exports {', '.join(map(str, lacking))}{f' ({why})' if why else ''}"
 
 
 def never_firing(topology: Topology) -> Iterator[tuple[int, str]]:

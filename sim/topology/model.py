@@ -12,6 +12,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from sim.topology.applications import Gateway, Objectives, Service, ServiceDomain, Tokens
 from sim.topology.cluster import (
     Autoscaler,
     Backups,
@@ -20,21 +21,29 @@ from sim.topology.cluster import (
     Ingress,
     Kustomize,
     NotSimulated,
-    Observability,
     OtherServer,
     RateLimit,
     Runtime,
-    Security,
     Spread,
     Sync,
 )
+from sim.topology.data_servers import (
+    Broker,
+    Bucket,
+    Cache,
+    Database,
+    DatabaseCluster,
+    DatabaseServer,
+    Exchange,
+    ObjectStore,
+    Probe,
+    Probes,
+)
 from sim.topology.fields import (
     MAX_REPLICAS,
-    Argument,
     DnsLabel,
     DurationS,
     Frozen,
-    HostName,
     MemoryBytes,
     Port,
     ResourceList,
@@ -50,7 +59,8 @@ from sim.topology.monitoring import (
     Prometheus,
     ScrapeJob,
 )
-from sim.topology.program import Program, ServiceDrill
+from sim.topology.observability import Observability
+from sim.topology.security import Security
 
 # The public names of this module, including those imported from its neighbours.
 __all__ = [
@@ -59,20 +69,32 @@ __all__ = [
     "Alertmanager",
     "Autoscaler",
     "Backups",
+    "Broker",
+    "Bucket",
+    "Cache",
+    "Database",
+    "DatabaseCluster",
+    "DatabaseServer",
     "DisruptionBudget",
     "DnsLabel",
     "DurationS",
     "EnvironmentName",
+    "Exchange",
     "Exporter",
     "Frozen",
+    "Gateway",
     "Ingress",
     "Kustomize",
     "MemoryBytes",
     "Monitoring",
     "NotSimulated",
+    "ObjectStore",
+    "Objectives",
     "Observability",
     "OtherServer",
     "Port",
+    "Probe",
+    "Probes",
     "Prometheus",
     "RateLimit",
     "ResourceList",
@@ -81,12 +103,14 @@ __all__ = [
     "ScrapeJob",
     "Section",
     "Security",
+    "Service",
+    "ServiceDomain",
     "Spread",
     "Sync",
+    "Tokens",
 ]
 
 ClusterName = Literal["mysql-cluster", "redis-cluster", "object-store-cluster"]
-ServiceDomain = Literal["core", "business", "support"]
 NamespaceRole = Literal["main", "messaging", "monitoring", "gitops", "ingress"]
 
 REPLACED_KINDS: Mapping[ClusterName, str] = {
@@ -98,263 +122,150 @@ REPLACED_KINDS: Mapping[ClusterName, str] = {
 
 
 class Namespace(Frozen):
-    name: DnsLabel
-    role: NamespaceRole
+    """A Kubernetes namespace of the platform."""
+
+    name: DnsLabel = Field(
+        description="The name by which `broker`, `objectStore`, `monitoring` and `ingress` refer to it."
+    )
+    role: NamespaceRole = Field(
+        description="Each role occurs at most once. `main` is required: it is the namespace of the Kustomize base,"
+        " which each environment renames. `gitops` holds the Argo CD Applications. The other roles are documentation"
+        " only."
+    )
     section: Section = ""
-
-
-class Probe(Frozen):
-    """A documented kubelet probe, rendered for Compose and Kubernetes. sim itself checks readiness by protocol."""
-
-    command: tuple[str, ...] | None = None
-    http_path: str | None = Field(default=None, alias="httpPath")
-    initial_delay_s: int = Field(alias="initialDelaySeconds", ge=0)
-    period_s: int = Field(default=10, alias="periodSeconds", ge=1)
-
-
-class Probes(Frozen):
-    liveness: Probe | None = None
-    readiness: Probe | None = None
 
 
 class Environment(Frozen):
-    """One Kustomize overlay (section 4), selected with ``--env``.
+    """One environment, selected with ``--env`` and rendered as a Kustomize overlay."""
 
-    ``clusters``: the planned clusters that its services use instead of the single servers.
-    """
-
-    namespace: DnsLabel
-    replicas: int = Field(ge=1, le=MAX_REPLICAS)
-    limits: ResourceList
-    storage: Literal["emptyDir", "persistentVolume"]
-    autoscaling: bool
-    ingress_host: str = Field(alias="ingressHost")
-    pod_security: Literal["baseline", "restricted"] | None = Field(default=None, alias="podSecurity")
-    clusters: tuple[ClusterName, ...] = ()
-    section: Section = ""
-
-
-class Objectives(Frozen):
-    """The gateway's service level objectives: the 99th percentile of response times, and the maximum error rate."""
-
-    p99_s: DurationS = Field(alias="p99", gt=0)
-    error_share: float = Field(alias="errorShare", gt=0, lt=1)
-
-
-class Tokens(Frozen):
-    """The JWTs that the auth service signs and the gateway verifies (section 3)."""
-
-    issuer: str
-    audience: str
-    ttl_s: DurationS = Field(alias="ttl", ge=1)
-    refresh_ttl_s: DurationS = Field(alias="refreshTtl", ge=1)
-    section: Section = ""
-
-
-class Gateway(Program):
-    """The one way into the platform (section 3)."""
-
-    name: DnsLabel
-    http_port: Port = Field(alias="httpPort")
-    metrics_port: Port = Field(alias="metricsPort")
-    health_path: str = Field(default="/health", alias="healthPath")
-    metrics_path: str = Field(default="/metrics", alias="metricsPath")
-    service_type: Literal["ClusterIP"] = Field(default="ClusterIP", alias="serviceType")
-    tracing: bool = False
-    rate_limit: RateLimit = Field(alias="rateLimit")
-    objectives: Objectives
-    request_timeout_s: DurationS = Field(alias="requestTimeout", gt=0)
-    max_in_flight: int = Field(alias="maxInFlight", ge=1)
-    max_body_bytes: MemoryBytes = Field(alias="maxBodySize", ge=1)
-    duties: tuple[str, ...] = ()
-    section: Section = ""
-
-
-class Service(Program):
-    """One microservice (section 3). The gateway serves it at ``/api/<key>``."""
-
-    name: DnsLabel = Field(description="Of its Deployment, and its DNS name.")
-    domain: ServiceDomain = "business"
-    database: str | None = Field(default=None, description="Its own key, if `databases` has an entry for it.")
-    cache_use: str | None = Field(
-        default=None, alias="cacheUse", description="What it keeps in Redis. Any text gives it an account there."
+    namespace: DnsLabel = Field(
+        description="The namespace of the gateway, the services, their databases and the cache. Each environment"
+        " needs its own."
     )
-    bucket: str | None = Field(default=None, description="The name of a bucket that it owns.")
-    depends_on: tuple[str, ...] = Field(
-        default=(),
-        alias="dependsOn",
-        description="Keys of the services that it calls. Among services that keep the contract a cycle is an error.",
+    replicas: int = Field(ge=1, le=MAX_REPLICAS, description="The number of pods of the gateway and of each service.")
+    limits: ResourceList = Field(
+        description="The limits of the gateway and each service, which the overlay also uses as their requests. A"
+        " local stack applies only the memory limit; `--limits environment` applies both, to the servers too."
     )
-    http_port: Port | None = Field(
-        default=None, alias="httpPort", description="Default: the framework's, or with the contract the gateway's."
+    storage: Literal["emptyDir", "persistentVolume"] = Field(
+        description="Where servers keep their data. With `emptyDir` it is lost when a pod is replaced; with"
+        " `persistentVolume` it survives, and the overlay has PersistentVolumeClaims."
     )
-    base_path: str | None = Field(
+    autoscaling: bool = Field(
+        description="Whether the top-level `autoscaling` applies here: the overlay then has HorizontalPodAutoscalers,"
+        " and `sim capacity` models them."
+    )
+    ingress_host: str = Field(
+        alias="ingressHost",
+        description="The host name that the ingress routes to the gateway, and for which its certificate is issued.",
+    )
+    pod_security: Literal["baseline", "restricted"] | None = Field(
         default=None,
-        alias="basePath",
-        pattern=r"^/[A-Za-z0-9._~/-]*$",
-        description="What the gateway replaces `/api/<key>` by, over HTTP. Default: the path stays as it is.",
+        alias="podSecurity",
+        description="The Pod Security Standard that the rendered namespace enforces. Without it, none is enforced.",
     )
-    drill: ServiceDrill | None = Field(default=None, description="Adds the drill `failover/service-<key>`.")
-    tracing: bool = False
-    planned: bool = False
-    job: str = ""
-    metrics_port: Port = Field(default=9090, alias="metricsPort")
-    health_path: str = Field(default="/health", alias="healthPath")
-    metrics_path: str = Field(default="/metrics", alias="metricsPath")
-    section: Section = ""
-
-
-class Database(Frozen):
-    """One of the 11 MySQL deployments: its name, schema and single user.
-
-    Its key in the file is the name of the service that owns it: one database per service, one service per database.
-    """
-
-    deployment: DnsLabel
-    schema_name: str = Field(alias="schema", pattern=r"^[a-z][a-z0-9_]*$", max_length=64)
-    user: str = Field(pattern=r"^[a-z][a-z0-9_]*$", max_length=32)
-    secret: DnsLabel
-    volume_claim: DnsLabel | None = Field(default=None, alias="volumeClaim")
-    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
-    section: Section = ""
-
-
-class DatabaseCluster(Frozen):
-    """The InnoDB cluster that section 5 plans. The bounds are those of group replication."""
-
-    members: int = Field(ge=3, le=9)
-    read_replicas: int = Field(default=0, ge=0, le=MAX_REPLICAS, alias="readReplicas")
-    expel_timeout_s: int = Field(default=5, ge=0, le=3600, alias="expelTimeoutSeconds")
-
-
-class DatabaseServer(Frozen):
-    """The common settings of the 11 MySQL deployments (section 5)."""
-
-    image: str
-    args: tuple[Argument, ...]
-    port: Port
-    replicas: int = Field(ge=1, le=MAX_REPLICAS)
-    data_path: str = Field(alias="dataPath")
-    init_config_map: DnsLabel | None = Field(default=None, alias="initConfigMap")
-    resources: Resources
-    probes: Probes
-    cluster: DatabaseCluster | None = None
-    section: Section = ""
-
-
-class Exchange(Frozen):
-    name: str
-    type: Literal["direct", "topic", "fanout", "headers"]
-    purpose: str
-
-
-class Broker(Frozen):
-    """The RabbitMQ cluster (section 6)."""
-
-    name: DnsLabel
-    namespace: DnsLabel
-    image: str
-    replicas: int = Field(ge=1, le=MAX_REPLICAS)
-    vhost: str
-    partition_handling: Literal["autoheal", "ignore", "pause_minority"] = Field(alias="partitionHandling")
-    default_queue_type: Literal["quorum", "classic", "stream"] = Field(alias="defaultQueueType")
-    plugins: tuple[str, ...]
-    config: dict[str, str]
-    amqp_port: Port = Field(alias="amqpPort")
-    management_port: Port = Field(alias="managementPort")
-    metrics_port: Port = Field(alias="metricsPort")
-    distribution_port: Port = Field(alias="distributionPort")
-    epmd_port: Port = Field(alias="epmdPort")
-    exchanges: tuple[Exchange, ...]
-    dead_letter_exchange: str = Field(alias="deadLetterExchange")
-    message_ttl_s: DurationS = Field(alias="messageTtl")
-    storage_bytes: MemoryBytes = Field(alias="storage")
-    resources: Resources
-    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
-    section: Section = ""
-
-
-class Bucket(Frozen):
-    name: DnsLabel
-    purpose: str
-    owner: str
-    policy: Literal["public-read", "private"]
-    versioning: bool
-    noncurrent_expiry_days: int = Field(alias="noncurrentExpiryDays", ge=1)
-    section: Section = ""
-
-
-class ObjectStore(Frozen):
-    """MinIO, currently a single node (section 7)."""
-
-    name: DnsLabel
-    namespace: DnsLabel
-    image: str
-    api_port: Port = Field(alias="apiPort")
-    console_port: Port = Field(alias="consolePort")
-    replicas: int = Field(ge=1, le=MAX_REPLICAS)
-    planned_replicas: int = Field(alias="plannedReplicas", ge=1, le=MAX_REPLICAS)
-    storage_bytes: MemoryBytes = Field(alias="storage")
-    resources: Resources
-    buckets: tuple[Bucket, ...]
-    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
-    section: Section = ""
-
-
-class Cache(Frozen):
-    """Redis, currently one instance (section 8)."""
-
-    name: DnsLabel
-    image: str
-    port: Port
-    data_path: str = Field(alias="dataPath")
-    args: tuple[Argument, ...]
-    resources: Resources
-    probes: Probes
-    planned_masters: int | None = Field(default=None, alias="plannedMasters", ge=1)
-    planned_replicas: int | None = Field(default=None, alias="plannedReplicas", ge=1, le=MAX_REPLICAS)
-    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
+    clusters: tuple[ClusterName, ...] = Field(
+        default=(),
+        description="Clustered servers that the services use in place of the single ones. Local stacks only: `sim"
+        " render compose` rejects such an environment, and `sim render kustomize` writes the single servers.",
+    )
     section: Section = ""
 
 
 class Contradiction(Frozen):
-    """A contradiction in the document, or between it and current software, and how the default topology resolves it."""
+    """A point on which the platform's document contradicts itself or current software.
 
-    id: str
-    what: str
-    default: str
+    It appears in reports and changes nothing that runs.
+    """
+
+    id: str = Field(description="A unique label, such as `C4`, to which reports and a network rule's `resolves` refer.")
+    what: str = Field(description="The contradiction, in a sentence or two.")
+    default: str = Field(description="How this topology resolves it.")
     section: Section = ""
 
 
 class Topology(Frozen):
-    """The whole documented platform. Fields with a default may be omitted; the platform then lacks that part."""
+    """The top level of the file."""
 
-    schema_version: Literal[1] = Field(alias="schema")
-    name: DnsLabel
-    kubernetes: str
-    cluster_domain: str = Field(alias="clusterDomain")
-    namespaces: tuple[Namespace, ...]
-    environments: dict[EnvironmentName, Environment] = Field(min_length=1)
-    gateway: Gateway
-    tokens: Tokens
-    services: dict[str, Service]
-    database_server: DatabaseServer = Field(alias="databaseServer")
-    databases: dict[str, Database]
-    broker: Broker
-    object_store: ObjectStore = Field(alias="objectStore")
-    cache: Cache | None = None
-    monitoring: Monitoring
-    servers: dict[str, OtherServer] = Field(default_factory=dict)
-    """By kind, a key of :data:`sim.servers.kinds.KINDS`."""
-    runtime: Runtime | None = None
-    ingress: Ingress | None = None
-    security: Security
-    backups: Backups | None = None
-    observability: Observability = Observability()
-    spread: Spread = Spread()
-    kustomize: Kustomize | None = None
-    not_simulated: tuple[NotSimulated, ...] = Field(default=(), alias="notSimulated")
-    autoscaling: tuple[Autoscaler, ...] = ()
-    disruption_budgets: tuple[DisruptionBudget, ...] = Field(default=(), alias="disruptionBudgets")
-    gitops: tuple[Sync, ...] = ()
-    contradictions: tuple[Contradiction, ...] = ()
+    schema_version: Literal[1] = Field(alias="schema", description="The version of the file format.")
+    name: DnsLabel = Field(
+        description="The platform's name in reports, and the label `app.kubernetes.io/part-of` of the rendered objects."
+    )
+    kubernetes: str = Field(
+        description="Documentation only: the Kubernetes version that the platform targets. It does not select the"
+        " version of sim's clusters."
+    )
+    cluster_domain: str = Field(
+        alias="clusterDomain", description="The cluster's DNS suffix, as in `<service>.<namespace>.svc.cluster.local`."
+    )
+    namespaces: tuple[Namespace, ...] = Field(
+        description="The namespaces that other keys may refer to. Each environment adds its own."
+    )
+    environments: dict[EnvironmentName, Environment] = Field(
+        min_length=1, description="The environments, by the name that `--env` takes."
+    )
+    gateway: Gateway = Field(description="The API gateway, which routes `/api/<key>` to each service.")
+    tokens: Tokens = Field(description="The JWTs with which clients authenticate at the gateway.")
+    services: dict[str, Service] = Field(
+        description="The microservices, by key. The key is the service's path at the gateway, and its name in"
+        " commands and elsewhere in this file. `gateway` and `others` are reserved."
+    )
+    database_server: DatabaseServer = Field(
+        alias="databaseServer", description="The image, arguments and resources that all MySQL servers share."
+    )
+    databases: dict[str, Database] = Field(
+        description="One MySQL server for each service that needs one, by the key of that service."
+    )
+    broker: Broker = Field(description="The RabbitMQ cluster that all services share.")
+    object_store: ObjectStore = Field(alias="objectStore", description="The S3 server and its buckets.")
+    cache: Cache | None = Field(
+        default=None,
+        description="The Redis server. Without it, no service may have `cacheUse`, and `servers` may not have a"
+        " `log-agent`.",
+    )
+    monitoring: Monitoring = Field(description="Prometheus, Alertmanager and the exporters.")
+    servers: dict[str, OtherServer] = Field(
+        default_factory=dict,
+        description="Additional servers of a local stack, by kind: `traefik` (needs `ingress`), `fail2ban` (needs"
+        " `traefik` and `ingress.bans`), `jaeger` and `log-agent` (needs `cache`).",
+    )
+    runtime: Runtime | None = Field(default=None, description="Documentation only: what the services are written in.")
+    ingress: Ingress | None = Field(
+        default=None,
+        description="How Traefik routes external traffic to the gateway. Without it, no IngressRoute or Certificate"
+        " is rendered.",
+    )
+    security: Security = Field(
+        description="NetworkPolicies, RBAC, the requirements for pods, and where Secrets come from."
+    )
+    backups: Backups | None = Field(
+        default=None, description="The backups of the MySQL servers. Without it, no backup CronJob is rendered."
+    )
+    observability: Observability = Field(
+        default=Observability(), description="The ServiceMonitor, dashboards, traces and logs."
+    )
+    spread: Spread = Field(default=Spread(), description="How pods are distributed over zones and nodes.")
+    kustomize: Kustomize | None = Field(
+        default=None,
+        description="The folders that `sim render kustomize` writes. Default: `base`, `overlays` and `manifests`"
+        " below `k8s`.",
+    )
+    not_simulated: tuple[NotSimulated, ...] = Field(
+        default=(),
+        alias="notSimulated",
+        description="Documentation only: components that a local stack does not run. Reports list them.",
+    )
+    autoscaling: tuple[Autoscaler, ...] = Field(
+        default=(), description="The HorizontalPodAutoscalers, for the environments that have `autoscaling: true`."
+    )
+    disruption_budgets: tuple[DisruptionBudget, ...] = Field(
+        default=(),
+        alias="disruptionBudgets",
+        description="The PodDisruptionBudgets. The `drain` fault respects them too.",
+    )
+    gitops: tuple[Sync, ...] = Field(default=(), description="One Argo CD Application is rendered for each entry.")
+    contradictions: tuple[Contradiction, ...] = Field(
+        default=(),
+        description="Documentation only: where the platform's document contradicts itself or current software."
+        " Reports list them.",
+    )

@@ -16,7 +16,7 @@ def database_findings(topology: Topology) -> Iterator[Finding]:
             if service.database is not None and name not in topology.databases:
                 yield unknown(path, "database", name, topology.databases)
         elif service.database in topology.databases:
-            message = f"expected '{name}' or nothing, found '{service.database}': a database has one user, its namesake"
+            message = f"expected '{name}' or nothing, found '{service.database}': a database belongs to the service with the same key"
             yield Finding(path, message)
         else:
             yield unknown(path, "database", service.database, topology.databases)
@@ -28,7 +28,7 @@ def database_findings(topology: Topology) -> Iterator[Finding]:
     entries = topology.databases.items()
     yield from duplicates("secret", ((database.secret, ("databases", name, "secret")) for name, database in entries))
     claims = ((d.volume_claim, ("databases", name, "volumeClaim")) for name, d in entries)
-    yield from duplicates("volume claim", ((claim, path) for claim, path in claims if claim is not None))
+    yield from duplicates("PVC", ((claim, path) for claim, path in claims if claim is not None))
 
 
 def cache_findings(topology: Topology) -> Iterator[Finding]:

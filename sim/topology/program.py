@@ -27,85 +27,130 @@ BrokerName = Annotated[str, Field(pattern=r"^[A-Za-z0-9*][-A-Za-z0-9_.:*]*$", ma
 
 
 class Readiness(Frozen):
-    """When a program is ready: at most one of ``http_path``, ``tcp_port`` and ``command``."""
+    """When an application is ready. Set at most one of ``httpPath``, ``tcpPort`` and ``command``."""
 
     http_path: UrlPath | None = Field(
-        default=None, alias="httpPath", description="A GET of it on the HTTP port answers 2xx or 3xx."
+        default=None, alias="httpPath", description="Ready when a GET of this path on the HTTP port returns 2xx or 3xx."
     )
-    tcp_port: Port | None = Field(default=None, alias="tcpPort", description="This port accepts a connection.")
-    command: tuple[Argument, ...] = Field(default=(), description="It ends with 0 in the container.")
+    tcp_port: Port | None = Field(
+        default=None,
+        alias="tcpPort",
+        description="Ready when this port accepts a connection. It must be `httpPort` or one of `ports`.",
+    )
+    command: tuple[Argument, ...] = Field(
+        default=(), description="Ready when this command exits with code 0 in the container."
+    )
     timeout_s: DurationS = Field(
-        default=120.0, alias="timeout", gt=0, description="How long the start may take; the migration has as long."
+        default=120.0,
+        alias="timeout",
+        gt=0,
+        description="How long the application may take to become ready. Its migration has the same timeout.",
     )
 
 
 class DrillWrite(Frozen):
-    """The request that stores one entry. ``${id}`` in its path or body is the entry's id."""
+    """The request that stores one entry. sim replaces ``${id}`` in its path or body with a new id each time."""
 
-    method: Literal["POST", "PUT", "PATCH"] = "POST"
-    path: UrlPath = Field(description="At the gateway.")
-    body: str = Field(default="", description="Sent as JSON, unless `headers` has a content type.")
+    method: Literal["POST", "PUT", "PATCH"] = Field(default="POST", description="The HTTP method of the request.")
+    path: UrlPath = Field(description="The path at the gateway, such as `/api/products`.")
+    body: str = Field(
+        default="", description="The request body. It is sent as JSON, unless `headers` sets another content type."
+    )
 
 
 class ServiceDrill(Frozen):
     """The requests of the drill ``failover/service-<key>``."""
 
-    write: DrillWrite = Field(description="An answer of 2xx promises that the entry is stored.")
-    read: UrlPath = Field(description="A path with `${id}`: 2xx for a stored entry, 404 for any other.")
-    processed: str = Field(
-        default="", description="Text in the answer to `read` once the service has consumed the entry's message."
+    write: DrillWrite = Field(
+        description="The request that stores an entry. After a 2xx response, the entry must never be lost."
     )
-    headers: dict[str, str] = Field(default_factory=dict, description="Sent with both requests.")
+    read: UrlPath = Field(
+        description="A path that contains `${id}`. It must return 2xx for a stored entry and 404 for any other."
+    )
+    processed: str = Field(
+        default="",
+        description="Text that the response to `read` contains once the service has consumed the entry's message.",
+    )
+    headers: dict[str, str] = Field(default_factory=dict, description="HTTP headers for both requests.")
 
 
 class Program(Frozen):
-    """Without any of these fields a stand-in runs, which keeps the services' contract."""
+    """The keys with which the gateway or a service runs your own application.
 
-    image: str | None = Field(default=None, min_length=1, description="Runs in place of the stand-in.")
+    Without ``image`` or ``build``, sim runs a stand-in that implements the services' contract.
+    """
+
+    image: str | None = Field(
+        default=None, min_length=1, description="Your image, which runs in place of the stand-in."
+    )
     build: str | None = Field(
-        default=None, min_length=1, description="A folder to build the image from, relative to this file."
+        default=None, min_length=1, description="A folder from which sim builds the image, relative to this file."
     )
-    dockerfile: str = Field(default="Dockerfile", min_length=1, description="Relative to `build`.")
+    dockerfile: str = Field(
+        default="Dockerfile", min_length=1, description="The path of the Dockerfile, relative to `build`."
+    )
     build_args: dict[VariableName, Text] = Field(
-        default_factory=dict, alias="buildArgs", description="Values for the Dockerfile's `ARG`s."
+        default_factory=dict, alias="buildArgs", description="Values for the Dockerfile's `ARG` instructions."
     )
-    build_target: str | None = Field(default=None, alias="buildTarget", description="The stage to build.")
+    build_target: str | None = Field(
+        default=None,
+        alias="buildTarget",
+        description="The stage of a multi-stage Dockerfile to build. Default: the last.",
+    )
     framework: Literal["laravel"] | None = Field(
-        default=None, description="Sets the variables, port, readiness and migration that its programs expect."
+        default=None,
+        description="Sets the environment variables, port, readiness check and migration that an application of this"
+        " framework expects.",
     )
     transport: Transport | None = Field(
         default=None,
-        description="How requests get from the gateway to a service. `amqp` is the services' contract, and the default"
-        " without a `framework`; `none` is for a worker.",
+        description="How requests get from the gateway to a service: `amqp` is the services' contract, `http` a"
+        " reverse proxy, and `none` is for a worker. Default: `http` with a `framework`, otherwise `amqp`.",
     )
     command: tuple[Argument, ...] = Field(default=(), description="Replaces the image's `ENTRYPOINT` and `CMD`.")
     args: tuple[Argument, ...] = Field(default=(), description="Replaces the image's `CMD`.")
     env: dict[VariableName, Text] = Field(
         default_factory=dict,
-        description="More variables. `${NAME}` is a variable that sim gives, `${secret.NAME}` a generated secret.",
+        description="Additional environment variables, which take precedence over sim's. In a value, `${NAME}` is a"
+        " variable that sim provides and `${secret.NAME}` is a generated secret.",
     )
-    ports: dict[PortName, Port] = Field(default_factory=dict, description="Further ports, by name.")
+    ports: dict[PortName, Port] = Field(
+        default_factory=dict,
+        description="Additional container ports, by name. The names `http` and `metrics` are reserved.",
+    )
     readiness: Readiness = Field(
-        default=Readiness(), description="Default: that of the contract or the framework, else its first port."
+        default=Readiness(),
+        description="How sim and the rendered probes tell that it is ready. Default: the check of the contract or the"
+        " framework, otherwise a connection to its first port.",
     )
     migration: tuple[Argument, ...] | None = Field(
-        default=None, description="Runs to its end in the image before the program starts. `[]` for none."
+        default=None,
+        description="A command that must succeed in the image before the application starts; it is rendered as an"
+        " init container. `[]` turns the framework's off.",
     )
-    host_names: tuple[HostName, ...] = Field(default=(), alias="hostNames", description="More DNS names.")
+    host_names: tuple[HostName, ...] = Field(
+        default=(),
+        alias="hostNames",
+        description="Additional DNS names for this application, such as a host name that its clients already use.",
+    )
     memory_bytes: MemoryBytes | None = Field(
-        default=None, alias="memory", description="Its limit, in place of the environment's."
+        default=None, alias="memory", description="Its memory limit, in place of the environment's."
     )
     queues: tuple[BrokerName, ...] = Field(
-        default=(), description="Queues that it may consume and bind. `*` matches any text."
+        default=(), description="The queues that its RabbitMQ user may consume and bind. `*` matches any text."
     )
-    exchanges: tuple[BrokerName, ...] = Field(default=(), description="Exchanges that it may publish and bind to.")
+    exchanges: tuple[BrokerName, ...] = Field(
+        default=(), description="The exchanges that its RabbitMQ user may publish to and bind to. `*` matches any text."
+    )
     declares_queues: bool = Field(
         default=False,
         alias="declaresQueues",
-        description="It may declare these queues and exchanges. Otherwise sim declares the queues.",
+        description="Whether it may declare its `queues` and `exchanges` itself. Otherwise sim declares the queues.",
     )
     scraped: bool | None = Field(
-        default=None, description="Whether it serves metrics. Default: only with the services' contract."
+        default=None,
+        description="Whether Prometheus scrapes its `metricsPort`. Default: only if it implements the services'"
+        " contract.",
     )
 
     @property

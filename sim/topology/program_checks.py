@@ -96,7 +96,7 @@ def _readiness(topology: Topology, program: Gateway | Service, root: Path) -> It
     if sum(map(bool, (given.http_path, given.tcp_port, given.command))) > 1:
         yield Finding(path, "expected only one of 'httpPath', 'tcpPort' and 'command'", at_key=True)
     if given.http_path and "http" not in ports:
-        yield Finding((*path, "httpPath"), "expected an 'httpPort' to ask it at", at_key=True)
+        yield Finding((*path, "httpPath"), "expected an 'httpPort' on which to request it", at_key=True)
     if given.tcp_port and given.tcp_port not in ports.values():
         yield Finding((*path, "tcpPort"), f"expected its 'httpPort' or one of its 'ports', found {given.tcp_port}")
 

@@ -135,7 +135,7 @@ def _together(parts: Iterable[Any]) -> tuple[Way, ...]:
     for part in parts:
         found = tuple(dict.fromkeys(_joined(before, way) for before in found for way in _ways(part)))
         if len(found) > _MOST_WAYS:
-            raise ValueError("more alternatives than anybody writes")
+            raise ValueError("too many alternatives")
     return found
 
 

@@ -58,6 +58,10 @@ _DURATION_LOOKALIKES = {
 _NUMBER = r"[0-9]{1,15}(?:[.][0-9]{1,15})?"
 _EXPONENT = r"[eE][-+]?[0-9]{1,2}"
 _ONE_DURATION = re.compile(rf"({_NUMBER})(ms|[smhdwy])")
+# The same notations for JSON Schema.
+MEMORY_PATTERN = f"^{_NUMBER}(?:{_EXPONENT})?(?:{'|'.join(filter(None, _MEMORY_UNITS))})?$"
+CPU_PATTERN = f"^{_NUMBER}m?$"
+DURATION_PATTERN = f"^{''.join(f'(?:{_NUMBER}{unit})?' for unit in _DURATION_UNITS_S)}$"
 _MAX_MEMORY_BYTES = 2**50
 _MAX_CPU_CORES = 4096
 

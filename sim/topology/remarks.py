@@ -38,9 +38,11 @@ def _health(topology: Topology) -> Iterator[Finding]:
         if program.health_path == _HEALTH_PATH:
             continue
         if program.keeps_contract:
-            yield Finding(path, f"it is asked at {_HEALTH_PATH} all the same, as the services' contract has it")
+            yield Finding(path, f"it is still probed at {_HEALTH_PATH}, as the services' contract requires")
         else:
-            yield Finding(path, "this is for the services' contract; for this program give readiness.httpPath")
+            yield Finding(
+                path, "this applies only to the services' contract; for this application, set readiness.httpPath"
+            )
 
 
 def _ports(topology: Topology) -> Iterator[Finding]:
@@ -68,7 +70,7 @@ def _ports(topology: Topology) -> Iterator[Finding]:
         for place, port in enumerate(rule.ports):
             if port not in ports:
                 path: Path = ("security", "networkPolicies", "rules", index, "ports", place)
-                message = f"{rule.name} opens a port where nobody listens: expected {_either(ports)}, found {port}"
+                message = f"{rule.name} allows a port on which nothing listens: expected {_either(ports)}, found {port}"
                 yield Finding(path, message)
 
 

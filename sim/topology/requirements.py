@@ -87,7 +87,7 @@ def alert(name: str, metric: str = "") -> Requirement:
 
 
 def disruption_budget() -> Requirement:
-    return Requirement("disruption budget", lambda topology: bool(topology.disruption_budgets))
+    return Requirement("PodDisruptionBudget", lambda topology: bool(topology.disruption_budgets))
 
 
 def persistent_volumes() -> Requirement:

@@ -100,7 +100,7 @@ def _problem(detail: ErrorDetails, document: MarkedDocument) -> Problem:
         name = str(path[-1])
         return Problem(position.key, path, f"unknown key {shown(name)}{suggest(name, _known_keys(path[:-1]))}")
     if path == ("schema",):
-        quotes = "; take the quotes away" if position.written == "'1'" else ""
+        quotes = "; remove the quotes" if position.written == "'1'" else ""
         return Problem(position.value, path, f"this version reads schema 1, found {position.written}{quotes}")
     return Problem(position.value, path, _sentence(detail, position))
 
@@ -123,7 +123,7 @@ def _number_advice(detail: ErrorDetails, position: Position) -> str:
     if not isinstance(detail["input"], str):
         return ""
     if position.quoted and re.fullmatch(r"[0-9]+(\.[0-9]+)?", text):
-        return "; take the quotes away"
+        return "; remove the quotes"
     whole = detail["type"] == "int_type"
     meant = advice(text, {"": "", "%": ""} if whole else NO_UNIT)
     return f"; {meant}" if meant and not (whole and "." in meant) else ""

@@ -61,7 +61,7 @@ def image_findings(topology: Topology) -> Iterator[Finding]:
         if _REFERENCE.fullmatch(image) is None:
             yield Finding(path, f"expected an image such as {title.lower()}:1.2, found {shown(image)}")
         elif own and _is_other(component, image):
-            yield Finding(path, f"expected an image of {title}, found {shown(image)}, which is none")
+            yield Finding(path, f"expected an image of {title}, found {shown(image)}, which is other software")
 
 
 def _is_other(component: str, reference: str) -> bool:

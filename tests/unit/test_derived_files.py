@@ -12,8 +12,8 @@ from sim.cli.reference import command_reference
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
-from sim.manifests.render.field_reference import render_fields
 from sim.report.explanation import render_rule_reference
+from sim.report.file_reference.files import reference_files
 from sim.report.scenario_table import render_scenarios
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
@@ -49,8 +49,9 @@ def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> 
     assert not [name for name in named if f"`{name}`" not in page]
 
 
-def test_committed_field_reference_is_up_to_date() -> None:
-    assert (ROOT / "docs/reference/topology-fields.md").read_text() == render_fields()
+def test_committed_field_references_and_schemas_are_up_to_date() -> None:
+    for name, content in reference_files().items():
+        assert (ROOT / "docs/reference" / name).read_text() == content, name
 
 
 def test_committed_scenario_table_is_up_to_date() -> None:

@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.topology.cluster import Role
+from sim.topology.security import Role
 from sim.verdict import Verdict
 
 from .controls import controlled, of_control, require_environments, with_controls

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from fnmatch import fnmatchcase
 
 from sim.errors import BadInput
 from sim.result import Result
+from sim.support.keys import Key
 from sim.topology.marked_yaml import read_marked_documents
 from sim.topology.policy.fields import Field
 from sim.verdict import Status
@@ -18,6 +19,41 @@ FILE = "sim-accepted.yaml"
 _EXAMPLE = (
     "a list of entries such as '- {rule: data-not-persistent, subject: Deployment shop/redis, reason: only a cache}'"
 )
+_TEXT = {"type": ["string", "null"]}
+_DATE = r"^\d{4}-\d\d-\d\d$"
+ENTRY_KEYS: Mapping[str, Key] = {
+    "cause": Key(
+        _TEXT,
+        "bucket-public/products",
+        "The key of a cause, as `sim verify --all` prints it. This accepts all its findings, including consequences"
+        " and workloads that appear later. An entry has either `cause` or `rule`.",
+    ),
+    "rule": Key(
+        _TEXT,
+        "data-not-persistent",
+        "The name of a rule whose findings are accepted; `sim docs RULE` explains it. An entry has either `cause` or"
+        " `rule`.",
+    ),
+    "subject": Key(
+        _TEXT,
+        "Deployment shop/sessions",
+        "Accepts only the findings about this object, as the report names it. `*` and `?` are wildcards. Default: all.",
+    ),
+    "aspect": Key(
+        _TEXT,
+        "limits",
+        "Accepts only one of several findings that a rule has for the same subject; `verify.json` has the `aspect` of"
+        " each. `*` and `?` are wildcards. Default: all.",
+    ),
+    "reason": Key(
+        _TEXT, "Sessions may be lost.", "Required. Why this is acceptable. The report shows it next to each finding."
+    ),
+    "until": Key(
+        {**_TEXT, "pattern": _DATE},
+        "2030-01-31",
+        "The last day on which the entry applies. After that, its findings count again. Default: it never expires.",
+    ),
+}
 CauseOf = Callable[[Result], str]
 """A failure → the key of its cause."""
 
@@ -65,9 +101,8 @@ def parse_acceptances(text: str, file: str) -> list[Acceptance]:
 
 
 def _entry(entry: Field, file: str) -> Acceptance:
-    keys = ("rule", "cause", "subject", "aspect", "reason")
-    entry.mapping((*keys, "until"))
-    texts = {key: (entry.child(key).text() or "").strip() for key in keys}
+    entry.mapping(ENTRY_KEYS)
+    texts = {key: (entry.child(key).text() or "").strip() for key in ENTRY_KEYS if key != "until"}
     if isinstance(entry.data, dict):
         if bool(texts["rule"]) == bool(texts["cause"]):
             entry.child("rule").refuse("name a rule or a cause, not both" if texts["rule"] else "required, or a cause")
@@ -87,7 +122,7 @@ def _entry(entry: Field, file: str) -> Acceptance:
 
 def _date_fault(text: str) -> str | None:
     try:
-        date.fromisoformat(text if re.fullmatch(r"\d{4}-\d\d-\d\d", text) else "")
+        date.fromisoformat(text if re.fullmatch(_DATE, text) else "")
     except ValueError:
         return "expected a date such as 2030-01-31"
     return None

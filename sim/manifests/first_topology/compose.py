@@ -96,10 +96,10 @@ def _included(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> 
         given = mapping(entry).get("path", entry)
         files = [file.parent / str(each) for each in entries(given) or [given]]
         if any(each.resolve() in {file.resolve(), *above} for each in files):
-            raise BadInput(f"{file}: it includes itself.", next_step="remove the circle from 'include'")
+            raise BadInput(f"{file}: it includes itself.", next_step="remove the cycle from 'include'")
         if missing := next((each for each in files if not each.is_file()), None):
             raise BadInput(
-                f"{file}: it includes {missing}, which is no file here.", next_step="name each file as a PATH"
+                f"{file}: it includes {missing}, which does not exist.", next_step="name each file as a PATH"
             )
         yield from read_compose(files, (*above, file.resolve()))
 
@@ -172,7 +172,7 @@ class _Reader:
                 *(str(one).split(":")[0] for one in entries(service.get("links"))),
             ),
             readiness=({"tcpPort": ports[0]} if ports else {}) if mounted else readiness,
-            guesses=(f"its health check was left out, because it needs {mounted} from a volume",) * bool(mounted),
+            guesses=(f"its health check was skipped, because it needs {mounted} from a volume",) * bool(mounted),
             profiles=() if self._is_active(service) else tuple(map(str, entries(service["profiles"]))),
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
             not_taken=tuple(key for key in _NOT_TAKEN if service.get(key)),

@@ -101,7 +101,7 @@ class _Drafter:
             if stand_in := self._stand_in(server):
                 entries[server.name] = stand_in
             else:
-                left_out[server.name] = "no program was found that uses this database"
+                left_out[server.name] = "no application was found that uses this database"
         notes = tuple(f"{name}: {why}" for name, why in left_out.items())
         sections = (
             *gateway,
@@ -110,7 +110,7 @@ class _Drafter:
             *(self._server(kind) for kind in Section),
         )
         lines = comment_lines(f"Written by sim init from {origin}. Check each guess: see sim docs own-services.")
-        lines += [line for note in notes for line in comment_lines(f"Left out: {note}")]
+        lines += [line for note in notes for line in comment_lines(f"Skipped: {note}")]
         lines += ["schema: 1", "extends: ecommerce-servers  # the documented servers and monitoring, without services"]
         for section in filter(None, (list(yaml_lines([section])) for section in sections)):
             lines += ["", *section]
@@ -185,7 +185,7 @@ class _Drafter:
             self._databases.append(self._database(key, server, owns=first == key))
             yield Entry("database", key, comments=shared)
         if Section.CACHE in program.uses:
-            prefix = f"{GUESS}it signs in with REDIS_USERNAME, and its keys begin with REDIS_PREFIX; others are refused"
+            prefix = f"{GUESS}it logs in with REDIS_USERNAME, and its keys begin with REDIS_PREFIX; others are denied"
             yield Entry("cacheUse", "cache", comments=[] if _is_laravel(part) else [prefix])
         if Section.OBJECT_STORE in program.uses:
             named = (value.text or "" for name, value in part.variables.items() if name.upper().endswith("BUCKET"))
@@ -224,7 +224,9 @@ class _Drafter:
         hosts = [host for server in servers for host in (server.name, *server.hosts) if kind is not Section.DATABASE]
         below = [Entry("image", known[0] if known else None), Entry("hostNames", self._names.free(hosts))]
         if kind is Section.OBJECT_STORE and self._buckets:
-            below.append(Entry("buckets", below=self._buckets, comments=[f"{GUESS}all are private, without versions"]))
+            below.append(
+                Entry("buckets", below=self._buckets, comments=[f"{GUESS}all are private, without versioning"])
+            )
         below = [entry for entry in below if entry.value or entry.below]
         return Entry(kind.value, None if below or not comments else {}, below, comments)
 
@@ -266,7 +268,7 @@ def _has_secret(words: object) -> bool:
 
 
 def _queues() -> Iterator[Entry]:
-    yield Entry("queues", ["*"], comments=[f"{GUESS}it declares what it uses; name them, or it may use everybody's"])
+    yield Entry("queues", ["*"], comments=[f"{GUESS}it declares what it uses; list them, or it may use all of them"])
     yield Entry("exchanges", ["*"])
     yield Entry("declaresQueues", value=True)
 

@@ -29,7 +29,7 @@ from sim.topology.programs import programs
 HEADER = """\
 # Rendered from the topology by `sim render compose`; edit the topology, not this file.
 # Secrets come from .env beside it (generated, never committed). Needs Compose 2.23.1 or later.
-# Network policies are not enforced here: every container reaches every other. `sim up` enforces them.
+# NetworkPolicies are not enforced here: every container reaches every other. `sim up` enforces them.
 """
 # Compose prints this after "required variable NAME is missing a value:". Without it, Compose would use an empty
 # password.

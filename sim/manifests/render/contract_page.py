@@ -35,7 +35,7 @@ _HEAD = """\
 
 Rendered by `sim render contract compose`; edit the topology or `sim/services/contract`, not this page. An image that
 replaces a service (`services.<name>.image` in the topology, or `sim up --image orders-service=…`) must fulfil it;
-`sim run 'contract/*'` checks that. The number in brackets is the section of the document.
+`sim run 'contract/*'` checks that. A number in brackets is a section of the platform's document.
 """
 
 
@@ -86,16 +86,16 @@ def _counted(key: str) -> str:
 
 def _environment(topology: Topology) -> str:
     tables = (
-        ("Every image, the gateway's too", EVERY_SERVICE),
+        ("Every image, including the gateway's", EVERY_SERVICE),
         ("Every service", NEIGHBOURS),
         ("With a database of its own", WITH_DATABASE),
         ("With the cache", WITH_CACHE),
         ("With a bucket", {**WITH_BUCKET, **BUCKET_URLS}),
         (f"{_called(topology, AUTH)} and the gateway", WITH_TOKENS),
-        (f"{_called(topology, AUTH)} alone", AUTH_ONLY),
-        (f"{_called(topology, COORDINATOR)} alone", BROKER_SERVICE_ONLY),
-        ("The gateway alone", GATEWAY_ONLY),
-        ("Where traces are collected; optional, and every image's", WITH_TRACES),
+        (f"{_called(topology, AUTH)} only", AUTH_ONLY),
+        (f"{_called(topology, COORDINATOR)} only", BROKER_SERVICE_ONLY),
+        ("The gateway only", GATEWAY_ONLY),
+        ("Every image, if traces are collected", WITH_TRACES),
     )
     parts = [
         f"### {title}\n\n" + _table(("variable", "what it is"), [_row(f"`{n}`", text) for n, text in table.items()])

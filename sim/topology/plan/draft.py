@@ -59,7 +59,7 @@ class Draft:
         host = next(self._hosts, None)
         if host is None:
             raise BadInput(
-                f"The document has more servers than {self.subnet} has pod addresses"
+                f"The topology has more servers than {self.subnet} has pod addresses"
                 f" ({LAST_POD_HOST - FIRST_POD_HOST + 1}).",
                 next_step="fewer replicas in the topology",
             )

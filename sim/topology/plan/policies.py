@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.topology import programs
-from sim.topology.cluster import FluentBit, Jaeger, NetworkRule
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import cache_names, main_namespace
+from sim.topology.observability import FluentBit, Jaeger
 from sim.topology.plan.model import ServerKind
 from sim.topology.plan.pod_labels import APP, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, NAME
 from sim.topology.policy.objects import (
@@ -30,6 +30,7 @@ from sim.topology.policy.objects import (
     Requirement,
     Rule,
 )
+from sim.topology.security import NetworkRule
 
 DNS_NAMESPACE = "kube-system"
 DNS_LABELS = {"k8s-app": "kube-dns"}
@@ -83,7 +84,7 @@ def documented_policies(
         for flow in _flows(topology, main, rule, groups, store_metrics_port):
             found += _policies(flow, confined, _reason(topology, rule))
     for flow in _flows_of_programs(topology, main, groups):
-        found += _policies(flow, confined, "it follows from the topology's description of a program")
+        found += _policies(flow, confined, "it follows from the topology's description of an application")
     return tuple(found)
 
 

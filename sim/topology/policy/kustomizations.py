@@ -136,7 +136,7 @@ def _unlisted(governed: Sequence[Path], reader: _Reader, errors: ManifestErrors)
     names = [errors.shown(file) for file in rest if holds_deciding_kind(file)]
     if names:
         more = f" and {len(names) - _LISTED_FILES} more" if len(names) > _LISTED_FILES else ""
-        yield f"left out, for no kustomization lists them: {', '.join(names[:_LISTED_FILES])}{more}"
+        yield f"skipped, because no kustomization lists them: {', '.join(names[:_LISTED_FILES])}{more}"
 
 
 class _Reader:
@@ -245,7 +245,7 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
         kustomization.files.add(path)
         if resource and _is_wide(path):
             entry.refuse(
-                f"{shown(text)} is in UTF-16, and kubectl would read its first document alone: save it as UTF-8"
+                f"{shown(text)} is in UTF-16, and kubectl would read its first document only: save it as UTF-8"
             )
     elif path is not None:
         kustomization.folders.append(path)

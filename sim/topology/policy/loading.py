@@ -44,9 +44,9 @@ class Manifests:
 
     @property
     def passed_over(self) -> str:
-        """``passed over: 2 Service``; empty when every object was read."""
+        """``skipped: 2 Service``; empty when every object was read."""
         kinds = ", ".join(f"{count} {kind}" for kind, count in self.ignored.items())
-        return f"passed over: {kinds}" if kinds else ""
+        return f"skipped: {kinds}" if kinds else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +114,7 @@ class _Reader:
     def _ignore(self, item: Field, kind: str, version: str) -> None:
         group = version.rpartition("/")[0]
         if known := meant(kind, group):
-            item.child("kind").refuse(f"{shown(kind)} is no kind that Kubernetes has; did you mean '{known}'?")
+            item.child("kind").refuse(f"{shown(kind)} is not a Kubernetes kind; did you mean '{known}'?")
         if decides_elsewhere(kind, group):
             self.elsewhere[f"{kind} ({version})"] += 1
         self.ignored[kind if "." not in version or "k8s.io" in version else f"{kind} ({version})"] += 1
@@ -144,7 +144,7 @@ class _Reader:
     def not_judged(self) -> Iterable[str]:
         if self.elsewhere:
             kinds = ", ".join(f"{count} {kind}" for kind, count in sorted(self.elsewhere.items()))
-            yield f"not judged here, though they too decide who reaches whom: {kinds}"
+            yield f"not evaluated, although they also control traffic: {kinds}"
 
     def result(self, left_out: Sequence[str]) -> Manifests:
         told = list(left_out)

@@ -177,13 +177,13 @@ def _block(field: Field) -> IPBlock:
     field.mapping(("cidr", "except"))
     cidr = field.child("cidr")
     if not cidr.data:
-        cidr.refuse("required: an address and a mask's length, such as 10.9.8.0/24")
+        cidr.refuse("required: a CIDR, such as 10.9.8.0/24")
     outer = cidr.text(cidr_fault) if cidr.data else None
     excluded = []
     for entry in field.child("except").items():
         inner = entry.text(cidr_fault) if entry.given else None
         if not entry.given:
-            entry.refuse("nothing: expected an address and a mask's length")
+            entry.refuse("nothing: expected a CIDR")
         fault = exception_fault(inner, outer) if inner is not None and outer is not None else None
         if fault is not None:
             entry.refuse(f"'{inner}': {fault}")

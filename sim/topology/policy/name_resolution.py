@@ -31,9 +31,9 @@ def notes_on_names(cluster: Cluster) -> Iterator[str]:
             continue
         (by_tcp if _may_ask(resolved, side.rules, Protocol.TCP) else silent).append(pod.full_name)
     if silent:
-        yield f"{_shown(silent)} may ask no DNS server (port {PORT}): names do not resolve there"
+        yield f"{_shown(silent)} cannot reach a DNS server (port {PORT}): names do not resolve there"
     if by_tcp:
-        yield f"{_shown(by_tcp)} may ask a DNS server over TCP alone, and names are asked for over UDP {PORT}"
+        yield f"{_shown(by_tcp)} can reach a DNS server only over TCP, but lookups use UDP {PORT}"
 
 
 def dns_protocol(cluster: Cluster) -> Protocol | None:

@@ -18,7 +18,7 @@ def subdomain_fault(name: str) -> str | None:
     if len(name) > 253:
         return "longer than 253 characters"
     if not _SUBDOMAIN.fullmatch(name):
-        return "expected small letters, digits, '-' and '.', with a letter or digit at the ends of each part"
+        return "expected lower-case letters, digits, '-' and '.', with a letter or digit at the ends of each part"
     return None
 
 
@@ -26,7 +26,7 @@ def dns_label_fault(name: str) -> str | None:
     """Check a namespace's name: a DNS label (RFC 1123)."""
     if len(name) > 63:
         return "longer than 63 characters"
-    return None if _DNS_LABEL.fullmatch(name) else "expected small letters, digits and '-', not '-' at an end"
+    return None if _DNS_LABEL.fullmatch(name) else "expected lower-case letters, digits and '-', not '-' at an end"
 
 
 def label_key_fault(key: str) -> str | None:
@@ -50,7 +50,7 @@ def port_name_fault(name: str) -> str | None:
     if not 1 <= len(name) <= 15:
         return "a port's name has 1 to 15 characters"
     if not re.fullmatch(r"[-a-z0-9]+", name) or name.startswith("-") or name.endswith("-") or "--" in name:
-        return "expected small letters, digits and single '-' between them"
+        return "expected lower-case letters, digits and single '-' between them"
     return None if re.search(r"[a-z]", name) else "expected at least one letter; write a number without quotes"
 
 
@@ -65,7 +65,7 @@ def cidr_fault(cidr: str) -> str | None:
             return None
     except ValueError:
         pass
-    return "must be an address and a mask's length, such as 10.9.8.0/24 or 2001:db8::/64"
+    return "must be a CIDR, such as 10.9.8.0/24 or 2001:db8::/64"
 
 
 def exception_fault(excepted: str, cidr: str) -> str | None:

@@ -97,7 +97,7 @@ def _controller_labels(document: Field, kind: str, name: str, number: int) -> di
 def _refuse_mismatch(document: Field, template: Field, labels: Mapping[str, str]) -> None:
     selector = document.child("spec").child("selector")
     if not selector.given:
-        selector.refuse("required: the labels by which the workload knows its pods")
+        selector.refuse("required: the labels by which the workload selects its pods")
     elif not read_selector(selector).matches(labels):
         labels_field = template.child("metadata").child("labels")
         labels_field.refuse("spec.selector does not match the pod's labels")

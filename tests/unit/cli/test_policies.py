@@ -108,6 +108,6 @@ def test_ignored_or_ineffective_policies_are_reported_and_the_run_continues(
     Path("a.yaml").write_text(yaml.safe_dump_all([shut, idle, other]))
     assert sim("run", "--runtime", "fake", "--policies", "a.yaml", _SCENARIO) != 2
     message = capsys.readouterr().err
-    assert "a.yaml: not judged here, though they too decide who reaches whom: 1 CiliumNetworkPolicy" in message
+    assert "a.yaml: not evaluated, although they also control traffic: 1 CiliumNetworkPolicy" in message
     assert "these select no pod of this platform: elsewhere/idle" in message
-    assert "may ask no DNS server (port 53)" in message
+    assert "cannot reach a DNS server (port 53)" in message

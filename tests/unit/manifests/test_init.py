@@ -103,7 +103,7 @@ def test_a_compose_file_gives_its_services_and_servers(sim: Program) -> None:  #
     assert (topology.databases["shop"].schema_name, topology.databases["shop"].host_names) == ("shop", ("shop_db",))
     assert (topology.database_server.image, topology.broker.host_names) == ("mysql:8.4", ("mq",))
     assert planned(topology).server("shop-service").environment["MINIO_ENDPOINT"].endswith(".cluster.local:9000")
-    for said in ("Left out: proxy", "Guess: it starts without STRIPE", "will do for bitnami/minio", "compose.yaml:8"):
+    for said in ("Skipped: proxy", "Guess: it starts without STRIPE", "will do for bitnami/minio", "compose.yaml:8"):
         assert said in text
     assert "hunter2" not in text + done.stdout
 

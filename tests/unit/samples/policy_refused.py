@@ -85,9 +85,9 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
     "null pod selector": (policy("x", "p", podSelector=None), "spec.podSelector", "required"),
     "no spec": (_changed(_POLICY, "spec", None), "spec.podSelector", "required"),
     "no name": (_changed(_POLICY, "metadata.name", None), "metadata.name", "required"),
-    "name in capitals": (policy("x", "Deny"), "metadata.name", "'Deny': expected small letters"),
+    "name in capitals": (policy("x", "Deny"), "metadata.name", "'Deny': expected lower-case letters"),
     "name too long": (policy("x", "a" * 254), "metadata.name", "longer than 253"),
-    "namespace that is no DNS label": (policy("x.y", "p"), "metadata.namespace", "'x.y': expected small letters"),
+    "namespace that is no DNS label": (policy("x.y", "p"), "metadata.namespace", "'x.y': expected lower-case letters"),
     "namespace too long": (policy("x" * 64, "p"), "metadata.namespace", "longer than 63"),
     "spec as a list": (_changed(_POLICY, "spec", []), "spec", "expected a mapping"),
     "ingress as a mapping": (policy("x", "p", ingress={}), "spec.ingress", "expected a list"),
@@ -212,7 +212,7 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
     "cidr without a prefix length": (
         with_peer(ipBlock={"cidr": "10.0.0.1"}),
         f"{_BLOCK}.cidr",
-        "'10.0.0.1': must be an address and a mask's length",
+        "'10.0.0.1': must be a CIDR",
     ),
     "prefix length above 32": (with_peer(ipBlock={"cidr": "10.0.0.0/33"}), f"{_BLOCK}.cidr", "'10.0.0.0/33'"),
     "cidr with a netmask": (with_peer(ipBlock={"cidr": "10.0.0.0/255.0.0.0"}), f"{_BLOCK}.cidr", "mask's length"),
@@ -222,7 +222,7 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
     "except without a prefix length": (
         with_peer(ipBlock={"cidr": "10.0.0.0/8", "except": ["10.1.0.0"]}),
         f"{_BLOCK}.except[0]",
-        "'10.1.0.0': must be an address and a mask's length",
+        "'10.1.0.0': must be a CIDR",
     ),
     "except outside of the cidr": (
         with_peer(ipBlock={"cidr": "10.0.0.0/8", "except": ["10.1.0.0/16", "11.0.0.0/16"]}),
@@ -262,7 +262,7 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
     "port number in quotes": (with_port(port="80"), f"{_EGRESS_PORT}.port", "'80': expected at least one letter"),
     "port name too long": (with_port(port="a-port-too-long1"), f"{_EGRESS_PORT}.port", "1 to 15 characters"),
     "empty port name": (with_port(port=""), f"{_EGRESS_PORT}.port", "1 to 15 characters"),
-    "port name in capitals": (with_port(port="HTTP"), f"{_EGRESS_PORT}.port", "'HTTP': expected small letters"),
+    "port name in capitals": (with_port(port="HTTP"), f"{_EGRESS_PORT}.port", "'HTTP': expected lower-case letters"),
     "port name that ends in a dash": (with_port(port="web-"), f"{_EGRESS_PORT}.port", "'web-'"),
     "port name with two dashes in a row": (with_port(port="a--b"), f"{_EGRESS_PORT}.port", "'a--b'"),
     "endPort below port": (

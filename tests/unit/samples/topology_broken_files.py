@@ -119,7 +119,7 @@ EDITS = (
         "broker.replicas",
         ("at most 99",),
     ),
-    Broken("quoted port", "port: 3306", 'port: «"3306"', "databaseServer.port", ("take the quotes away",)),
+    Broken("quoted port", "port: 3306", 'port: «"3306"', "databaseServer.port", ("remove the quotes",)),
     Broken("port out of range", "port: 3306", "port: «70000", "databaseServer.port", ("at most 65535", "found 70000")),
     Broken(
         "number in place of text",
@@ -323,7 +323,7 @@ EDITS = (
         "      - {severity: info, receiver: web.hook, channels: [webhook]}\n",
         "",
         "monitoring.prometheus.rules[0].severity",
-        ("a severity that a route takes, found 'info'",),
+        ("a severity that has a route, found 'info'",),
         at="severity: «info ",
     ),
     Broken(

@@ -47,9 +47,9 @@ def _scraped(*jobs: str) -> dict[str, Any]:
     [
         ("mysql_up == 0", Status.PASS, "the rules are loaded"),
         ("mysql_up == 0 or nothing_gives_it > 1", Status.PASS, "the rules are loaded"),
-        ("redis_up == 0", Status.FAIL, "Mine can never fire: no target gives redis_up (redis_exporter would"),
-        ("rabbitmq_queue_message_ready > 1", Status.FAIL, "no target gives rabbitmq_queue_message_ready"),
-        ("orders_paid_total < 1", Status.UNKNOWN, "no target gives orders_paid_total (the real target may"),
+        ("redis_up == 0", Status.FAIL, "Mine can never fire: no target exports redis_up (redis_exporter exports it"),
+        ("rabbitmq_queue_message_ready > 1", Status.FAIL, "no target exports rabbitmq_queue_message_ready"),
+        ("orders_paid_total < 1", Status.UNKNOWN, "no target exports orders_paid_total (the real target may"),
         ('up{job="mysqld"} == 0', Status.FAIL, "no scrape job is called mysqld"),
     ],
 )

@@ -59,7 +59,7 @@ def test_misspelt_quantity_is_refused_with_the_right_spelling(
 @pytest.mark.parametrize(
     ("old", "new", "place", "meant"),
     [
-        ("schema: 1\n", 'schema: "1"\n', "7:9: schema", "take the quotes away"),
+        ("schema: 1\n", 'schema: "1"\n', "8:9: schema", "remove the quotes"),
         ("httpPort: 8100", "httpPort: 8_100", "gateway.httpPort", "write 8100 for 8_100"),
         ("httpPort: 8100", "httpPort: 08100", "gateway.httpPort", "write 8100 for 08100"),
         ("cpuPercent: 70", "cpuPercent: 70%", "autoscaling[0].cpuPercent", "write 70 for 70%"),

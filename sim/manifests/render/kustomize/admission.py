@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object
-from sim.topology.cluster import PodSecurity
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.policy.objects import NAMESPACE_NAME_LABEL
+from sim.topology.security import PodSecurity
 
 GROUP = "admissionregistration.k8s.io"
 _CONTAINERS = (

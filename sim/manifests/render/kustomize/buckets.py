@@ -125,7 +125,7 @@ def _setup_policies(plan: Plan, store: ServerSpec) -> list[Object]:
         return []
     name, ports = setup_name(store), tcp(store.ports[0].number)
     job, target = {APP: name}, {APP: store.app}
-    reason = "the rig creates the buckets from outside; here a job does"
+    reason = "a Job creates the buckets, and the document has no rule for its traffic"
     return [
         allow(name, target, {"from": [peer(job)], "ports": ports}, reason=reason, namespace=store.namespace),
         allow(name, job, {"to": [peer(target)], "ports": ports}, dns_rule(), reason=reason, namespace=store.namespace),

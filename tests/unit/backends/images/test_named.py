@@ -77,7 +77,9 @@ def test_builds_for_an_image_of_unknown_software_are_all_stand_ins() -> None:
     ],
 )
 def test_image_of_other_software_is_refused_when_the_topology_is_loaded(part: str, image: str) -> None:
-    with pytest.raises(BadInput, match=f"{part}.image: expected an image of .*, found '{image}', which is none"):
+    with pytest.raises(
+        BadInput, match=f"{part}.image: expected an image of .*, found '{image}', which is other software"
+    ):
         variant(lambda data: data[part].update(image=image))
 
 

@@ -241,7 +241,7 @@ def test_gateway_trusts_proxies_in_the_projects_subnet() -> None:
 
 
 def test_project_says_that_network_policies_are_not_enforced() -> None:
-    assert "Network policies are not enforced" in render_compose(plan(), packaged(), initialised=True)
+    assert "NetworkPolicies are not enforced" in render_compose(plan(), packaged(), initialised=True)
 
 
 def test_documented_images_are_those_that_the_topology_names() -> None:

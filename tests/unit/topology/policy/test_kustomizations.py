@@ -103,7 +103,7 @@ def test_folder_with_a_kustomization_has_only_the_resources_that_it_lists(tmp_pa
     }
     manifests = load_manifests(folder(tmp_path, files))
     assert (len(manifests.cluster.pods), manifests.cluster.policies) == (1, ())
-    assert manifests.notes == ("left out, for no kustomization lists them: forgotten.yaml",)
+    assert manifests.notes == ("skipped, because no kustomization lists them: forgotten.yaml",)
     assert "a Component is never deployed by itself" in _refusal(tmp_path / "part")
 
 
@@ -120,7 +120,7 @@ def test_folder_without_a_kustomization_has_its_manifests_and_all_overlays(tmp_p
     manifests = load_manifests(folder(tmp_path, _BASE | files))
     assert list(_pods(manifests)) == ["default/plain-0", "dev/till-0", "prod/till-0"]
     assert [policy.full_name for policy in manifests.cluster.policies] == ["dev/shut", "prod/shut"]
-    assert manifests.notes == ("left out, for no kustomization lists them: base/deep/forgotten.yaml",)
+    assert manifests.notes == ("skipped, because no kustomization lists them: base/deep/forgotten.yaml",)
 
 
 @pytest.mark.parametrize(("components", "policies"), [("[../part]", ["prod/shut"]), ("[]", [])])

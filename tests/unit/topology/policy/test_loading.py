@@ -81,8 +81,8 @@ def test_yaml_and_json_files_in_folders_are_loaded_and_other_kinds_counted(tmp_p
         "Service": 1,
     }
     assert manifests.notes == (
-        "left out, for they are no Kubernetes objects: documents of values.yaml",
-        "not judged here, though they too decide who reaches whom: 1 NetworkPolicy (projectcalico.org/v3)",
+        "skipped, because they are not Kubernetes objects: documents of values.yaml",
+        "not evaluated, although they also control traffic: 1 NetworkPolicy (projectcalico.org/v3)",
         "Deployment default/web: 2 of 5 replicas",
     )
 
@@ -223,9 +223,9 @@ def _alias_bomb() -> str:
         ("a.yaml", b"kind: Secret\n", "apiVersion: required"),
         ("a.yaml", b"spec: {}\napiVersion: v1\n", "kind: required"),
         ("a.yaml", b"kind: List\nitems: [{kind: Pod, apiVersion: v1}]", "items[0].metadata.name: required"),
-        ("a.yaml", b"- a\n- b\n", "no pods, workloads or network policies"),
-        ("a.yaml", b"", "no pods, workloads or network policies"),
-        ("a.txt", b"kind: Pod", "no pods, workloads or network policies"),
+        ("a.yaml", b"- a\n- b\n", "no pods, workloads or NetworkPolicies"),
+        ("a.yaml", b"", "no pods, workloads or NetworkPolicies"),
+        ("a.txt", b"kind: Pod", "no pods, workloads or NetworkPolicies"),
     ],
 )  # fmt: skip
 def test_invalid_or_empty_manifests_are_refused_with_the_reason(
@@ -238,7 +238,7 @@ def test_invalid_or_empty_manifests_are_refused_with_the_reason(
 def test_unreadable_files_without_relevant_objects_are_skipped_and_named(tmp_path: Path) -> None:
     folder(tmp_path, {"a.yaml": _POD, "mkdocs.yml": "a: !!python/name:x.y\n", "t.yaml": "{{ x }}: {{ y }}\n"})
     assert load_manifests(tmp_path).notes == (
-        "left out, for they are no Kubernetes objects: documents of mkdocs.yml, t.yaml",
+        "skipped, because they are not Kubernetes objects: documents of mkdocs.yml, t.yaml",
     )
 
 

@@ -58,7 +58,7 @@ def test_problems_of_all_files_are_reported_together_in_order(tmp_path: Path) ->
     first, *rest = str(refusal.value).splitlines()
     assert first == f"{tmp_path.resolve()}: 4 problems in its manifests:"
     peers = "podSelector, namespaceSelector or ipBlock"
-    spelling = "expected small letters, digits and single '-' between them"
+    spelling = "expected lower-case letters, digits and single '-' between them"
     block = "spec.ingress[0].from[0].ipBlock"
     excepted = f"{block}.except[0]: '11.0.0.0/16': must be a strict subset of cidr (10.0.0.0/8)"
     assert [re.sub(r"(?<=json:1):\d+", "", line.strip()) for line in rest] == [

@@ -70,22 +70,25 @@ _DNS_PORT = [{"port": 53, "protocol": "UDP"}]
 @pytest.mark.parametrize(
     ("egress", "expected"),
     [
-        ([], "no DNS server"),
+        ([], "cannot reach a DNS server"),
         ([{}], ""),
-        ([{"ports": [{"port": 443}]}], "no DNS server"),
+        ([{"ports": [{"port": 443}]}], "cannot reach a DNS server"),
         ([{"ports": _DNS_PORT}], ""),
         ([{"ports": [{"protocol": "UDP"}]}], ""),
         ([{"ports": [{"port": 53}]}], "TCP alone"),
         ([{"ports": [{"port": 1, "endPort": 99, "protocol": "UDP"}]}], ""),
         ([{"to": [_DNS]}], ""),
         ([{"to": [_DNS | {"podSelector": {"matchLabels": {"k8s-app": "kube-dns"}}}], "ports": _DNS_PORT}], ""),
-        ([{"to": [{"podSelector": {"matchLabels": {"k8s-app": "kube-dns"}}}], "ports": _DNS_PORT}], "no DNS server"),
-        ([{"to": [{"podSelector": {}}]}], "no DNS server"),
+        (
+            [{"to": [{"podSelector": {"matchLabels": {"k8s-app": "kube-dns"}}}], "ports": _DNS_PORT}],
+            "cannot reach a DNS server",
+        ),
+        ([{"to": [{"podSelector": {}}]}], "cannot reach a DNS server"),
         ([{"to": [{"namespaceSelector": {}}]}], ""),
         ([{"to": [{"namespaceSelector": {"matchLabels": {"name": "dns"}}}], "ports": _DNS_PORT}], ""),
-        ([{"to": [{"namespaceSelector": {"matchLabels": {"name": "dns"}}}]}], "no DNS server"),
+        ([{"to": [{"namespaceSelector": {"matchLabels": {"name": "dns"}}}]}], "cannot reach a DNS server"),
         ([{"to": [_block("10.96.0.10/32")], "ports": _DNS_PORT}], ""),
-        ([{"to": [_block("0.0.0.0/0", "10.0.0.0/8")]}], "no DNS server"),
+        ([{"to": [_block("0.0.0.0/0", "10.0.0.0/8")]}], "cannot reach a DNS server"),
     ],
 )
 def test_pods_whose_egress_policies_block_dns_are_named_in_a_note(
@@ -109,7 +112,7 @@ def test_policies_of_other_apis_are_named_as_not_judged(tmp_path: Path) -> None:
     manifests = loaded(tmp_path, [pod("x", "a"), *objects])
     assert manifests.notes == manifests.left_out
     (note,) = manifests.notes
-    kinds = note.removeprefix("not judged here, though they too decide who reaches whom: ").split(", ")
+    kinds = note.removeprefix("not evaluated, although they also control traffic: ").split(", ")
     assert kinds == [f"1 {kind} ({api})" for api, kind in sorted(others[:3], key=lambda each: each[1])]
 
 

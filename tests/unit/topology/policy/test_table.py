@@ -169,7 +169,7 @@ def test_command_prints_the_table_and_counts_ignored_objects(
 ) -> None:
     loaded(tmp_path, [*_MANIFESTS, {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s"}}])
     code, out, _ = policy_table(str(tmp_path))
-    assert (code, out) == (0, f"{_EXPECTED_TEXT}\nNotes\n  passed over: 1 Service\n")
+    assert (code, out) == (0, f"{_EXPECTED_TEXT}\nNotes\n  skipped: 1 Service\n")
     code, out, _ = policy_table(str(tmp_path), "--json")
     assert (code, json.loads(out)["ignored"], json.loads(out)["notes"]) == (0, {"Service": 1}, [])
 

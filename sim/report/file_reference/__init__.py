@@ -1,0 +1,1 @@
+"""The reference pages and JSON Schemas of the files that users write, generated from their models."""

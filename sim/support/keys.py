@@ -1,0 +1,32 @@
+"""Describes the keys of a settings file, for its error messages, its reference page and its JSON Schema."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+Schema = dict[str, Any]
+
+TEXT: Schema = {"type": "string", "pattern": r"\S"}
+TEXTS: Schema = {"type": "array", "items": TEXT}
+
+
+@dataclass(frozen=True, slots=True)
+class Key:
+    """``example`` is a value in the file's own notation. ``description`` is Markdown."""
+
+    schema: Schema
+    example: str
+    description: str
+
+
+def described(schema: Schema, description: str) -> Schema:
+    """The YAML language server shows ``markdownDescription``, and other editors ``description``."""
+    return {"description": description, "markdownDescription": description, **schema}
+
+
+def table_of(keys: Mapping[str, Key]) -> Schema:
+    """The schema of a mapping that has no other keys."""
+    properties = {name: described(key.schema, key.description) for name, key in keys.items()}
+    return {"type": "object", "properties": properties, "additionalProperties": False}
