@@ -1,6 +1,6 @@
 # Rendered from the topology by `sim render compose`; edit the topology, not this file.
 # Secrets come from .env beside it (generated, never committed). Needs Compose 2.23.1 or later.
-# Network policies are not enforced here: every container reaches every other. `sim up` enforces them.
+# NetworkPolicies are not enforced here: every container reaches every other. `sim up` enforces them.
 name: sim-ecommerce-development
 services:
   rabbitmq-cluster-server-0:
@@ -4042,7 +4042,7 @@ configs:
           labels:
             severity: critical
           annotations:
-            summary: A server started again more than twice in 15 minutes
+            summary: A server restarted more than twice in 15 minutes
             runbook_url: docs/runbooks/alerts.md#crashloop
         - alert: DatabaseConnectionFailure
           expr: mysql_up == 0 or up{job="mysql"} == 0
@@ -4074,7 +4074,7 @@ configs:
           labels:
             severity: critical
           annotations:
-            summary: A certificate has run out, and clients refuse it
+            summary: A certificate has expired, and clients reject it
             runbook_url: docs/runbooks/alerts.md#certificateexpired
         - alert: CertificateRevoked
           expr: certificate_renewal_window_end_timestamp_seconds < time()
@@ -4246,7 +4246,7 @@ configs:
           labels:
             severity: critical
           annotations:
-            summary: A server started again more than twice in 15 minutes
+            summary: A server restarted more than twice in 15 minutes
             runbook_url: docs/runbooks/alerts.md#crashloop
         - alert: DatabaseConnectionFailure
           expr: mysql_up == 0 or up{job="mysql"} == 0
@@ -4278,7 +4278,7 @@ configs:
           labels:
             severity: critical
           annotations:
-            summary: A certificate has run out, and clients refuse it
+            summary: A certificate has expired, and clients reject it
             runbook_url: docs/runbooks/alerts.md#certificateexpired
         - alert: CertificateRevoked
           expr: certificate_renewal_window_end_timestamp_seconds < time()

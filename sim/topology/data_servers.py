@@ -284,7 +284,7 @@ class Cache(Frozen):
     data_path: str = Field(alias="dataPath", description="Its data directory, where the volume is mounted.")
     args: tuple[Argument, ...] = Field(
         description="The command line of `redis-server`. sim moves its options into a configuration file, and always"
-        " sets a generated password."
+        " sets a generated password. Without a `--maxmemory`, the rendered Redis gets 60 % of its memory limit."
     )
     resources: Resources = Field(description="The requests and limits of the server, and of each node of its cluster.")
     probes: Probes = Field(description="The liveness and readiness probes of the Redis server.")

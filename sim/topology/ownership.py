@@ -16,7 +16,7 @@ def database_findings(topology: Topology) -> Iterator[Finding]:
             if service.database is not None and name not in topology.databases:
                 yield unknown(path, "database", name, topology.databases)
         elif service.database in topology.databases:
-            message = f"expected '{name}' or nothing, found '{service.database}': a database belongs to the service with the same key"
+            message = f"expected '{name}' or nothing, found '{service.database}': each database has its service's key"
             yield Finding(path, message)
         else:
             yield unknown(path, "database", service.database, topology.databases)

@@ -75,7 +75,7 @@ _DNS_PORT = [{"port": 53, "protocol": "UDP"}]
         ([{"ports": [{"port": 443}]}], "cannot reach a DNS server"),
         ([{"ports": _DNS_PORT}], ""),
         ([{"ports": [{"protocol": "UDP"}]}], ""),
-        ([{"ports": [{"port": 53}]}], "TCP alone"),
+        ([{"ports": [{"port": 53}]}], "only over TCP"),
         ([{"ports": [{"port": 1, "endPort": 99, "protocol": "UDP"}]}], ""),
         ([{"to": [_DNS]}], ""),
         ([{"to": [_DNS | {"podSelector": {"matchLabels": {"k8s-app": "kube-dns"}}}], "ports": _DNS_PORT}], ""),
