@@ -29,7 +29,7 @@ def _panels(rules: tuple[AlertRule, ...], targets: tuple[str, ...]) -> Iterator[
             since = f" for {format_duration(rule.for_s)}" if rule.for_s else ""
             yield Panel(
                 title=f"Alert {rule.name}",
-                description=f"{rule.summary}. Fires as {rule.severity} when the limit is passed{since}.",
+                description=f"{rule.summary}. Fires as {rule.severity} when the threshold is exceeded{since}.",
                 unit=next(iter(units_of(found[0].value)), "none"),
                 queries=tuple(_worst(condition, rule.name) for condition in found),
                 limit=_limit(found[0]),

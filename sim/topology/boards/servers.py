@@ -25,7 +25,7 @@ def broker(topology: Topology) -> Board:
             *alert_panels(topology, "broker"),
             Panel(
                 "Nodes",
-                "Nodes of the cluster that answer. Quorum queues need a majority.",
+                "Nodes of the cluster that are up. Quorum queues need a majority.",
                 "none",
                 (Query("count(rabbitmq_identity_info)", "nodes"),),
                 Limit(topology.broker.replicas, below=True),
@@ -51,7 +51,7 @@ def broker(topology: Topology) -> Board:
             ),
             Panel(
                 "Messages in trouble",
-                "Messages delivered again, without a queue to go to, or dead-lettered because a consumer refused them.",
+                "Messages that were redelivered, unroutable, or dead-lettered because a consumer rejected them.",
                 "ops",
                 (
                     flow("redelivered", "delivered again"),
@@ -113,7 +113,7 @@ def databases(topology: Topology) -> Board:
             Panel("Queries", "Statements that the server executed.", "ops", (rate("queries"),)),
             Panel(
                 "Connections in use",
-                "Open connections as a share of those allowed. At the limit clients are refused.",
+                "Open connections as a share of those allowed. At the limit, new ones are refused.",
                 "percentunit",
                 (
                     Query(
@@ -161,19 +161,19 @@ def infrastructure(topology: Topology) -> Board:
     return Board(
         key="infrastructure",
         title="Infrastructure",
-        description="Have the machines room left, do servers stay up, and does the monitoring itself work?",
+        description="Do the nodes have spare capacity, do servers stay up, and does the monitoring itself work?",
         panels=(
             *alert_panels(topology, "node", "kube-state-metrics"),
             Panel(
                 "Targets that answer",
-                "Share of each scrape job's targets that answer Prometheus. Of the others nothing is known.",
+                "Share of each scrape job's targets that are up. The others provide no metrics.",
                 "percentunit",
                 (Query("sum by (job) (up) / count by (job) (up)", "{{job}}"),),
                 Limit(1, below=True),
             ),
             Panel(
                 "Processor time",
-                "Share of each machine's processor time that is in use.",
+                "Share of each node's CPU time that is in use.",
                 "percentunit",
                 (
                     Query(

@@ -24,11 +24,11 @@ def overview(topology: Topology) -> Board:
     return Board(
         key="overview",
         title="E-commerce overview",
-        description="Do customers get answers, how fast, and which service is to blame if not?",
+        description="Do requests succeed, how fast, and which service is the cause if not?",
         panels=(
             Panel(
                 "Alerts firing",
-                "Alerts that are firing now; the boards below have a panel for each.",
+                "Alerts that are firing now; the dashboards below have a panel for each.",
                 "none",
                 (Query('count(ALERTS{alertstate="firing"}) or vector(0)', "alerts"),),
                 Limit(1),
@@ -51,7 +51,7 @@ def overview(topology: Topology) -> Board:
             ),
             Panel(
                 "Targets that answer",
-                "Share of all scraped servers and exporters that answer Prometheus.",
+                "Share of all scraped servers and exporters that are up.",
                 "percentunit",
                 (Query("sum(up) / count(up)", "up"),),
                 Limit(1, below=True),
@@ -78,7 +78,7 @@ def overview(topology: Topology) -> Board:
             ),
             Panel(
                 "Time to answer by service",
-                "99th percentile of the time from a request to its answer. The limit is the gateway's objective.",
+                "99th percentile of response times. The limit is the gateway's objective.",
                 "s",
                 (
                     Query(
@@ -133,7 +133,7 @@ def services(topology: Topology) -> Board:
             ),
             Panel(
                 "Time to answer",
-                "Median and 99th percentile from the delivery of a request to its answer.",
+                "Median and 99th percentile from the delivery of a request to its response.",
                 "s",
                 tuple(
                     Query(
@@ -152,7 +152,7 @@ def services(topology: Topology) -> Board:
             ),
             Panel(
                 "Pods that answer",
-                "Share of the service's pods that answer Prometheus.",
+                "Share of the service's pods that Prometheus can scrape.",
                 "percentunit",
                 (Query(f"sum by (service) (up{of_it}) / count by (service) (up{of_it})", "{{service}}"),),
                 Limit(1, below=True),

@@ -215,10 +215,10 @@ REFUSED: dict[str, tuple[Manifest, str, str]] = {
         "'10.0.0.1': must be a CIDR",
     ),
     "prefix length above 32": (with_peer(ipBlock={"cidr": "10.0.0.0/33"}), f"{_BLOCK}.cidr", "'10.0.0.0/33'"),
-    "cidr with a netmask": (with_peer(ipBlock={"cidr": "10.0.0.0/255.0.0.0"}), f"{_BLOCK}.cidr", "mask's length"),
+    "cidr with a netmask": (with_peer(ipBlock={"cidr": "10.0.0.0/255.0.0.0"}), f"{_BLOCK}.cidr", "must be a CIDR"),
     "cidr with an octet above 255": (with_peer(ipBlock={"cidr": "10.0.0.256/32"}), f"{_BLOCK}.cidr", "'10.0.0.256/32'"),
-    "cidr with an IPv6 zone": (with_peer(ipBlock={"cidr": "fe80::1%eth0/64"}), f"{_BLOCK}.cidr", "mask's length"),
-    "cidr with a host name": (with_peer(ipBlock={"cidr": "example.com/32"}), f"{_BLOCK}.cidr", "mask's length"),
+    "cidr with an IPv6 zone": (with_peer(ipBlock={"cidr": "fe80::1%eth0/64"}), f"{_BLOCK}.cidr", "must be a CIDR"),
+    "cidr with a host name": (with_peer(ipBlock={"cidr": "example.com/32"}), f"{_BLOCK}.cidr", "must be a CIDR"),
     "except without a prefix length": (
         with_peer(ipBlock={"cidr": "10.0.0.0/8", "except": ["10.1.0.0"]}),
         f"{_BLOCK}.except[0]",

@@ -79,7 +79,7 @@ def test_user_defined_alert_gets_a_panel_with_its_threshold() -> None:
     )
     (disk,) = alert_panels(topology, "node")
     assert (disk.title, disk.unit) == ("Alert DiskFull", "bytes")
-    assert disk.description == "It is so. Fires as warning when the limit is passed for 1m."
+    assert disk.description == "It is so. Fires as warning when the threshold is exceeded for 1m."
     assert disk.queries[0].expression == "bottomk(5, node_filesystem_avail_bytes)"
     (gone,) = alert_panels(topology, "microservices")
     documents = board_documents(topology)

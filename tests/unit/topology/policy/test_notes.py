@@ -98,7 +98,7 @@ def test_pods_whose_egress_policies_block_dns_are_named_in_a_note(
     manifests = [pod("x", "a") | {"spec": bare}, policy("x", "p", policyTypes=["Egress"], egress=egress)]
     notes = [note for note in loaded(tmp_path, manifests).notes if "DNS" in note]
     assert len(notes) == bool(expected)
-    assert all(expected in note and " may ask " in note for note in notes)
+    assert all(expected in note and " reach a DNS server " in note for note in notes)
 
 
 def test_policies_of_other_apis_are_named_as_not_judged(tmp_path: Path) -> None:
