@@ -8,7 +8,7 @@ _EARLIER_WORDING = {
     "is not a Kubernetes kind": "is no kind that Kubernetes has",
     "is not a file of this repository": "is no file of this repository",
     "is not a folder of this repository": "is no folder of this repository",
-    "is rendered by a plugin": "is rendered by a plugin",
+    "is rendered by a plugin": "is rendered by a plug-in",
     "is a plugin:": "is a plug-in:",
     "expected lower-case letters, digits": "expected small letters, digits",
     "a CIDR": "an address and a mask's length",
@@ -29,7 +29,7 @@ _EARLIER_WORDING = {
     ": rejects the pods of": ": refuses",
     " sets none": " states none",
     "survive the loss of the primary's pod": "outlast the primary's pod",
-    "OOMKilled once": "OOMKilled once",
+    "OOMKilled once": "OOM-killed once",
 }
 """Today's words → those in stored reports, and in the fingerprints that code hosts keep. Applied in this order."""
 

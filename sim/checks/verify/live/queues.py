@@ -20,7 +20,7 @@ FEW_MEMBERS = Rule(
     Step.SURVIVES,
     Severity.WARNING,
     "A replicated queue has too few members",
-    finds="A quorum queue of the running RabbitMQ cluster has fewer than three members.",
+    finds="A quorum queue has fewer than three members, although the running RabbitMQ cluster has three nodes or more.",
     reason="A quorum queue needs a majority of its members. With one or two, it is unavailable as soon as one of "
     "their pods restarts.",
     mend="Add members with `rabbitmq-queues grow`, and declare queues only after all nodes have joined.",

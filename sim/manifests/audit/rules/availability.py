@@ -183,7 +183,8 @@ RULES = (
         "autoscaler-without-target",
         Severity.ERROR,
         "An HPA's target does not exist",
-        finds="The `scaleTargetRef` of a HorizontalPodAutoscaler refers to a workload that is not in its namespace.",
+        finds="The `scaleTargetRef` of a HorizontalPodAutoscaler or a KEDA ScaledObject refers to a workload that is "
+        "not in its namespace.",
         reason="The HPA reports FailedGetScale, and the intended workload keeps its number of pods under any load.",
         mend="Set scaleTargetRef to the workload's kind and name, and put the HPA into the workload's namespace.",
         check=_scale_target,
@@ -192,7 +193,7 @@ RULES = (
         "autoscalers-overlap",
         Severity.ERROR,
         "Two HPAs have the same target",
-        finds="Two HorizontalPodAutoscalers have the same workload in `scaleTargetRef`.",
+        finds="Two HorizontalPodAutoscalers or KEDA ScaledObjects have the same workload in `scaleTargetRef`.",
         reason="Both stop scaling, with the reason AmbiguousSelector, so the workload does not grow under load.",
         mend="Keep one HPA, and list the metrics of both in its spec.metrics.",
         check=_scaled_twice,

@@ -191,7 +191,8 @@ RULES = (
         "secret-owned-twice",
         Severity.ERROR,
         "Two objects define the same Secret",
-        finds="An ExternalSecret creates a Secret that the manifests also contain, or that another object also "
+        finds="An ExternalSecret or a Certificate creates a Secret that the manifests also contain, or that another "
+        "object also "
         "creates.",
         reason="The ExternalSecret replaces the Secret's keys with its own, and each apply writes the others back. "
         "Pods get whichever came last, or miss a key.",

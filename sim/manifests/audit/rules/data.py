@@ -150,7 +150,8 @@ RULES = (
         "data-not-persistent",
         Severity.WARNING,
         "A server's data is lost with its pod",
-        finds="A server's data directory is not on a PVC, but on an emptyDir or the container's filesystem. A Redis "
+        finds="A server's data directory is not on a PVC, but on an emptyDir or the container's filesystem, as when "
+        "the PVC is mounted at another path. A Redis "
         "without a volume, or with saving turned off, counts as a cache. Checked: "
         + ", ".join(store.title for store in STORES.values())
         + ".",

@@ -175,7 +175,8 @@ RULES = (
         Severity.WARNING,
         "A Service or a probe uses a port that no container declares",
         finds="A `targetPort` or a probe has a port number that the containers do not declare, although they "
-        "declare others, and no command, variable or mounted file mentions it. A Service without `targetPort` uses "
+        "declare others, and no command, variable or mounted file mentions it. A port that is declared for another "
+        "protocol counts too. A Service without `targetPort` uses "
         "its own `port`.",
         reason="If nothing listens on that port, connections through the Service are refused, or the probe fails.",
         mend="Correct the number, or add it as a containerPort if the application listens there.",

@@ -34,7 +34,7 @@ clusters: [{name: production, cluster: {server: "https://127.0.0.1:9"}}]
         ((*_VERIFY, "--dry-run"), "requires --context"),
         ((*_VERIFY, "--context", "x", "--keep"), "--keep does not work with --context"),
         ((*_VERIFY, "--context", "x", "--image", "web=web:2"), "sim deploys nothing"),
-        ((*_VERIFY, "--context", "x", "--only", "1"), "use no cluster of yours"),
+        ((*_VERIFY, "--context", "x", "--only", "1"), "do not use your cluster"),
         ((*_VERIFY, "--workers", "2"), "needs a Service"),
         (("run", "--context", "x", "--reuse"), "--reuse does not work with --context"),
         (("run", "--disposable", "shop"), "requires --context"),
