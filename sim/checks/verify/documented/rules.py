@@ -83,7 +83,7 @@ STORAGE = _rule(
     "Storage is less durable or smaller than documented",
     promise="Data is kept as documented",
     finds="The topology gives a server a persistent volume in this environment, but its data directory is not on a "
-    "PVC. A PVC that is smaller than documented is a warning.",
+    "PVC. For the broker and the object store, a PVC that is smaller than documented is a warning.",
     reason="Without a PVC all data is lost when the pod is replaced. A smaller volume fills up sooner than planned.",
     mend="Mount a PersistentVolumeClaim of the documented size at the data directory.",
 )

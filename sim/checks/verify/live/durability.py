@@ -151,6 +151,6 @@ def _fix(server: Server, drill: Drill) -> tuple[str, FieldPath]:
     if settings.lost_with_pod:
         return settings.lost_with_pod.fix, server.workload.path
     if any(each.scenario == drill.name for each in only(drill.seen, ops.REJOINED)):  # recorded after a failover
-        return "Have the primary acknowledge a write only once a replica has it.", server.container.path
+        return "Make the primary acknowledge a write only once a replica has it.", server.container.path
     fix = "Have it sync each write to its volume before it acknowledges it, and never run two pods on that volume."
     return fix, server.container.path

@@ -24,7 +24,8 @@ SINGLE_POINT = Rule(
     Severity.WARNING,
     "Single points of failure",
     finds="A workload has only one pod. The finding gives the downtime that sim measured in each drill.",
-    reason="Every node drain, crash or node failure makes the workload unavailable until its replacement is Ready.",
+    reason="Every node drain, crash or node failure makes the workload unavailable until its replacement is Ready. A "
+    "database or broker needs replication too: more pods alone would each have their own data.",
     mend="Set replicas to 2 or more, and add a PodDisruptionBudget.",
 )
 INTERRUPTED = Rule(
@@ -45,8 +46,8 @@ NO_RETURN = Rule(
     Severity.ERROR,
     "A workload does not recover",
     promise="Workloads recover by themselves",
-    finds="After a drill, a workload does not get all of its pods back, is not Ready again although its server is, "
-    "or does not finish its rollout.",
+    finds="After a drill, a workload does not get all of its pods back, is not Ready again although its server is, or "
+    "does not finish its rollout. It is a warning if pod anti-affinity leaves no node for the new pod.",
     reason="A routine restart, drain or deployment becomes an outage that needs manual repair.",
     mend="It started once, so look in the quoted event or log for state from that run: a lock file, lost data, a "
     "held volume.",

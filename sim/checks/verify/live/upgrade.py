@@ -39,7 +39,8 @@ DOWNTIME = Rule(
     "A Service is down during the upgrade",
     promise="Services stay up during the upgrade",
     finds="With `--against`: while the new version is applied, a Service has no endpoints for 0.5 s, or fails every "
-    "request for 2 s. It is not checked where every rollout has that downtime.",
+    "request for 2 s. It is an error if the endpoints do not come back, and not checked where every rollout has that "
+    "downtime.",
     reason="A Service changes at once, but its pods are replaced gradually. Users see errors during this one release.",
     mend="Keep its selector and targetPort valid for both old and new pods, and roll out with maxUnavailable: 0.",
 )

@@ -14,11 +14,12 @@ NO_FAILOVER = Rule(
     Severity.WARNING,
     "No replica takes over from the primary",
     promise="A replica takes over from the primary",
-    finds="Step 1 warns if a Sentinel quorum or majority cannot be reached without the primary's pod. It is an "
-    "error if no replica takes over within 180 s in the `partition` drill.",
+    finds="Step 1 warns if a Sentinel quorum or majority cannot be reached without the primary's pod. It is an error "
+    "if no replica takes over in the `partition` drill, which waits as long as the Sentinels' settings allow, up to "
+    "180 s.",
     reason="The replicas are running, but all writes fail until the primary returns or somebody promotes a replica "
     "by hand.",
-    mend="Look in the Sentinels' logs for -failover-abort: it says whether the quorum or a usable replica was missing.",
+    mend="Run three Sentinels or more with a majority as their quorum, and a connected replica that they can promote.",
 )
 
 

@@ -14,8 +14,8 @@ SPLIT_BRAIN = Rule(
     Severity.WARNING,
     "A cluster stays split after a network partition",
     promise="Clusters rejoin after a partition",
-    finds="Step 1 warns if RabbitMQ's `cluster_partition_handling` is `ignore` or unset. It is an error if a "
-    "replicated server stays split after the `partition` drill or a failover.",
+    finds="Step 1 warns if the `cluster_partition_handling` of a RabbitMQ cluster before 4.2 is `ignore` or unset. It "
+    "is an error if a replicated server stays split after the `partition` drill or a failover.",
     reason="Both halves accept writes and look healthy. Clients see different data, and one half's writes are "
     "discarded when they are joined.",
     mend="For RabbitMQ, set cluster_partition_handling = pause_minority on three nodes. Have a former primary "

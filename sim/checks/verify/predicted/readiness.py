@@ -15,8 +15,8 @@ EARLY_TRAFFIC = Rule(
     Severity.WARNING,
     "A new pod gets requests before it can answer",
     promise="New pods get requests only once they can answer",
-    finds="Step 1 warns of a container that has no readiness probe, but a liveness probe that waits 10 s or more. "
-    "It is an error if requests to a new, Ready pod fail in a drill.",
+    finds="Step 1 warns of an application with several replicas that has no readiness probe, but a liveness probe that "
+    "waits 10 s or more. It is an error if requests to a new, Ready pod fail in a drill; with one replica, a warning.",
     reason="Each rollout sends requests to pods that are still starting, and stops the old pods meanwhile.",
     mend="Add a readinessProbe that passes only once the application can serve requests.",
 )

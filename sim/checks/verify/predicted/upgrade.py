@@ -35,8 +35,9 @@ BREAKS_LOGIN = Rule(
     Severity.WARNING,
     "A server rejects a login after the upgrade",
     promise="Accounts work after the upgrade",
-    finds="With `--against`: step 1 warns if the initial user, password or database of a server on a PVC changes. "
-    "The upgrade drill finds that an account is rejected which worked before, or works on an empty volume.",
+    finds="With `--against`: step 1 warns if the initial user, password or database of a server on a PVC changes. It "
+    "is an error if, in the upgrade drill, the server rejects an account that worked before or works on an empty "
+    "volume.",
     reason="Variables such as `MYSQL_PASSWORD` apply only to an empty data directory. Clients get the new password "
     "while the server keeps the old one.",
     mend="Change the account on the running server too (ALTER USER in a Job), and restart its clients.",
@@ -48,8 +49,8 @@ REJECTED = Rule(
     "The API server rejects the update of an object",
     promise="The API server accepts every update",
     finds="With `--against`: step 1 warns of a changed immutable field, such as `spec.selector` or "
-    "`volumeClaimTemplates`. In the upgrade drill the API server rejects the update; sim then recreates the object "
-    "and continues.",
+    "`volumeClaimTemplates`. It is an error if the API server rejects the update in the upgrade drill; sim then "
+    "recreates the object and continues.",
     reason="The manifests work on an empty cluster, but the deployment to an existing one fails halfway.",
     mend="Keep the immutable field as it is, or give the object a new name. Otherwise plan to delete and recreate it.",
 )
@@ -59,8 +60,8 @@ STALLS = Rule(
     Severity.WARNING,
     "A workload does not become Ready after the upgrade",
     promise="Workloads are Ready after the upgrade",
-    finds="With `--against`: step 1 warns of another major version of PostgreSQL on the same volume. The upgrade "
-    "drill finds a workload that starts on an empty cluster, but not over the old version.",
+    finds="With `--against`: step 1 warns of another major version of PostgreSQL on the same volume. It is an error "
+    "if, in the upgrade drill, a workload that starts on an empty cluster does not start over the old version.",
     reason="The rollout stalls in production. If the old pod has already stopped, the workload is down until you "
     "roll back.",
     mend="Migrate the data that the old version has left behind, or stop the old pod first with strategy Recreate.",

@@ -70,7 +70,8 @@ UNAVAILABLE = result.Rule(
     "source-unavailable",
     result.Step.ACCEPTED,
     Severity.WARNING,
-    "All sources of the deployment could be read",
+    "Part of the deployment could not be read",
+    promise="All sources of the deployment could be read",
     finds="Part of the deployment is not in the files: a remote Kustomize base, a chart from a chart repository, "
     "another Git repository, a plugin's output, or a value that is substituted later. This is reported as not "
     "checked, and never fails.",
