@@ -28,7 +28,8 @@ def actionlint(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 
 def _of_the_guide() -> str:
-    (workflow,) = re.findall(r"```yaml\n(.*?)```", (_DOCS / "guides" / "ci.md").read_text("utf-8"), re.DOTALL)
+    section = (_DOCS / "guides" / "ci.md").read_text("utf-8").partition("\n## Several machines\n")[2]
+    (workflow,) = re.findall(r"```yaml\n(.*?)```", section, re.DOTALL)
     return str(workflow)
 
 
