@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 
@@ -18,7 +18,7 @@ from sim.checks.verify.live.drill_facts import Reason
 from sim.checks.verify.live.subjects import counted, listed
 from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
-from sim.history import Outcome
+from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
 from sim.result import Step
 from sim.run.verify.context import Verification
@@ -62,13 +62,13 @@ def survives(context: Verification) -> None:
             recorder.leave_out(f"to {work}", why)
     if remit:
         caution.require_health(platform)
-    running, own_nodes = platform.running(), platform.cluster.own_nodes
+    running, own_nodes = still_running(platform), platform.cluster.own_nodes
     drills = allowed_drills(chosen_drills(context.options.drills), consent, own_nodes=own_nodes)
     survey = replace(
         _survey(platform, consent, running if drills else ()), needs=needs_of(platform), own_nodes=own_nodes
     )
     planned, alike = _plan(context, platform, survey, drills, running)
-    _record_plan(platform, planned, alike)
+    _record_plan(platform, planned, alike, {each.id for each in running})
     servers = [] if Activity.LEDGERS in platform.cluster.left_out else servers_hit(planned, survey)
     with keeping_ledgers(platform, consent, servers, reused=context.options.reuse) as ledgers:
         platform.say("testing write access")
@@ -79,6 +79,16 @@ def survives(context: Verification) -> None:
                 _Run(platform, survey, ledgers, clients, running, most_percent).follow(
                     planned, lambda: tell_so_far(Step.SURVIVES, context)
                 )
+
+
+def still_running(platform: Deployed) -> list[Workload]:
+    """One that has started is waited for: a probe that timed out a moment ago must not cost it all its drills."""
+    starts = only(platform.recorder.observations(ops.STARTS), ops.START)
+    ready = {each.target for each in starts if each.outcome is Outcome.OK}
+    started = [each for each in platform.workloads if str(each.id) in ready and not each.runs_to_completion]
+    lost = platform.wait_for(started, platform.view.is_complete, "settling")
+    running = {each.id for each in (*started, *platform.running())} - lost.keys()
+    return [each for each in platform.workloads if each.id in running]
 
 
 def _plan(
@@ -110,9 +120,11 @@ def _survey(platform: Deployed, consent: Consent | None, workloads: Sequence[Wor
     return poll(read, platform.recorder.clock, deadline_s=_PDB_FOLLOWS_S, satisfied=has_settled, poll_s=1.0)
 
 
-def _record_plan(platform: Deployed, planned: Sequence[Planned], alike: Mapping[ObjectId, ObjectId]) -> None:
+def _record_plan(
+    platform: Deployed, planned: Sequence[Planned], alike: Mapping[ObjectId, ObjectId], running: Collection[ObjectId]
+) -> None:
     """A workload that every drill spares is no subject."""
-    recorder, running = platform.recorder.of(ops.SURVIVES), {each.id for each in platform.running()}
+    recorder = platform.recorder.of(ops.SURVIVES)
     left_alone = set()
     for each in planned:
         for workload, reason in each.spared:
