@@ -80,7 +80,8 @@ def _durability(container: Container, pod: Pod) -> Durability:
         return Durability()
     why = "RabbitMQ keeps its data under the node's name, and a new pod has another"
     is_certain = not named and not container.is_bitnami
-    return Durability(lost_with_pod=Setting(why, "Make it a StatefulSet, or set its hostname.", is_certain))
+    fix = "Make it a StatefulSet, or set its hostname: RabbitMQ keeps its data under that name."
+    return Durability(lost_with_pod=Setting(why, fix, is_certain))
 
 
 def _arguments(_build: ResolvedImage, reference: str) -> Mapping[str, str]:
