@@ -132,3 +132,12 @@ def test_manual_and_contract_are_installed(from_wheel: Path, tmp_path: Path) -> 
     contract = _run(from_wheel, "sim", "docs", "contract", home=tmp_path)
     assert contract == (_REPOSITORY / PAGES["contract"]).read_text(encoding="utf-8")
     assert [path for path in PAGES.values() if not (from_wheel / "share/doc/sim" / path).is_file()] == []
+
+
+@pytest.mark.parametrize("origin", ["from_wheel", "from_git"])
+def test_the_example_is_installed(origin: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+    installed, shop = request.getfixturevalue(origin), tmp_path / "shop"
+    _run(installed, "sim", "init", "--example", "shop", home=tmp_path)
+    assert (shop / "app" / "Dockerfile").is_file()
+    report = json.loads(_run(installed, "sim", "verify", "--only", "1", "--no-server", "--json", home=shop))
+    assert {each["key"] for each in report["causes"]} == {"data-not-persistent/mysql", "cache-outgrows-limit"}

@@ -41,11 +41,12 @@ spec:
           startupProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 1
+            timeoutSeconds: 5
             failureThreshold: 120
           readinessProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 2
-            timeoutSeconds: 2
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 2

@@ -1,0 +1,118 @@
+"""The tutorial's own commands find the example's defects, prove their fixes, and end in a PASS."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sysconfig
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from sim.run.verify.sources import Sources
+from tests.docker.kept import SIM
+from tests.docker.shared_cluster import skip_without_cluster
+
+pytestmark = pytest.mark.alone  # on a busy machine sim leaves results unchecked
+
+_DOCS = Path(__file__).parents[2] / "docs"
+_SHOP = _DOCS / "examples" / "shop"
+_DEFECTS = {
+    ("writes-lost", "StatefulSet shop/mysql"),
+    ("writes-lost", "Deployment shop/rabbitmq"),
+    ("liveness-cascades", "Deployment shop/orders"),
+    ("cache-outgrows-limit", "Deployment shop/redis"),
+}
+_ORDER = """
+from urllib.request import urlopen
+urlopen("http://orders/orders", b"item=kettle")
+print(urlopen("http://orders/orders").read().decode())
+"""
+
+
+@pytest.fixture(autouse=True)
+def _needs_a_cluster() -> None:
+    skip_without_cluster()
+
+
+@dataclass
+class _Terminal:
+    """Keeps its folder between commands, and their output in ``home``."""
+
+    home: Path
+    folder: Path
+    typed: int = 0
+
+    def run(self, command: str, exit_code: int) -> None:
+        self.typed += 1
+        log, where = self.home / f"output-{self.typed}.txt", self.home / "folder.txt"
+        path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
+        with log.open("w") as output:
+            done = subprocess.run(
+                ["bash", "-c", f'{command}\ncode=$?; printf %s "$PWD" > "$0"; exit $code', where],
+                cwd=self.folder,
+                env=os.environ | {"PATH": path, "TMPDIR": str(self.home), "COLUMNS": "80"},
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                check=False,
+            )
+        assert done.returncode == exit_code, f"{command}\n{log.read_text()}"
+        self.folder = Path(where.read_text())
+
+    def report(self) -> Any:
+        return json.loads((self.folder / "reports/verify/latest/verify.json").read_text())
+
+
+def _commands() -> list[str]:
+    page = (_DOCS / "tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")[0]
+    return "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)).splitlines()
+
+
+def _objects(overlay: Path) -> Any:
+    (unit,) = Sources((overlay,)).read()
+    return {known: dict(data) for known, data in unit.inventory.objects.items()}
+
+
+def test_the_tutorial_ends_in_a_pass(tmp_path):
+    copy, verify, apply, verify_again = _commands()
+    terminal = _Terminal(tmp_path, tmp_path)
+    terminal.run(copy, 0)
+
+    terminal.run(verify, 1)
+    faulty = terminal.report()
+    failed = [each for each in faulty["results"] if each["cause"] and each["severity"] != "warning"]
+    assert {(each["rule"], each["subject"]) for each in failed} == _DEFECTS
+    assert [each["measured"] for each in faulty["causes"]] == [True] * len(_DEFECTS)
+    assert [each["state"] for each in faulty["fixes"]] == ["proved"] * len(_DEFECTS)
+
+    terminal.run(apply, 0)
+    assert _objects(terminal.folder / "overlays/faulty") == _objects(_SHOP / "overlays/corrected")
+
+    terminal.run(verify_again, 0)
+    fixed = terminal.report()
+    assert (fixed["verdict"], fixed["causes"]) == ("PASS", [])
+    assert {(each["rule"], each["subject"]) for each in fixed["results"] if each["status"] == "PASS"} >= _DEFECTS
+    assert [fixed["coverage"][key] for key in ("own_programs", "drilled_servers")] == [4, 3]
+
+
+def test_the_application_stores_and_announces_an_order(tmp_path):
+    def sim(*words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([*SIM, *words], cwd=tmp_path, capture_output=True, text=True, check=False)
+
+    started = sim("verify", str(_SHOP / "overlays/corrected"), "--build", "--only", "3", "--keep")
+    kept = re.search(r"sim cluster down --stack (\S+)", started.stderr)
+    assert kept, started.stderr
+    try:
+        assert started.returncode == 0, started.stdout
+        inside = ("cluster", "kubectl", "--stack", kept[1], "--", "exec", "-n", "shop")
+        orders = sim(*inside, "deployment/orders", "--", "python3", "-c", _ORDER)
+        assert orders.returncode == 0, orders.stderr
+        assert json.loads(orders.stdout) == [{"id": 1, "item": "kettle"}]
+        queues = sim(*inside, "deployment/rabbitmq", "--", "rabbitmqctl", "list_queues", "name", "messages")
+        assert re.search(r"^orders\s+1$", queues.stdout, re.MULTILINE), queues.stdout + queues.stderr
+    finally:
+        sim("cluster", "down", "--stack", kept[1])
