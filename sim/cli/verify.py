@@ -170,7 +170,7 @@ def _add_the_projects_settings(given: dict[str, Any]) -> None:
 def _project_of(path: Path) -> Project:
     """For what describes the manifests. Consent, such as ``pull``, comes from the current folder's settings alone."""
     own = find_project()
-    return own if own.file else find_project(path)
+    return own if own.file or not os.path.exists(path) else find_project(path)  # noqa: PTH110 - never raises
 
 
 def _on_context(
