@@ -169,7 +169,7 @@ class Figures:
         parts += [f"{counted(client.unready, 'pod')} not Ready"] * bool(client.unready)
         parts += [f"{counted(client.restarted, 'pod')} restarted"] * bool(client.restarted)
         name = self.name(client.program) + f" (Service {some(others, 2)})" * bool(others)
-        return name, ", ".join(parts) or "not checked: no path to request"
+        return name, ", ".join(parts) or "not checked: no path that answered"
 
 
 def _lane_words(lane: Lane, *, is_failing: bool) -> list[tuple[str, str]]:

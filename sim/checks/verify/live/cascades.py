@@ -92,7 +92,7 @@ def _radius(turn: Turn, held: Observation, subjects: Subjects) -> Result:
     numbers = {"affected": len(affected), "failed_requests": sum(len(failed(each.sent)) for each in impacts)}
     details: Details = {"aspect": turn.drill, "place": subjects.place(held.target), "numbers": numbers}
     if not affected and not any(each.sent for each in impacts):
-        message = f"{what}: its clients stayed Ready, but sim knows no HTTP path to request from them."
+        message = f"{what}: its clients stayed Ready, but sim knows no HTTP path of theirs that answered before it."
         return BLAST_RADIUS.unknown(held.target, message, **details | _NOT_CHECKED)
     names = subjects.names(each.program for each in affected)
     evidence = [f"{subjects.name(each.program)}: {_in_words(each)}" for each in impacts]

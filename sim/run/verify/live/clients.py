@@ -17,7 +17,7 @@ from sim.run.verify.live.paths import Route
 from sim.run.verify.live.pod_changes import PodChanges
 from sim.run.verify.live.reconnecting import Reconnecting
 from sim.run.verify.live.recording import Recorder
-from sim.run.verify.live.requesting import Requests, Routes, find_routes, greeting_new_pods, requesting
+from sim.run.verify.live.requesting import Requests, Routes, await_routing, find_routes, greeting_new_pods, requesting
 from sim.topology.object_id import ObjectId
 
 Needs = Mapping[ObjectId, Collection[ObjectId]]
@@ -73,6 +73,7 @@ class Clients:
     def watching(
         self, recorder: Recorder, option: str, facts: DrillFacts, workloads: Sequence[Workload]
     ) -> Iterator[Watch]:
+        await_routing(self.platform, self.routes)
         platform, began_s, between = self.platform, recorder.clock.now_s(), self.changes.recorder
         replaced = workloads if facts.is_routine else ()
         outside_share = platform.measure_outside_load(platform.workloads)

@@ -100,6 +100,19 @@ def _first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, H
     return last
 
 
+def await_routing(platform: Deployed, routes: Routes) -> None:
+    """Until kube-proxy has followed the pods that have just become Ready. A refusal would spoil a drill's baseline."""
+    complete = list(filter(platform.view.is_complete, platform.workloads))
+    ports = [group[0] for group in _by_port(routes.all) if any(map(group[0].leads_to, complete))]
+
+    def are_routed() -> bool:
+        answers = _ask(platform, [_client(platform, [each]) for each in ports]) if ports else []
+        ports[:] = [ports[each.client] for each in answers if each.failure == "refused"]
+        return not ports
+
+    poll(are_routed, platform.recorder.clock, deadline_s=_ROUTED_S, poll_s=_EVERY_S)
+
+
 def _leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:
     listening = (each for each in workload.containers if route.port.target_in(workload) in each.ports)
     return any(platform.provided[workload.id][each.name] is None for each in listening)

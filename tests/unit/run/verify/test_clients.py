@@ -121,6 +121,23 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
     assert sample.time.at_s < 70
 
 
+@pytest.mark.parametrize(("failure", "for_s", "waits_s"), [("refused", 1, 1), ("refused", 99, 10), ("timeout", 99, 0)])
+def test_a_drill_begins_once_the_ready_pods_are_routed_to(
+    monkeypatch: pytest.MonkeyPatch, failure: str, for_s: float, waits_s: float
+) -> None:
+    sample = Sample(shared=False)
+    platform, began_s = sample.run(WEB, service("web", 80)), sample.time.at_s
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+        now = (0, failure) if sample.time.at_s - began_s < for_s else (200, "")
+        return [HttpAnswer(n, 0, 0.0, 0.0, *now, kept_alive=False, retried=False) for n in range(len(clients))]
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    routes = requesting.Routes(routes_of(platform.inventory, platform.workloads, LiveOptions()))
+    requesting.await_routing(platform, routes)
+    assert sample.time.at_s - began_s == pytest.approx(waits_s, abs=0.6)
+
+
 def test_servers_go_away_together_unless_one_program_needs_both() -> None:
     def redis(name: str, replicas: int = 1) -> tuple[Object, Object]:
         return deployment(name, "redis:7", replicas), service(name, 6379)
