@@ -35,7 +35,10 @@ def _set(**changes: Any) -> Callable[[dict[str, Any]], dict[str, Any]]:
         (_set(visits={"a": {"weight": -1, "requests": 1, "think_s": 0, "sampled": 1, "cpu_s": {}}}), "weight"),
         (_set(visits={"a": {"weight": 1, "requests": 0, "think_s": 0, "sampled": 1, "cpu_s": {}}}), "requests"),
         (_set(visits={"a": {"weight": 1, "requests": 1, "think_s": 0, "sampled": 1, "cpu_s": {"x": -2}}}), "cpu_s"),
-        (_set(visits={"a": {"weight": 1, "requests": 1, "think_s": 0, "sampled": 1, "cpu_s": {"x": 0}}}), "nothing"),
+        (
+            _set(visits={"a": {"weight": 1, "requests": 1, "think_s": 0, "sampled": 1, "cpu_s": {"x": 0}}}),
+            "all costs are zero",
+        ),
     ],
 )
 def test_calibration_with_an_invalid_field_is_refused_with_file_and_next_step(

@@ -107,8 +107,8 @@ def _class(name, provisioner="disks", **more):
         ("gp3", "", "no StorageClass gp3"),
         ("gp3", "standard", ""),
         ("kept", "", "retains volumes"),
-        ("local", "", "there already"),
-        ("spare", "", "there already"),
+        ("local", "", "bind existing"),
+        ("spare", "", "bind existing"),
     ],
 )
 def test_pvcs_get_only_new_volumes_that_go_with_them(written, chosen, refusal):
