@@ -23,7 +23,8 @@ DROPPED = Rule(
     "Requests fail when a pod is replaced",
     promise="No request fails when a pod is replaced",
     finds="HTTP requests failed during a rollout, drain or pod deletion, although another pod was running and the "
-    "dependencies were up. It is a warning with one replica, or if requests only timed out.",
+    "dependencies were up. It is a warning with one replica, on a port named for metrics, or if requests only "
+    "timed out.",
     reason="Kubernetes sends SIGTERM while the pod is still being removed from the Service's endpoints. Users see "
     "errors on every deployment and node upgrade.",
     mend="Add a preStop sleep of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
@@ -56,9 +57,13 @@ def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> 
         for subject in (each for each in turn.hit if each in needs and turn.requests_to(each)):
             if _is_its_own_doing(turn, subject, needs[subject], subjects):
                 found[subject].append(_replacement(turn, subject, has_policies=any(inventory.of("NetworkPolicy"))))
+    scraped = {(str(each.id), one.number) for each in inventory.services for one in each.ports if "metrics" in one.name}
     for before in (each for each in only(observations, ops.SUBJECT) if each.target in found):
         details: Details = {"place": subjects.place(before.target), "fidelity": Fidelity(before.detail["fidelity"])}
-        if before.detail["wanted"] == 1:  # nobody is promised that a single pod always answers
+        lost = (one for each in found[before.target] for one in (*each.dropped, *each.unready))
+        ports = {(each.target, each.detail["port"]) for each in lost}
+        # Nobody is promised that a single pod always answers, and Prometheus scrapes pods past their Service.
+        if before.detail["wanted"] == 1 or (ports and ports <= scraped):
             details["severity"] = Severity.WARNING
         yield from _dropped(before.target, found[before.target], details)
         yield from _early_traffic(before.target, found[before.target], details)

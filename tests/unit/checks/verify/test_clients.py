@@ -98,6 +98,14 @@ def test_the_client_of_a_single_pod_is_not_blamed_while_that_is_replaced(pod_nam
     assert outcomes(judge_dropped(history, inventory_of(WEB, api, SERVICE, to_api)), "requests-dropped") == expected
 
 
+@pytest.mark.parametrize(("name", "expected"), [("http-metrics", "warning"), ("http", "error")])
+def test_a_request_that_only_a_scraper_would_send_is_no_error(name: str, expected: str) -> None:
+    named = service("web", 80)
+    named["spec"]["ports"][0]["name"] = name
+    results = judge_dropped(turn(_ENDING, request(9.8, "cut")), inventory_of(WEB, STORE, named))
+    assert outcomes(results, "requests-dropped") == [(expected, "web")]
+
+
 def test_dropped_requests_are_counted_for_each_drill() -> None:
     (found,) = judge_dropped(turn(_ENDING, request(9.8, "cut"), request(10.2, "refused")), SHOP)
     assert "dropped 2 requests" in found.message
