@@ -50,6 +50,8 @@ class Tuning:
     """None if it is not known, or the server does not keep its data in memory."""
     keeps_a_log: Callable[[SettingValues], bool] = lambda _: True
     """Without one nothing is ``unsynced``, and nothing is safe."""
+    names: tuple[str, ...] = ()
+    """Of the settings that findings quote. They are no secret, even if their file is in a Secret."""
 
 
 def with_all_flags(container: Container) -> Container:

@@ -9,10 +9,12 @@ from pathlib import Path
 
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
+from sim.servers.kinds import STORES
 from sim.support.redaction import MARK, MIN_LENGTH, inside_base64, redact, redact_file, redact_value
 
 _EVERYDAY = "root admin guest user password secret token true false default test local production development staging"
 _SHORTEST_SECRET_LINE = 16
+_SETTING = re.compile(r"([\w-]+)[ =]+[\w-]+")
 _INTRODUCTION = (
     r"""(?:(?i:pass(?:word|wd)?|secret|token|key)["']?\s*[=:]\s*["']?"""
     r"""|pass(?:word)? ["']?|\s-p|\s-a |BY ["']|://[^/:@\s]*:)"""
@@ -36,7 +38,7 @@ class Redactor:
         secrets = {secret for each in inventories for secret in each.secrets} | set(more)
         # A log or an error message may quote one line of a key or of a configuration file.
         lines = (line.strip() for secret in secrets if "\n" in secret for line in secret.splitlines())
-        secrets |= {line for line in lines if len(line) >= _SHORTEST_SECRET_LINE}
+        secrets |= {line for line in lines if len(line) >= _SHORTEST_SECRET_LINE and not _is_a_quoted_setting(line)}
         names = {_EVERYDAY}
         for inventory in inventories:
             names |= {str(known) for known in inventory.objects}
@@ -76,6 +78,11 @@ class Redactor:
 
     def _in_context(self, text: str) -> str:
         return self.everyday.sub(rf"\1{MARK}", text) if self.everyday else text
+
+
+def _is_a_quoted_setting(line: str) -> bool:
+    found = _SETTING.fullmatch(line)
+    return bool(found and any(found[1] in each.tuning.names for each in STORES.values() if each.tuning))
 
 
 def _files(folder: Path) -> Iterable[Path]:

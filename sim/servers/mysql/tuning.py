@@ -38,4 +38,4 @@ def _unsynced(settings: SettingValues) -> list[Unsynced]:
     return found
 
 
-TUNING = Tuning(_configured, _unsynced)
+TUNING = Tuning(_configured, _unsynced, names=(FLUSH, _SYNC_BINLOG))

@@ -10,11 +10,12 @@ from sim.servers.tuning import SettingValues, Tuning, Unsynced, is_off, with_all
 
 REPORTED = ("fsync", "synchronous_commit", "wal_writer_delay", "full_page_writes", "max_connections")
 """The parameters that are read from the running server, as they apply to the application's user and database."""
+_NAMES = ("fsync", "synchronous_commit")
 
 
 def _configured(container: Container) -> SettingValues:
     container = with_all_flags(container)
-    values = {name: text_of(parameter(container, name)) for name in ("fsync", "synchronous_commit")}
+    values = {name: text_of(parameter(container, name)) for name in _NAMES}
     if container.is_bitnami:
         values["fsync"] = values["fsync"] or text_of(container.variable("POSTGRESQL_FSYNC"))
     if re.search(r"(?:^|\bpostgres\s(?:[^;&|\n]*\s)?)-F(?:\s|$)", container.command_line):
@@ -32,4 +33,4 @@ def _unsynced(settings: SettingValues) -> list[Unsynced]:
     return found
 
 
-TUNING = Tuning(_configured, _unsynced)
+TUNING = Tuning(_configured, _unsynced, names=_NAMES)

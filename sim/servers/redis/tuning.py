@@ -7,6 +7,7 @@ import re
 from sim.servers.container import Container, parse_image, text_of
 from sim.servers.tuning import MemoryBound, SettingValues, Tuning, Unsynced, with_all_flags
 
+_NAMES = ("appendonly", "appendfsync", "maxmemory", "maxmemory-policy")
 _SIZE = re.compile(r"(\d{1,18})(?:b?|([kmg])(b?))", re.IGNORECASE)
 _MAY_SET_MAXMEMORY = re.compile(r"^[^#\n]*max_?memory(?![-_a-z])|(?:^\s*|--)include\s", re.MULTILINE | re.IGNORECASE)
 _OFFICIAL = frozenset({"redis", "library/redis"})
@@ -14,8 +15,8 @@ _ALWAYS = "Set appendfsync to always, or accept this finding if it may lose that
 
 
 def _configured(container: Container) -> SettingValues:
-    container, names = with_all_flags(container), ("appendonly", "appendfsync", "maxmemory", "maxmemory-policy")
-    values = {name: value for name in names if (value := text_of(container.configured(name)))}
+    container = with_all_flags(container)
+    values = {name: value for name in _NAMES if (value := text_of(container.configured(name)))}
     text = "\n".join((container.command_line, *map(text_of, container.files_in_use.values())))
     # The official image reads no variable by itself, so a REDIS_MAXMEMORY sets nothing there.
     if "$" in text or parse_image(container.image).repository.removeprefix("docker.io/") not in _OFFICIAL:
@@ -55,4 +56,4 @@ def _memory_bound(settings: SettingValues) -> MemoryBound | None:
     return MemoryBound("maxmemory", int(size[1]) * unit_bytes, evicts, fix)
 
 
-TUNING = Tuning(_configured, _unsynced, _memory_bound, _keeps_a_log)
+TUNING = Tuning(_configured, _unsynced, _memory_bound, _keeps_a_log, _NAMES)

@@ -74,3 +74,8 @@ def test_a_setting_about_passwords_is_no_secret_and_a_name_keeps_its_words() -> 
     redactor = _redactor(f"PASSWORD_COMPLEXITY=spec\nTOKEN_KEY=TOKEN\nPASSWORD_OLD={_SECRET}\n")
     said = redactor.text(f"spec.env has API_TOKEN, password=TOKEN and {_SECRET}")
     assert said == "spec.env has API_TOKEN, password=[redacted] and [redacted]"
+
+
+def test_a_line_of_a_secret_is_redacted_unless_findings_quote_that_setting() -> None:
+    redactor = _redactor("appendfsync everysec\nrename-command hidden\n")
+    assert redactor.text("appendfsync everysec; rename-command hidden") == "appendfsync everysec; [redacted]"
