@@ -108,7 +108,7 @@ def _copy_example(name: str) -> None:
             (copy / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(source / file, copy / file)  # without its mode: an installation may be read-only
     except FileExistsError as error:
-        raise BadInput(f"{copy} exists.", next_step="remove it, or run this in another folder") from error
+        raise BadInput(f"{copy} exists.", next_step="run this in another folder") from error
     except OSError as error:
         raise BadInput(f"{copy} cannot be written ({error.strerror}).", next_step="try another folder") from error
     click.echo(f"{copy}/ is a copy of the example.\nNext: cd {copy} && {_EXAMPLES[name]}")
