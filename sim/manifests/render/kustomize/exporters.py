@@ -39,6 +39,8 @@ def node_exporter(server: ServerSpec, topology: Topology) -> list[Object]:
     container = {
         "command": [*server.command, f"--path.rootfs={_HOST_ROOT}"],
         "volumeMounts": [{"name": "root", "mountPath": _HOST_ROOT, "readOnly": True}],
+        # It exits at once on SIGTERM, while its Service still sends requests. The action `sleep` needs Kubernetes 1.30.
+        "lifecycle": {"preStop": {"exec": {"command": ["sleep", "5"]}}},
     }
     pod = _exporter_pod(server, topology, container, [{"name": "root", "hostPath": {"path": "/"}}])
     pod["spec"]["tolerations"] = [{"operator": "Exists"}]
