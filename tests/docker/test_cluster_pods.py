@@ -10,6 +10,7 @@ import pytest
 import requests
 
 from sim.backends.containers.engine import connect
+from sim.backends.kubernetes.drilled import ON_ANY_NODES
 from sim.backends.kubernetes.nodes.configuration import ALL_IMAGES, IMAGES
 from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
 from sim.backends.kubernetes.nodes.pods import NodePods
@@ -160,6 +161,17 @@ def test_a_container_is_killed_through_the_api_and_a_node_can_hold_its_restart(p
     assert poll(lambda: node.run(pod["spec"]["nodeName"], "sh", "-c", waits)[1], SystemClock(), deadline_s=DEADLINE_S)
     nodes.release(pod, status)
     pods.once("server", lambda main: main["ready"] and main["restartCount"] == 2)
+
+
+def test_a_pvc_that_stands_for_a_local_volume_is_open_on_two_nodes(pods: _Pods) -> None:
+    metadata = {"name": "data", "namespace": pods.namespace, "annotations": {ON_ANY_NODES: "true"}}
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    pods.api.create(CLAIMS, {"metadata": metadata, "spec": claim})
+    spec = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    for name, node in (("first", "node-3"), ("second", "node-2")):
+        pods.create(name, spec | {"nodeName": node}, volumeMounts=[{"name": "data", "mountPath": "/data"}])
+        pods.shell(name, f"echo {name} >> /data/file")
+    assert pods.shell("first", "/bin/busybox cat /data/file") == "first\nsecond\n"
 
 
 def test_a_claim_is_open_on_one_node_follows_after_a_power_cut_and_goes_with_its_data(pods: _Pods) -> None:

@@ -19,6 +19,8 @@ from sim.servers.endpoint import Endpoint
 from sim.verdict import Fidelity
 
 CORDONED = "sim.local/cordoned"
+ON_ANY_NODES = "sim.local/on-any-nodes"
+"""An annotation of a ReadWriteOnce PVC on sim's own cluster: several nodes may mount its volume at a time."""
 STAND_IN = "sim/stand-in"
 """An image that sim's own clusters run: it answers 200 on its container's ports, and ignores its command."""
 

@@ -223,6 +223,21 @@ def test_folder_with_manifests_of_two_environments_is_audited_one_by_one(tmp_pat
     assert (found.findings, found.notes) == ([], ("audited one by one: production, staging",))
 
 
+@pytest.mark.parametrize(
+    ("source", "mode", "waits"),
+    [("hostPath", "ReadWriteOnce", False), ("hostPath", "ReadWriteOncePod", True), ("nfs", "ReadWriteOnce", True)],
+)
+def test_rolling_update_does_not_wait_for_a_volume_that_keeps_both_pods_on_its_node(
+    tmp_path: Path, source: str, mode: str, waits: bool
+) -> None:
+    objects = _valid_objects()
+    del objects["web"]["spec"]["strategy"]
+    objects["web"]["spec"]["template"]["spec"]["containers"][0]["volumeMounts"] = [{"name": "data", "mountPath": "/d"}]
+    objects["claim"]["spec"] = {"accessModes": [mode], "volumeName": "disk"}
+    objects["disk"] = _object("v1", "PersistentVolume", "disk", spec={source: {"path": "/srv"}})
+    assert ("single-writer-volume" in {each.rule.name for each in _audit(tmp_path, objects).findings}) is waits
+
+
 def test_service_that_selects_pods_created_by_an_operator_is_no_finding(tmp_path: Path) -> None:
     objects = _valid_objects()
     objects["cluster"] = _object("rabbitmq.com/v1beta1", "RabbitmqCluster", "broker")

@@ -7,6 +7,7 @@ from docker.errors import DockerException
 from sim.backends.containers.engine import engine_message
 from sim.backends.kubernetes.agent_context import AgentContext
 from sim.backends.kubernetes.controller import Controller
+from sim.backends.kubernetes.drilled import ON_ANY_NODES
 from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
 from sim.backends.kubernetes.nodes.system_objects import DRIVER
 from sim.backends.kubernetes.resources import CLAIMS, VOLUMES, Object, Resource, name_of, namespace_of, uid_of
@@ -60,12 +61,14 @@ class Provisioner:
 
 
 def _volume_for(claim: Object, name: str, reclaim_policy: str) -> Object:
-    spec = claim["spec"]
+    spec, modes = claim["spec"], claim["spec"]["accessModes"]
+    if modes == ["ReadWriteOnce"] and ON_ANY_NODES in claim["metadata"].get("annotations", {}):
+        modes = ["ReadWriteMany", *modes]  # the kubelet mounts a volume in its first mode
     reference = {"namespace": namespace_of(claim), "name": name_of(claim), "uid": uid_of(claim)}
     return {
         "metadata": {"name": name, "annotations": {_PROVISIONED_BY: DRIVER}},
         "spec": {
-            "accessModes": spec["accessModes"],
+            "accessModes": modes,
             "capacity": {"storage": spec["resources"]["requests"]["storage"]},
             "claimRef": {"apiVersion": "v1", "kind": CLAIMS.kind, **reference},
             "csi": {"driver": DRIVER, "volumeHandle": name},

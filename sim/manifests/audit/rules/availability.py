@@ -10,6 +10,7 @@ from sim.manifests.audit.limit_ranges import LimitRanges
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping, selector, texts
@@ -59,6 +60,8 @@ def _single_writer(audited: Audited) -> Iterator[Remark]:
                 continue
             if workload.replicas > 1:
                 yield Remark(workload.id, f"{workload.replicas} pods share {name}, which one node can mount", path)
+            elif "ReadWriteOnce" in modes and node_bound_volume(audited.inventory, workload):
+                continue  # the new pod has no other node to go to
             elif may_be_unavailable(audited, workload) == 0:
                 message = f"a rolling update waits for {name}, which the old pod holds: use strategy Recreate"
                 yield Remark(workload.id, message, ("spec", "strategy"))

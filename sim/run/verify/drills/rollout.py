@@ -16,7 +16,6 @@ from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.run.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, hit_each
 from sim.run.verify.drills.survey import READ_PDBS, Survey
-from sim.run.verify.live.adapting import node_bound_volume
 from sim.run.verify.live.deployed import Deployed
 from sim.run.verify.live.placement import keep_new_pods_from
 from sim.run.verify.live.view import CONTROLLERS, controller_of, has_ended, is_ready
@@ -74,9 +73,7 @@ def _nodes_that_hold_a_volume(platform: Deployed, workloads: Sequence[Workload])
     strategies = ((each, platform.view.controller(each).get("spec", {}).get("strategy") or {}) for each in workloads)
     rolling = (each for each, strategy in strategies if strategy.get("type") == "RollingUpdate")
     with_pvc = (each for each in rolling if any(mount.claim for one in each.containers for mount in one.mounts))
-    # With a PersistentVolume on one node, the user's scheduler has no other choice.
-    movable = (each for each in with_pvc if not node_bound_volume(platform.inventory, each))
-    return {pod["spec"]["nodeName"] for each in movable for pod in platform.view.ready_pods(each)}
+    return {pod["spec"]["nodeName"] for each in with_pvc for pod in platform.view.ready_pods(each)}
 
 
 def _restarted_at(pod_or_template: Object) -> str | None:

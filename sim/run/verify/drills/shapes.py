@@ -12,9 +12,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from sim.backends.kubernetes.drilled import Provided
 from sim.manifests.discover.dependencies import is_program
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.read.values import mapping
 from sim.run.verify.drills.survey import Survey
-from sim.run.verify.live.adapting import claims_in, node_bound_volume
+from sim.run.verify.live.adapting import claims_in
 from sim.servers.container import Container
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId

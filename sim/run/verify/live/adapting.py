@@ -8,19 +8,18 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any
 
-from sim.backends.kubernetes.drilled import STAND_IN, Provided
+from sim.backends.kubernetes.drilled import ON_ANY_NODES, STAND_IN, Provided
 from sim.backends.kubernetes.resources import Object
 from sim.checks.verify.live.subjects import listed
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.volumes import mounted_pvcs, node_bound_volume
 from sim.manifests.read.objects import GENERATED
-from sim.manifests.read.values import entries
 from sim.result import Replacement
 from sim.run.verify.images import wanted_image
 from sim.servers.container import Container
 from sim.servers.kinds import OPERANDS
-from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity
 
@@ -143,6 +142,11 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
     for key in [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]:
         adapted.note(workload.id, f"nodeSelector {key}={selector.pop(key)} dropped: no node here has that label")
     _drop_absent_classes(adapted, inventory, workload, pod)
+    if supply.storage_class is None and node_bound_volume(inventory, workload):
+        # The user's pods are all on the volume's node, where ReadWriteOnce admits them together. Here they move.
+        for known in mounted_pvcs(inventory, workload):
+            metadata = below(adapted.objects[known], "metadata")
+            metadata["annotations"] = {**below(metadata, "annotations"), ON_ANY_NODES: "true"}
     adapted.provided[workload.id] = {}
     for container in workload.containers:
         spec = pod if workload.id.kind in OPERANDS else below(found, *container.path)
@@ -170,31 +174,6 @@ def _drop_absent_classes(adapted: Adapted, inventory: Inventory, workload: Workl
             for each in (key, *derived):
                 pod.pop(each, None)
             adapted.note(workload.id, f"{key} {name} dropped: the manifests have no such {kind}")
-
-
-def node_bound_volume(inventory: Inventory, workload: Workload) -> str:
-    """The PersistentVolume of the manifests, if any, that keeps one of its PVCs on one node."""
-    used = {mount.claim for container in workload.containers for mount in container.mounts}
-    pvcs = [
-        dict(data)
-        for known, data in inventory.of("PersistentVolumeClaim")
-        if known.created_in == workload.namespace and known.name in used
-    ]
-    claims = [*pvcs, *entries(at(inventory.objects[workload.id], "spec", "volumeClaimTemplates"))]
-    for known, volume in inventory.of("PersistentVolume") if workload.id.kind != "DaemonSet" else ():
-        kind = next((each for each in ("local", "hostPath") if at(volume, "spec", each)), "")
-        if kind and any(_may_bind(claim, known.name, volume) for claim in claims):
-            return f"the {kind} PersistentVolume {known.name}"
-    return ""
-
-
-def _may_bind(claim: Plain, name: str, volume: Mapping[str, Plain]) -> bool:
-    if chosen := at(claim, "spec", "volumeName"):
-        return chosen == name
-    if reserved_for := at(volume, "spec", "claimRef", "name"):
-        return reserved_for == at(claim, "metadata", "name")
-    storage_class = at(claim, "spec", "storageClassName")
-    return storage_class is not None and storage_class == (at(volume, "spec", "storageClassName") or "")
 
 
 def _declare_ports(spec: Object, inventory: Inventory, workload: Workload, container: Container) -> None:

@@ -20,6 +20,7 @@ from sim.checks.verify.live.survives import lost_with_its_pod, of_drills
 from sim.errors import RigError
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.volumes import node_bound_volume
 from sim.result import Step
 from sim.run.verify.context import Verification
 from sim.run.verify.drills.drill import Attempt, Drill, Target
@@ -29,7 +30,6 @@ from sim.run.verify.drills.sparing import effect_on, reason_to_spare
 from sim.run.verify.drills.survey import Survey, read_pdbs
 from sim.run.verify.drills.table import chosen_drills, permissions_of
 from sim.run.verify.live import caution
-from sim.run.verify.live.adapting import node_bound_volume
 from sim.run.verify.live.causes import Cause
 from sim.run.verify.live.clients import Clients, Watch, needs_of, observing
 from sim.run.verify.live.deployed import Deployed

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from sim.backends.kubernetes.drilled import ON_ANY_NODES
 from sim.checks.verify.against import compare_results
 from sim.checks.verify.live import operations as ops
 from sim.checks.verify.live.coverage import coverage_of
@@ -18,10 +19,11 @@ from sim.checks.verify.live.survives import judge_survives
 from sim.checks.verify.outcome import overall_status
 from sim.errors import Refused
 from sim.history import Observation
+from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.pods import Pods
 from sim.result import Result, Step
 from sim.run.verify.live import starting
-from sim.run.verify.live.adapting import Supply, adapt, node_bound_volume
+from sim.run.verify.live.adapting import Supply, adapt
 from sim.run.verify.live.needs import is_udp
 from sim.run.verify.live.operators import is_operators_host, made_by_operators
 from sim.verdict import Status
@@ -136,6 +138,9 @@ def test_a_volume_that_stays_on_its_node_is_reported(source: Object, is_bound: b
         before, detail={**before.detail, "node_bound": node_bound_volume(inventory, inventory.workloads[0])}
     )
     assert said(judge_survives([before, *rest], inventory), "pod-cannot-move") == ["warning"] * is_bound
+    for storage_class, is_shared in ((None, is_bound), ("theirs", False)):
+        metadata = adapt(inventory, Supply({}, storage_class=storage_class)).objects[known(pvc)]["metadata"]
+        assert (ON_ANY_NODES in metadata.get("annotations", {})) is is_shared
 
 
 @pytest.mark.parametrize(

@@ -167,16 +167,9 @@ def test_the_rollout_has_the_real_delay_and_so_comes_last() -> None:
     assert sent[1][-1]["value"] == 5, "a rollout that is stuck returns to the old ReplicaSet"
 
 
-_LOCAL = made("PersistentVolume", "disk", spec={"local": {"path": "/srv"}, "claimRef": {"name": "a"}})
-
-
-@pytest.mark.parametrize(
-    ("strategy", "volumes", "taints"), [("RollingUpdate", [], 4), ("Recreate", [], 0), ("RollingUpdate", [_LOCAL], 0)]
-)
-def test_a_successor_gets_no_volume_by_sharing_the_old_pods_node(
-    strategy: str, volumes: list[Object], taints: int
-) -> None:
-    sent, (found, *others) = [], [*database("a"), *volumes]
+@pytest.mark.parametrize(("strategy", "taints"), [("RollingUpdate", 4), ("Recreate", 0)])
+def test_a_successor_gets_no_volume_by_sharing_the_old_pods_node(strategy: str, taints: int) -> None:
+    sent, (found, *others) = [], database("a")
     sample = Sample(shared=False, answer=lambda _method, _path, body: sent.append(body) or b"")
     sample.left_out[Activity.LEDGERS] = "no server answers here"
     sample.put(NODES, {"metadata": {"name": NODE}, "spec": {}})
