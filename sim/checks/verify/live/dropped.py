@@ -55,8 +55,12 @@ def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> 
     found: dict[str, list[_Replacement]] = defaultdict(list)
     for turn in (each for each in turns_in(observations, inventory) if each.facts.is_routine):
         for subject in (each for each in turn.hit if each in needs and turn.requests_to(each)):
-            if _is_its_own_doing(turn, subject, needs[subject], subjects):
+            if not _is_its_own_doing(turn, subject, needs[subject], subjects):
+                continue
+            if not turn.changes(subject, Change.UNREADY):
                 found[subject].append(_replacement(turn, subject, has_policies=any(inventory.of("NetworkPolicy"))))
+            elif cut := _cut_by_ending_pods(turn, subject):
+                found[subject].append(_Replacement(turn, turn.requests_to(subject), cut, (), (), ()))
     scraped = {(str(each.id), one.number) for each in inventory.services for one in each.ports if "metrics" in one.name}
     for before in (each for each in only(observations, ops.SUBJECT) if each.target in found):
         details: Details = {"place": subjects.place(before.target), "fidelity": Fidelity(before.detail["fidelity"])}
@@ -80,15 +84,13 @@ def _is_its_own_doing(turn: Turn, subject: str, needs: Collection[str], subjects
     by_pod = {str(one.id) for each in subjects.inventory.services if each.selects_one_pod for one in each.workloads}
     if any(each in subjects.servers or each in by_pod or not _had_a_pod_left(turn, each) for each in others):
         return False
-    return _had_a_pod_left(turn, subject) and not turn.changes(subject, Change.RESTARTED, Change.UNREADY)
+    return _had_a_pod_left(turn, subject) and not turn.changes(subject, Change.RESTARTED)
 
 
 def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacement:
     sent, is_busy = turn.requests_to(subject), bool(busy_note(turn.ended.detail))
     asked = {(each.detail["port"], each.detail["path"]) for each in sent}
-    ends = turn.changes(subject, Change.ENDING)
-    # After a preStop pause, what fails as the second pod ends may have been routed to the first, and much too late.
-    ends_s = [each.t_s for each in ends if each is ends[0] or not each.detail["pre_stop"]]
+    ends_s = _ends_s(turn, subject)
     # An error status may be passed on from another program, which need not be named in the manifests.
     is_alone = not any(_loses_connections(turn, each) for each in turn.hit if each != subject)
     may_be_blocked = is_busy and has_policies  # the policies of its servers admit a new pod only after a while
@@ -102,8 +104,7 @@ def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacemen
     dropped, unready, doubtful = [], [], []
     for request in failed(sent):
         failure = request.detail["failure"]
-        in_time = any(request.t_s - _ROUTED_S <= end_s <= request.t_s + _open_s(request) for end_s in ends_s)
-        in_time &= not _was_stalled(request, sent)
+        in_time = _fell_on_an_end(request, ends_s, sent)
         if how_it_failed(request.detail) in as_new_pods:
             unready.append(request)
         elif not failure and (request.detail["probe"] or not is_alone):
@@ -115,9 +116,22 @@ def _replacement(turn: Turn, subject: str, *, has_policies: bool) -> _Replacemen
     return _Replacement(turn, sent, dropped, unready, doubtful, early)
 
 
-def _open_s(request: Observation) -> float:
+def _cut_by_ending_pods(turn: Turn, subject: str) -> list[Observation]:
+    """All that counts in a turn in which a pod was unready: that explains a refusal or a timeout, but no cut."""
+    sent, ends_s = turn.requests_to(subject), _ends_s(turn, subject)
+    return [each for each in failed(sent) if each.detail["failure"] == "cut" and _fell_on_an_end(each, ends_s, sent)]
+
+
+def _ends_s(turn: Turn, subject: str) -> list[float]:
+    """After a preStop pause, what fails as the second pod ends may have been routed to the first, and much too late."""
+    ends = turn.changes(subject, Change.ENDING)
+    return [each.t_s for each in ends if each is ends[0] or not each.detail["pre_stop"]]
+
+
+def _fell_on_an_end(request: Observation, ends_s: Sequence[float], sent: Sequence[Observation]) -> bool:
     """The watch may report a pod's end a moment after its requests have failed."""
-    return float(request.detail["latency_s"]) + _ROUTED_S
+    first_s, last_s = request.t_s - _ROUTED_S, request.t_s + request.detail["latency_s"] + _ROUTED_S
+    return any(first_s <= end_s <= last_s for end_s in ends_s) and not _was_stalled(request, sent)
 
 
 def _was_stalled(request: Observation, sent: Sequence[Observation]) -> bool:

@@ -61,6 +61,7 @@ def turn(
 
 
 _ENDING, _SECOND = pod("ending", 10, pre_stop=True), pod("ending", 16, "web-1", pre_stop=True)
+_UNREADY = pod("unready", 6, "web-1")
 
 
 @pytest.mark.parametrize(
@@ -77,6 +78,10 @@ _ENDING, _SECOND = pod("ending", 10, pre_stop=True), pod("ending", 16, "web-1", 
         (turn(_ENDING, request(9.8, "cut"), wanted=1), "warning"),
         (turn(_ENDING, request(11, status=503, probe=True)), "PASS"),
         (turn(_ENDING, request(9.8, "cut"), left=0), ""),
+        (turn(_UNREADY, _ENDING, request(9.8, "cut"), busy=BUSY), "error"),
+        (turn(_UNREADY, _ENDING, request(9.8, "refused"), request(14, "cut"), request(9, "cut", latency_s=8)), ""),
+        (turn(_UNREADY, _ENDING), ""),
+        (turn(pod("restarted", 9), _ENDING, request(9.8, "cut")), ""),
         (turn(_ENDING, request(9.8, "cut"), hit=(WEB, STORE)), ""),
         (turn(_ENDING, request(9.8, "cut"), request(1.5, status=500)), ""),
         (turn(_ENDING, request(9.8, "cut"), drill="outage"), ""),
