@@ -66,7 +66,10 @@ def store(engine: docker.DockerClient, request: pytest.FixtureRequest) -> Iterat
             {"A": "access", "S": "secret-key"},
         )
         running.wait_ready(probe, DEADLINE_S)
-        store = S3Server("minio", lambda: running.endpoint(9000), access_key="access", secret_key="secret-key")
+        # SeaweedFS creates a bucket's volume files at its first upload, and another worker may keep the disk busy.
+        store = S3Server(
+            "minio", lambda: running.endpoint(9000), access_key="access", secret_key="secret-key", timeout_s=DEADLINE_S
+        )
         set_up_buckets(store, _DOCUMENTED)
         yield store
 
