@@ -95,6 +95,7 @@ def registry() -> Iterator[Registry]:
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """A live registry is waited for, however busy the machine. Those of the base image may be silent: not asked."""
+    monkeypatch.delenv("SIM_OFFLINE", raising=False)
     monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
     monkeypatch.setattr("sim.backends.images.ensure.base_pulls", lambda _lock: ())
 

@@ -110,6 +110,7 @@ def engine(request: pytest.FixtureRequest) -> Iterator[ThrowawayEngine]:
 
 @pytest.fixture
 def registry(engine: ThrowawayEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Registry]:
+    monkeypatch.delenv("SIM_OFFLINE", raising=False)
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
     (tmp_path / "config.json").write_text("{}")
     with Registry(engine) as server:

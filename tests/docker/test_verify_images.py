@@ -89,7 +89,7 @@ def test_a_private_image_and_a_built_one_run_and_are_drilled_and_a_missing_tag_i
     (tmp_path / "all.yaml").write_text("".join(objects))
 
     command = [*SIM, "verify", ".", "--pull", "--build", "--only", "3,5", "--drills", "delete", "--json"]
-    variables = os.environ | {"DOCKER_CONFIG": str(tmp_path)}
+    variables = os.environ | {"DOCKER_CONFIG": str(tmp_path), "SIM_OFFLINE": "0"}
     done = subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=False)
 
     assert done.returncode == 1, done.stderr

@@ -85,11 +85,11 @@ class ThrowawayEngine:
         env: Mapping[str, str] | None = None,
         timeout_s: float = _RUN_DEADLINE_S,
     ) -> subprocess.CompletedProcess[str]:
-        """``env`` adds to this process's environment."""
+        """``env`` adds to this process's environment. ``SIM_OFFLINE`` would keep sim from the test's own registry."""
         return subprocess.run(
             self.inside(*argv),
             cwd=cwd,
-            env={**os.environ, **(env or {})},
+            env={**os.environ, "SIM_OFFLINE": "0", **(env or {})},
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
