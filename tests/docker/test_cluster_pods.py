@@ -167,7 +167,10 @@ def test_a_pvc_that_stands_for_a_local_volume_is_open_on_two_nodes(pods: _Pods) 
     metadata = {"name": "data", "namespace": pods.namespace, "annotations": {ON_ANY_NODES: "true"}}
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     pods.api.create(CLAIMS, {"metadata": metadata, "spec": claim})
-    spec = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    spec = {
+        "securityContext": {"fsGroup": 77},
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+    }
     for name, node in (("first", "node-3"), ("second", "node-2")):
         pods.create(name, spec | {"nodeName": node}, volumeMounts=[{"name": "data", "mountPath": "/data"}])
         pods.shell(name, f"echo {name} >> /data/file")
