@@ -20,7 +20,7 @@ from sim.backends.kubernetes.probing.killing import kill
 from sim.backends.kubernetes.resources import CLAIMS, EVENTS, NAMESPACES, PODS, SERVICE_ACCOUNTS, Object
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
-from sim.backends.kubernetes.streams import execute
+from sim.backends.kubernetes.streams import execute, stream_command
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
@@ -133,7 +133,8 @@ def test_a_command_reads_its_input_to_the_end_and_one_that_is_missing_has_an_exi
     pods.create("commands")
     pod = pods.once("commands")
 
-    assert execute(pods.api, pod, "main", ("/bin/busybox", "wc", "-c"), b"four") == (0, "4\n")
+    assert b"".join(stream_command(pods.api, pod, "main", ("/bin/busybox", "wc", "-c"), [b"four"])) == b"4\n"
+    assert execute(pods.api, pod, "main", ("/bin/busybox", "head", "-n1"), b"four\n") == (0, "four\n")
     assert execute(pods.api, pod, "main", ("no-such-program",))[0] in {126, 127}
 
 
