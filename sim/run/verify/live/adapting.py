@@ -147,6 +147,7 @@ def _adapt_workload(adapted: Adapted, inventory: Inventory, workload: Workload, 
         for known in mounted_pvcs(inventory, workload):
             metadata = below(adapted.objects[known], "metadata")
             metadata["annotations"] = {**below(metadata, "annotations"), ON_ANY_NODES: "true"}
+            adapted.note(known, "ReadWriteOnce not enforced: its PersistentVolume would keep the pods on one node")
     adapted.provided[workload.id] = {}
     for container in workload.containers:
         spec = pod if workload.id.kind in OPERANDS else below(found, *container.path)

@@ -139,8 +139,9 @@ def test_a_volume_that_stays_on_its_node_is_reported(source: Object, is_bound: b
     )
     assert said(judge_survives([before, *rest], inventory), "pod-cannot-move") == ["warning"] * is_bound
     for storage_class, is_shared in ((None, is_bound), ("theirs", False)):
-        metadata = adapt(inventory, Supply({}, storage_class=storage_class)).objects[known(pvc)]["metadata"]
-        assert (ON_ANY_NODES in metadata.get("annotations", {})) is is_shared
+        adapted = adapt(inventory, Supply({}, storage_class=storage_class))
+        assert (ON_ANY_NODES in adapted.objects[known(pvc)]["metadata"].get("annotations", {})) is is_shared
+        assert any("ReadWriteOnce not enforced" in each for each in adapted.notes()) is is_shared
 
 
 @pytest.mark.parametrize(
