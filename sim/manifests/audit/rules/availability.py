@@ -249,7 +249,8 @@ RULES = (
         Severity.WARNING,
         "Several pods need one ReadWriteOnce volume",
         finds="A workload mounts a PVC that only one node can attach, and has several replicas or a rolling "
-        "update that starts the new pod first.",
+        "update that starts the new pod first. The rolling update is not reported where a `local` or `hostPath` "
+        "PersistentVolume keeps both pods on one node.",
         reason="A second pod on another node never starts (Multi-Attach error), so the rollout stalls. On the same "
         "node, two processes write the same files.",
         mend="Use strategy Recreate with one replica, or a StatefulSet with volumeClaimTemplates.",
