@@ -110,7 +110,8 @@ def test_imported_images_run_as_recorded_with_a_limit_on_open_files(engine: Thro
 
 def test_nodes_run_pulled_images_whatever_docker_save_gives(engine: ThrowawayEngine) -> None:
     """With their own variables, and the node's limit on open files."""
-    engine.copy_images(connect(), *(one.reference for one in _ours("kubernetes", "kubernetes-node", "network-tools")))
+    needed = _ours("kubernetes", "kubernetes-node", "metrics-server", "network-tools")
+    engine.copy_images(connect(), *(one.reference for one in needed))
     _sim(engine, "cluster", "up", "--nodes", "1", "--zones", "a")
     try:
         for image in (_WHOLE, _LACKING_LAYERS):
