@@ -121,19 +121,29 @@ def test_a_server_that_syncs_loses_nothing(found, name):
     assert {each["status"] for each in found(name, "unsafe-flush")} <= {"PASS"}
 
 
-@pytest.mark.parametrize(
-    ("name", "severity"),
-    [
-        ("mysql-binlog", "warning"),
-        ("mariadb-late", "warning"),
-        ("redis-never", "warning"),
-        ("postgres-never", "critical"),
-    ],
-)
+@pytest.mark.parametrize(("name", "severity"), [("mariadb-late", "warning"), ("postgres-never", "critical")])
 def test_one_that_does_not_has_one_finding_with_the_count(found, name, severity):
     (lost,) = found(name, "unsafe-flush")
     assert (lost["status"], lost["severity"]) == ("FAIL", severity)
     assert 0 < lost["numbers"]["lost"] < lost["numbers"]["acknowledged"]
+    assert found(name, "writes-lost") == []
+
+
+@pytest.mark.parametrize(
+    ("name", "setting", "instead"),
+    [
+        # InnoDB syncs each commit's mark with the next write, so only the latest commits need the binary log.
+        ("mysql-binlog", "sync_binlog=0", "none were lost in this drill"),
+        # The kernel may have written back a part of the append-only file.
+        ("redis-never", "appendfsync no", "Bad file format reading the append only file"),
+    ],
+)
+def test_where_the_moment_of_the_cut_decides_the_finding_says_what_happened(found, name, setting, instead):
+    (unsafe,) = found(name, "unsafe-flush")
+    assert (unsafe["status"], unsafe["severity"], setting in unsafe["message"]) == ("FAIL", "warning", True)
+    if numbers := unsafe["numbers"]:
+        assert 0 < numbers["lost"] < numbers["acknowledged"]
+    assert (instead in " ".join(unsafe["evidence"])) == (not numbers)
     assert found(name, "writes-lost") == []
 
 
