@@ -36,6 +36,12 @@ def _verify(manifests: Path, reports: Path, *options: str) -> list[str]:
     return [*SIM, "verify", str(manifests), "--no-topology", "--report", str(reports), *options]
 
 
+@pytest.fixture(autouse=True)
+def _own_state(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Other tests verify beside these, and their clusters have names of the same form."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+
+
 def _own_clusters() -> set[str]:
     return {name for name in state.folders() if name.startswith("verify-")}
 
@@ -43,7 +49,6 @@ def _own_clusters() -> set[str]:
 def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     (tmp_path / "visitors.py").write_text(_LOCUSTFILE)
     load = ("--url", "http://orders", "--locustfile", str(tmp_path / "visitors.py"))
-    before = _own_clusters()
 
     done = subprocess.run(
         _verify(_SHOP, tmp_path, "--skip", "1", "--json", *load), capture_output=True, text=True, check=False
@@ -83,19 +88,19 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path) -> None:
     assert "cannot log in with" in done.stdout
     written = [done.stdout, done.stderr, *(path.read_text("latin-1") for path in tmp_path.rglob("*") if path.is_file())]
     assert not any(_PASSWORD in text for text in written)
-    assert _own_clusters() <= before
+    assert not _own_clusters()
     assert_judged_alike(tmp_path / "latest", 1, _PASSWORD)
 
 
 @pytest.mark.parametrize(("sent", "exit_code"), [(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)])
 def test_nothing_is_left_after_a_signal(tmp_path: Path, sent: signal.Signals, exit_code: int) -> None:
-    before, cache = _own_clusters(), tmp_path / "cache.yaml"
+    cache = tmp_path / "cache.yaml"
     cache.write_text("---\n".join(_SHOP.read_text().split("---\n")[:4]))
     command = _verify(cache, tmp_path / "reports", "--only", "survives")
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
         assert process.stderr is not None
         assert any("node drained" in line for line in process.stderr), "it ended before its drills"
-        (cluster,) = _own_clusters() - before
+        (cluster,) = _own_clusters()
         process.send_signal(sent)
         assert "Traceback" not in process.stderr.read()
     assert process.returncode == exit_code
