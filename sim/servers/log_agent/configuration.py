@@ -46,9 +46,11 @@ def configuration(draft: Draft, cache: Cache, password_secret: str, most_bytes: 
         *("server", "${server}", "time", "${time}", "level", "${level}", "trace", "${trace}"),
         *("line", f"$(substr $MESSAGE 0 {_LONGEST_LINE_BYTES})"),
     )
+    # syslog-ng holds back a line that arrives just as the one before it times out, until the next one comes.
+    # Reading in its main thread makes that moment much shorter.
     return f"""\
 @version: 4.8
-options {{ stats(level(1)); use-dns(no); log-msg-size(262144); }};
+options {{ threaded(no); stats(level(1)); use-dns(no); log-msg-size(262144); }};
 source containers {{
   wildcard-file(
     base-dir('{LOGS}') filename-pattern('*.log') monitor-method(poll) follow-freq(0.2) flags(no-parse)
