@@ -32,7 +32,8 @@ def build() -> Iterator[Callable[[str], None]]:
     base = ensure_images(["service"], say=print, client=client)["service"].reference
 
     def with_defects(defects: str) -> None:
-        text = f'FROM {base}\nENV DEFECTS="{defects}"\n'
+        # Without the label the other worker would build the same image, and remove it at its own end.
+        text = f'FROM {base}\nLABEL test={IMAGE}\nENV DEFECTS="{defects}"\n'
         built.append(client.images.build(fileobj=io.BytesIO(text.encode()), tag=IMAGE, rm=True)[0].id)
 
     yield with_defects
