@@ -43,6 +43,8 @@ _NEW_NODE_S = 600.0
 _LONGEST_S = 1800.0
 """No wait is longer, whatever the probes allow. What has not arrived by then is UNKNOWN."""
 _ADDING_A_NODE = "the cluster was still adding a node for it"
+_NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
+_LEFT_THE_ENGINE = "sim's nodes pull from the local engine, where that image may have been removed during the run"
 _LOG_LINES, _SEARCHED_LINES = 8, 200
 WITHHELD = "(not quoted: sim has not read this pod's Secrets, and could not redact them)"
 
@@ -122,6 +124,8 @@ class Deployed:
         cause = cause_of(view.controller(workload), pods, view.warnings(workload.namespace))
         if not self.cluster.own_nodes and not self.cluster.shared and (doubt := _may_be_the_cluster(cause)):
             cause = replace(cause, doubt=doubt)
+        if self.cluster.own_nodes and cause.reason in _NOT_PULLED:
+            return replace(cause, doubt=_LEFT_THE_ENGINE)
         if cause.reason != UNSCHEDULABLE or self.cluster.own_nodes:
             return cause
         is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
@@ -241,7 +245,7 @@ def _may_be_the_cluster(cause: Cause) -> str:
     """With ``--deploy``, on a cluster that is not the one for which the manifests are meant."""
     if cause.container == egress.CHECK:
         return "sim's init container had not yet seen its egress blocked"
-    if cause.reason in {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"}:
+    if cause.reason in _NOT_PULLED:
         return "this cluster may lack the image or its pull secret: load it, or name another with --image"
     has_no_room = cause.reason == UNSCHEDULABLE and re.search("Insufficient|Too many pods|unbound", cause.message)
     return "this cluster may lack the capacity or the volumes for it" if has_no_room else ""

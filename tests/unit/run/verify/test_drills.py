@@ -80,6 +80,23 @@ def test_the_error_limit_ends_a_drain_and_the_node_is_uncordoned_all_the_same() 
     assert sample.sent.count(("PATCH", NODES.path("", NODE))) == 2
 
 
+@pytest.mark.parametrize(
+    ("shared", "reason", "doubted"),
+    [(False, "ImagePullBackOff", True), (False, "InvalidImageName", False), (True, "ImagePullBackOff", False)],
+)
+def test_a_failed_pull_from_the_local_engine_is_no_fault_of_the_manifests(
+    shared: bool, reason: str, doubted: bool
+) -> None:
+    sample = Sample(shared=shared)
+    platform = sample.run(WEB)
+    waiting = {"name": "web", "ready": False, "restartCount": 0, "state": {"waiting": {"reason": reason}}}
+    sample.put(PODS, pod_of(WEB, 0, conditions=[], containerStatuses=[waiting]))
+
+    cause = platform.cause(platform.workloads[0])
+
+    assert (cause.reason, "local engine" in cause.doubt) == (reason, doubted)
+
+
 def test_without_own_nodes_pods_are_evicted_and_no_node_is_changed() -> None:
     sample = refusing_evictions("429", _BY_PDB)
     assert drain.DRILL.without_own_nodes
