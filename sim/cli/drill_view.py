@@ -110,7 +110,7 @@ class DrillState:
     def _outage_start(self) -> list[tuple[float, str]]:
         if self.last_ok_s is not None and not self.in_gap and self.now_s - self.last_ok_s > _GAP_S and self.faults:
             self.in_gap = True
-            return [(self.last_ok_s, f"UNAVAILABLE for {self.now_s - self.last_ok_s:.2f} s")]
+            return [(self.last_ok_s, f"UNAVAILABLE for {self.now_s - self.last_ok_s:.2f} s so far")]
         return []
 
     @property

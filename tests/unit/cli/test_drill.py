@@ -68,7 +68,7 @@ def test_outage_lasts_until_the_first_successful_operation() -> None:
     state.see(seen(1.0, "publish", id="a"))
     state.see(seen(1.1, "fault", LEADER, name="kill -9", phase="inject", evidence="gone"))
     lines_shown = state.see(seen(3.0, "leader", outcome=Outcome.INDETERMINATE))
-    assert lines_shown == [(0.0, "UNAVAILABLE for 2.00 s")]
+    assert lines_shown == [(0.0, "UNAVAILABLE for 2.00 s so far")]
     assert state.gap_s == 2.0
     assert state.see(seen(4.0, "publish", id="b")) == [(3.0, "RECOVERED after 3.00 s")]
     assert state.longest_gap_s == 3.0
