@@ -73,6 +73,22 @@ def test_log_is_opened_by_keyboard_and_its_markup_stays_text(served: tuple[Brows
     assert browser.script_errors() == []
 
 
+def test_part_that_is_fetched_once_is_fetched_again_after_a_lost_request(served: tuple[Browser, str]) -> None:
+    """Once it has arrived, it is left alone."""
+    browser, url = served
+    browser.call("goog/cdp/execute", cmd="Network.enable", params={})
+    browser.call("goog/cdp/execute", cmd="Network.setBlockedURLs", params={"urls": ["*/parts/network"]})
+    try:
+        browser.open(url, *_DESKTOP)
+        browser.wait_for("part('network').textContent.includes('does not answer')")
+    finally:
+        browser.call("goog/cdp/execute", cmd="Network.setBlockedURLs", params={"urls": []})
+    browser.wait_for(_LOADED)
+    fetches, seconds = browser.value("[part('network').asked, part('command').asked]")  # the latter: one a second
+    browser.wait_for(f"part('command').asked > {seconds} + 5")
+    assert browser.value("part('network').asked") == fetches
+
+
 def test_the_first_screen_names_a_killed_database(served: tuple[Browser, str], platform: LiveStack) -> None:
     database = "orders-service-mysql"
     first = "document.querySelector('.problems li')"

@@ -38,6 +38,7 @@ const refresh = async (part) => {
   } catch { /* `text` has the message */ }
   if (asked !== part.asked) return; // another choice was made meanwhile
   part.waiting = false;
+  part.failed = !good;
   part.classList.toggle("stale", !good && Boolean(part.shown));
   part.title = good ? "" : text;
   if (good) show(part, text);
@@ -46,10 +47,13 @@ const refresh = async (part) => {
 
 const part = (name) => document.querySelector(`[data-part="${name}"]`);
 
+// A part without a period is fetched until it has arrived: one lost request must not leave it empty.
+const RETRY_S = 2;
 for (const each of document.querySelectorAll("[data-part]")) {
   refresh(each);
   const every = Number(each.dataset.every);
-  if (every) setInterval(() => document.hidden || each.waiting || refresh(each), every * 1000);
+  const due = () => (every || each.failed) && !document.hidden && !each.waiting;
+  setInterval(() => due() && refresh(each), (every || RETRY_S) * 1000);
 }
 
 document.addEventListener("change", async (event) => {
