@@ -109,7 +109,8 @@ def _check_recovery(
     killed, healed = phases["inject"], phases["heal"]
     start = killed if while_down else healed
     since_s = start.t_s + start.detail["effect_after_s"]
-    until_s = min(since_s + RECOVERY_DEADLINE_S, healed.t_s) if while_down else since_s + RECOVERY_DEADLINE_S
+    deadline_s = since_s + RECOVERY_DEADLINE_S
+    until_s = min(deadline_s, healed.t_s) if while_down else deadline_s
     writes = only(seen, WRITE)
     tried = [write for write in writes if write.detail["sent_s"] >= since_s and write.t_s <= until_s]
     good = [write for write in tried if write.outcome is Outcome.OK]
@@ -120,7 +121,7 @@ def _check_recovery(
         findings.numbers[f"{what}_outage_s"] = round(max(b - a for a, b in around), 3)
         return
     refused = [write for write in tried if write.outcome is not Outcome.OK and write.detail["status"]]
-    if refused and until_s - since_s >= RECOVERY_DEADLINE_S and any(write.t_s >= until_s for write in writes):
+    if refused and until_s >= deadline_s and any(write.t_s >= until_s for write in writes):
         line = f"{len(good)} of {len(tried)} writes succeeded in {RECOVERY_DEADLINE_S:g} s {when}"
         # A busy machine explains timeouts, and no other refusal.
         timed_out = all(write.detail["status"] == _TIMEOUT for write in refused)

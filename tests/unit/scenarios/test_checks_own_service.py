@@ -92,3 +92,14 @@ def test_a_read_that_succeeds_for_anything_proves_nothing() -> None:
 def test_a_fault_without_effect_proves_nothing() -> None:
     history = [replace(one, outcome=Outcome.FAILED) if one.target == NODE else one for one in _history()]
     assert _judged(history).status is Status.UNKNOWN
+
+
+@pytest.mark.parametrize(("until_s", "status"), [(165, Status.FAIL), (95, Status.PASS)])
+def test_the_verdict_does_not_depend_on_how_the_time_of_the_kill_rounds(until_s: float, status: Status) -> None:
+    took_s = 0.104
+    assert (90 + took_s + 60) - (90 + took_s) < 60
+    history = [
+        replace(o, detail={**o.detail, "effect_after_s": took_s}) if (o.op, o.t_s) == (FAULT, 90) else o
+        for o in _history(lambda t_s: 10 <= t_s < 20 or 90 <= t_s < until_s)
+    ]
+    assert _judged(history).status is status
