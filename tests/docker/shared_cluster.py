@@ -12,22 +12,26 @@ from pathlib import Path
 import pytest
 
 from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.control_plane.prerequisites import cluster_images, require_local_engine
-from sim.errors import RigError
+from sim.backends.kubernetes.control_plane.prerequisites import cluster_images, why_no_nodes
 from tests.docker.kept import SIM, removed_afterwards
 
 NAME = f"cluster-test-{secrets.token_hex(3)}"
 _UP_TIMEOUT_S = 600
 
 
+def skip_without_nodes() -> None:
+    """Skips the test on a machine that cannot run sim's nodes at all, such as a Mac."""
+    if why := why_no_nodes():
+        pytest.skip(f"sim's Kubernetes nodes cannot run here: {why}")
+
+
 def skip_without_cluster() -> None:
-    """Builds the cluster's images where they are missing; a second worker that needs them waits for the first."""
-    client = connect()
-    try:
-        require_local_engine(client)
-        cluster_images(client, print)
-    except RigError as error:
-        pytest.skip(f"{error.what} Next step: {error.next_step}")
+    """As ``skip_without_nodes``, and then builds the cluster's missing images. One that does not build fails the test.
+
+    A second worker that needs the images waits for the first.
+    """
+    skip_without_nodes()
+    cluster_images(connect(), print)
 
 
 def kernel_settings() -> dict[str, str]:

@@ -14,7 +14,6 @@ import pytest
 from sim.backends.containers.stack import LiveStack
 from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
-from sim.errors import RigError
 from sim.servers.object_store.s3_connection import REGION
 from sim.servers.object_store_cluster.plan import KIND
 from sim.services.contract.problem import Problem
@@ -33,10 +32,7 @@ STACK = "store-cluster-test"
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
     """Without CPU limits, which would only slow the nodes' starts."""
-    try:
-        ensure_images([KIND], say=print)
-    except RigError as error:
-        pytest.skip(f"{error.what} Next step: {error.next_step}")
+    ensure_images([KIND], say=print)
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", KIND, "--limits", "none") as found:
         yield found
 

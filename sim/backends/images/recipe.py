@@ -46,10 +46,18 @@ def short_key(lines: Iterable[str]) -> str:
 
 
 def steps_before_files(entry: BuildEntry) -> str:
-    """The start of the Dockerfile, if it runs something before it needs any file; else empty."""
+    """The start of the Dockerfile, if it runs something before it needs any file; else empty.
+
+    A last stage that has run nothing yet is left out: the engine makes no image of a bare ``FROM scratch``.
+    """
     text = (recipe_folder(entry.recipe) / "Dockerfile").read_text(encoding="utf-8")
     start = re.split(r"^(?:COPY|ADD) ", text, maxsplit=1, flags=re.MULTILINE)[0]
-    return start if start != text and "\nRUN " in start else ""
+    if start == text:
+        return ""
+    stages = re.split(r"^(?=FROM )", start, flags=re.MULTILINE)
+    while stages and "\nRUN " not in stages[-1]:
+        stages.pop()
+    return "".join(stages)
 
 
 def context_tar(files: Mapping[str, Path], texts: Mapping[str, str] | None = None) -> IO[bytes]:
